@@ -31,11 +31,11 @@ pub struct NetworkSettings {
     pub console_url: Option<String>,
 }
 
-/// An HTTP proxy that supports `CONNECT_TIMEOUT`.
+/// An HTTP proxy that supports `CONNECT`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct EgressProxy {
-    /// Proxy URL without credentials, such as `http://proxy.example.com:3128`. The proxy must support `CONNECT_TIMEOUT`.
+    /// Proxy URL without credentials, such as `http://proxy.example.com:3128`. The proxy must support `CONNECT`.
     #[schemars(regex(
         pattern = r"^http://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:([0-9]{1,4}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?/?$"
     ))]

@@ -65,7 +65,6 @@ fn committed_reference_describes_every_field() -> std::fmt::Result {
     Ok(())
 }
 
-/// Writes one table row for each field of `object`, followed by the rows of its nested fields.
 fn write_fields(page: &mut String, prefix: &str, object: &Value) -> std::fmt::Result {
     for (name, field) in object["properties"].as_object().into_iter().flatten() {
         let path = format!("{prefix}{name}");

@@ -31,12 +31,9 @@ use crate::harness::kubernetes::cache_dir;
 #[doc(hidden)]
 pub use crate::harness::people;
 
-/// A workload: the operation that a client repeats, over a range of keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Workload {
-    /// The operation to run on each key.
     pub operation: Operation,
-    /// Number of keys.
     pub keys: u64,
     pub value_bytes: usize,
 }

@@ -45,37 +45,29 @@ pub use recording::record_resources;
 pub use rollout_cases::RolloutCases;
 pub use rollout_variants::OPERATOR_KILL_STEPS;
 
-/// The sample manifests, which the demo applies and users can try.
 const SAMPLES: &str = "manifests/samples/";
 /// Name of the `ConfmanCluster`, and of its client Service.
 pub const CLUSTER: &str = "demo";
 /// Name of the `ConfigNamespace`.
 pub const CONFIG_NAMESPACE: &str = "payments";
-/// Path of that config namespace.
 pub const PATH: &str = "/teams/payments";
-/// The key that the demo changes.
 pub const KEY: &str = "api-version";
 /// That key as the plugin names it: `NAMESPACE/KEY`.
 pub const QUALIFIED_KEY: &str = "payments/api-version";
-/// Name of the Secret with the reader pod's API key.
 pub const READER_KEY_SECRET: &str = "reader-api-key";
-/// The user who submits changes.
 pub const REQUESTER: &str = "ada";
-/// The user who approves changes.
 pub const APPROVER: &str = "bob";
 
-/// One step of a scenario.
 pub struct Step {
     pub title: &'static str,
-    /// One sentence on why the step matters, printed under the title.
+    /// Printed under the title.
     pub why: &'static str,
-    /// Runs the step and returns a one-line summary.
+    /// Returns a one-line summary.
     run: fn(&mut DemoContext<'_>) -> anyhow::Result<String>,
     /// `kubectl` commands that are run and shown if the step fails.
     diagnostics: &'static [&'static str],
 }
 
-/// The context that the steps of a scenario share.
 pub struct DemoContext<'a> {
     pub console: &'a Console,
     pub kubernetes: &'a Kubernetes,
@@ -131,7 +123,7 @@ impl<'a> DemoContext<'a> {
         matches!(&self.released, Some((release, _)) if release.cluster_version == 1)
     }
 
-    /// Records a published value, and checks that version numbers have no gaps.
+    /// Fails if the version numbers have a gap.
     fn record_published(&mut self, value: &str, version: u64) -> anyhow::Result<()> {
         if let Some((_, before)) = self.published.last() {
             anyhow::ensure!(version == before + 1, "published as version {version} after {before}");
@@ -140,12 +132,10 @@ impl<'a> DemoContext<'a> {
         Ok(())
     }
 
-    /// Runs `kubectl` as the admin, and shows the command and its output.
     fn run_as_admin(&self, arguments: &[&str]) -> anyhow::Result<String> {
         self.kubectl.run(self.console, None, arguments)
     }
 
-    /// Polls an object in the samples' Kubernetes namespace until `check` returns `Found`.
     fn wait_for<T>(
         &self,
         kind: &str,
@@ -156,19 +146,17 @@ impl<'a> DemoContext<'a> {
         self.kubectl.wait_for(self.console, object, STEP_TIMEOUT, check)
     }
 
-    /// Waits until `condition` of an object in the samples' Kubernetes namespace is true, and returns the object.
     fn await_condition(&self, kind: &str, name: &str, condition: &str) -> anyhow::Result<Value> {
         self.wait_for(kind, name, |object| {
             Ok(check_condition(object, condition).map(|()| object.clone()))
         })
     }
 
-    /// A name for a manually created request that is unique to this run.
     fn request_name(&self, suffix: &str) -> String {
         format!("{KEY}-{suffix}-{}", self.run_id)
     }
 
-    /// Copies the manifest at `path` with this run's substitutions, and returns the path of the copy.
+    /// Applies this run's substitutions and returns the path of the copy.
     fn prepare_manifest(&self, path: &str) -> anyhow::Result<String> {
         images::copy_manifest(path, &self.dir, &self.replacements)
     }
@@ -185,7 +173,7 @@ const CONFIG_SETS: &str = "kubectl -n confman-demo get configsets -o yaml";
 const ROLLOUT_STATUS: &str = "kubectl -n confman-demo get confignamespace checkout -o jsonpath={.status}";
 const REQUESTS: &str = "kubectl -n confman-demo get publishrequests -o yaml";
 
-/// The steps of the demo, in order. The Kubernetes cluster must already be up.
+/// The Kubernetes cluster must already be up.
 pub const DEMO_STEPS: &[Step] = &[
     Step {
         title: "Container images are built and loaded",
@@ -341,7 +329,6 @@ impl DemoContext<'_> {
         Ok(())
     }
 
-    /// Runs the diagnostic commands of a failed step, and shows them with their output.
     fn print_diagnostics(&self, step: &Step) {
         self.console.note("\nWhat to look at:");
         for command in step.diagnostics {
@@ -360,7 +347,6 @@ fn last_lines(text: &str, count: usize) -> String {
     lines[lines.len().saturating_sub(count)..].join("\n")
 }
 
-/// Prints commands for exploring the cluster that the demo leaves running.
 pub fn print_next_steps(console: &Console) {
     console.title("Everything is still running. Try it yourself:");
     console.note(

@@ -7,7 +7,6 @@ use std::sync::{Mutex, PoisonError};
 /// Serialises the runs, because they depend on timing.
 static RUN_LOCK: Mutex<()> = Mutex::new(());
 
-/// Runs the `chaos` binary, which does its own checking, and shows its output on failure.
 fn run_chaos(arguments: &[&str]) {
     let _guard = RUN_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     let output = Command::new(env!("CARGO_BIN_EXE_chaos")).args(arguments).output();

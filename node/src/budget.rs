@@ -27,7 +27,7 @@ impl MemoryBudget {
     /// A larger limit does not make a node faster.
     const MAX: usize = 8192 * MIB;
 
-    /// Creates a budget for `limit` bytes, clamped to the supported range.
+    /// `limit` is in bytes, and is clamped to the supported range.
     pub fn new(limit: u64) -> Self {
         Self {
             limit: usize::try_from(limit).unwrap_or(usize::MAX).clamp(Self::MIN, Self::MAX),
@@ -40,7 +40,7 @@ impl MemoryBudget {
         cgroup_limit(&cgroups, Path::new("/sys/fs/cgroup")).map_or_else(Self::default, Self::new)
     }
 
-    /// The limit in bytes.
+    /// In bytes.
     pub const fn limit(self) -> usize {
         self.limit
     }

@@ -9,7 +9,6 @@ use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_store::{ReadError, SnapshotView};
 
-/// The effective value of one key before and after a request.
 pub(crate) struct KeyDiff<'r> {
     pub(crate) key: &'r ConfigKey,
     pub(crate) before: Option<EffectiveValue>,

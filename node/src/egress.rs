@@ -32,13 +32,10 @@ const ALWAYS_DIRECT: &str = "localhost,127.0.0.0/8,::1,169.254.0.0/16,fe80::/10,
 /// Why the proxy settings are invalid. Messages omit the URL, which may contain a password.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EgressError {
-    /// The proxy URL is not `http://HOST:PORT`.
     #[error("{URL_VAR} must be a URL like http://proxy.example.com:3128")]
     Url,
-    /// A password is set without a user name.
     #[error("{PASSWORD_VAR} is set, but {USERNAME_VAR} is not")]
     Username,
-    /// A webhook host is not a DNS name.
     #[error("{WEBHOOK_HOSTS_VAR}: {0:?} is not a name like hooks.example.com or *.example.com")]
     WebhookHost(String),
 }
@@ -61,12 +58,11 @@ impl fmt::Debug for EgressProxy {
 }
 
 impl EgressProxy {
-    /// Reads the proxy settings from the environment. Returns `None` if no proxy is configured.
+    /// `None` if no proxy is configured.
     pub fn from_env() -> Result<Option<Self>, EgressError> {
         Self::from_variables(|name| std::env::var(name).ok())
     }
 
-    /// Like [`Self::from_env`], but looks up each variable with `variable`.
     pub fn from_variables(variable: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, EgressError> {
         // A Secret made from a file often ends with a newline.
         let variable = |name: &str| {
@@ -93,12 +89,12 @@ impl EgressProxy {
         self.0.url.as_str()
     }
 
-    /// The destinations that bypass the proxy, in `NO_PROXY_VAR` format.
+    /// The destinations that bypass the proxy, in `NO_PROXY` format.
     pub fn no_proxy(&self) -> &str {
         &self.0.no_proxy
     }
 
-    /// Whether connections to `authority` (`host:port`) go through the proxy.
+    /// `authority` is `host:port`.
     pub fn applies_to(&self, authority: &str) -> bool {
         self.intercept(authority).is_some()
     }
@@ -113,7 +109,7 @@ impl EgressProxy {
         self.0.webhook_hosts.iter().any(matches) && self.applies_to(name)
     }
 
-    /// Opens a `CONNECT_TIMEOUT` tunnel to `authority` (`host:port`).
+    /// Opens an HTTP `CONNECT` tunnel to `authority` (`host:port`).
     pub async fn tunnel(&self, authority: &str) -> io::Result<TcpStream> {
         let bypassed = || io::Error::other("the destination bypasses the proxy");
         let (target, proxy) = self.intercept(authority).ok_or_else(bypassed)?;

@@ -50,30 +50,23 @@ use crate::validate::Validator;
 /// The node's components and limits, shared by all handlers. Hidden fields keep their released names; use their
 /// accessors.
 pub struct App {
-    /// The read path.
     pub reader: Reader,
     /// The change feed for watches and long polls.
     pub feed: Feed,
-    /// The write path.
     pub proposer: Proposer,
-    /// Initialises a new cluster.
     pub bootstrap: Bootstrap,
-    /// The Raft handle; only for reading its status.
+    /// Only for reading Raft's status.
     pub raft: Raft,
     #[doc(hidden)]
     pub judge: Validator,
-    /// Collects status reports from the cluster's members.
     pub reporter: Reporter,
-    /// Adds and removes cluster members.
     pub membership: MembershipManager,
-    /// Takes and lists backups.
     pub backups: Backups,
     #[doc(hidden)]
     pub room: DiskSpace,
     /// Storage sizes, for metrics.
     pub stats: StoreStats,
     pub authenticator: Arc<Authenticator>,
-    /// Tracks values that are due for rotation.
     pub rotation: Rotation,
     pub metrics: Metrics,
     #[doc(hidden)]
@@ -82,7 +75,6 @@ pub struct App {
     pub internal_places: Arc<ConcurrencyLimiter>,
     /// The memory budget for large request bodies, in bytes, shared fairly between principals.
     pub bodies: Shares<Principal>,
-    /// Rendered effective views.
     pub views: ViewCache,
     #[doc(hidden)]
     pub audit_walks: Arc<Semaphore>,
@@ -90,7 +82,6 @@ pub struct App {
     pub parses: Arc<Semaphore>,
     /// The console's sample logins; set only in dev mode.
     pub sample_users: OnceLock<routes::console::SampleUsers>,
-    /// When the node started.
     pub started: Instant,
     /// Cancelled when shutdown begins, which makes the node report not ready.
     pub stopping: tokio_util::sync::CancellationToken,
@@ -180,7 +171,6 @@ impl App {
         })
     }
 
-    /// Returns every schema that currently applies to a namespace.
     pub(crate) fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
         self.validator().schemas(namespace).map_err(|error| {
             tracing::error!(error = with_causes(&error), "the schemas of a namespace cannot be read");
@@ -191,7 +181,6 @@ impl App {
         })
     }
 
-    /// Returns `version` with its value decrypted.
     pub(crate) fn decrypt(&self, mut version: Arc<Version>) -> Result<Arc<Version>, Problem> {
         if let Some(value) = decrypt_value(self.validator().secrets(), &version)? {
             Arc::make_mut(&mut version).value = Some(value);
@@ -210,7 +199,6 @@ impl App {
     }
 }
 
-/// Returns `version` with its value decrypted, if it was encrypted.
 pub(crate) fn decrypt_version(secrets: &Secrets, mut version: Version) -> Result<Version, Problem> {
     if let Some(value) = decrypt_value(secrets, &version)? {
         version.value = Some(value);
@@ -233,7 +221,7 @@ fn decrypt_value(secrets: &Secrets, version: &Version) -> Result<Option<ConfigVa
     })
 }
 
-/// Runs `work` on tokio's blocking pool, and maps a panic to a 500.
+/// A panic in `work` becomes a 500.
 pub(crate) async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
     let result = tokio::task::spawn_blocking(work).await;
     result.map_err(|_| Problem::new(ProblemType::Internal, "the node failed; its log says why"))

@@ -23,25 +23,18 @@ use crate::raft::{Raft, leader_transfer};
 pub use error::StartError;
 pub use options::{ApiKeySource, NodeOptions};
 
-/// How long in-flight requests may take to finish during shutdown.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long background tasks may take to stop once cancelled.
 const TASK_STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The addresses that a running node is bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Addresses {
-    /// The public API.
     pub http: SocketAddr,
-    /// The operator's API, if enabled.
+    /// The operator's API; `None` if disabled.
     pub internal: Option<SocketAddr>,
-    /// Raft traffic.
     pub peer: SocketAddr,
-    /// Prometheus metrics.
     pub metrics: SocketAddr,
 }
 
-/// A running node.
 pub struct Node {
     addresses: Addresses,
     app: SharedApp,
@@ -71,7 +64,6 @@ impl TaskGroup {
 }
 
 impl Node {
-    /// Opens the store, starts Raft and begins serving.
     pub async fn start(options: NodeOptions) -> Result<Self, StartError> {
         start::start(options).await
     }
@@ -80,7 +72,6 @@ impl Node {
         self.addresses
     }
 
-    /// The components shared with the HTTP handlers.
     pub fn app(&self) -> &SharedApp {
         &self.app
     }

@@ -45,5 +45,4 @@ pub mod service {
     include!(concat!(env!("OUT_DIR"), "/confman.v1.Bootstrap.rs"));
 }
 
-/// openraft with the store's types and state machine.
 pub type Raft = openraft::Raft<TypeConfig, StateMachine>;

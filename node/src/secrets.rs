@@ -28,7 +28,7 @@ pub use crate::compat::secrets::*;
 const MAX_KEYS: usize = 16;
 const MAX_FILE_BYTES: u64 = 64 * 1024;
 
-/// An error loading the encryption key file. Messages never contain key material.
+/// Messages never contain key material.
 #[derive(Debug, thiserror::Error)]
 pub enum KeysError {
     #[error("the sealing keys cannot be read from {path}")]
@@ -37,7 +37,6 @@ pub enum KeysError {
         #[source]
         source: std::io::Error,
     },
-    /// A line is not a valid `NAME:BASE64` entry.
     #[error(
         "line {line} of the sealing keys must be NAME:BASE64 with a name of 1 to 64 of [A-Za-z0-9._-] and 32 bytes"
     )]
@@ -50,7 +49,6 @@ pub enum KeysError {
     Count,
 }
 
-/// An error encrypting or decrypting a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SecretError {
     /// No encryption keys are loaded.
@@ -68,7 +66,6 @@ pub enum SecretError {
         "cannot decrypt the value: it was encrypted with a different sealing key of the same name, or it is damaged"
     )]
     Damaged,
-    /// The operating system's random number generator failed.
     #[error("there is no randomness")]
     NoRandomness,
 }
@@ -139,7 +136,7 @@ impl EncryptionKeySet {
 }
 
 impl Secrets {
-    /// Name of the key used for encryption, or `None` if no keys are loaded.
+    /// The key that encrypts; `None` if no keys are loaded.
     pub fn current_name(&self) -> Option<String> {
         self.keys.load().as_ref().map(|keys| keys.current.clone())
     }
@@ -149,7 +146,7 @@ impl Secrets {
         self.keys.load().as_ref().map(|keys| keys.fingerprint)
     }
 
-    /// Names of all keys available for decryption, in file order.
+    /// In file order.
     pub fn names(&self) -> Vec<String> {
         self.keys
             .load()

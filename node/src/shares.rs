@@ -23,7 +23,6 @@ struct Usage<K: Ord> {
     queues: BTreeMap<K, Arc<tokio::sync::Mutex<()>>>,
 }
 
-/// The limit on the total that one holder may own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Quota {
     /// At most the capacity that is currently free.
@@ -100,7 +99,6 @@ impl<K: Ord + Clone> Shares<K> {
         })
     }
 
-    /// The capacity currently in use.
     pub fn taken(&self) -> usize {
         let usage = self.0.lock();
         usage.total - usage.free
@@ -108,7 +106,6 @@ impl<K: Ord + Clone> Shares<K> {
 }
 
 impl<K: Ord> Share<K> {
-    /// Releases any capacity above `amount`.
     pub fn shrink_to(&mut self, amount: usize) {
         let released = self.amount.saturating_sub(amount);
         self.amount -= released;

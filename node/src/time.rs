@@ -2,7 +2,7 @@
 
 use confman_core::ids::Timestamp;
 
-/// Returns the system time, which may be skewed and is not monotonic.
+/// May be skewed, and is not monotonic.
 pub fn now() -> Timestamp {
     Timestamp::from_millis(jiff::Timestamp::now().as_millisecond())
 }

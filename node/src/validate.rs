@@ -48,7 +48,6 @@ pub use crate::compat::validate::*;
 use crate::secrets::{KeyPath, SecretError, Secrets};
 use crate::time::now;
 
-/// Capacity of the cache of compiled schemas.
 const CACHED_SCHEMAS: usize = 1_024;
 /// Maximum keys per namespace that a cross-key schema can validate.
 const MAX_KEYS: usize = 10_000;
@@ -60,7 +59,6 @@ const MAX_REQUESTS_CHECKED: usize = 1_000;
 /// Decides whether the recipient of a message may read a namespace, and so whether the message may name it.
 pub type MayRead<'a> = &'a dyn Fn(&NamespacePath) -> bool;
 
-/// Why a command could not be prepared for the log.
 #[derive(Debug, thiserror::Error)]
 pub enum ValidationError {
     /// The command is rejected before it enters the log.
@@ -88,7 +86,6 @@ pub struct Validator {
 }
 
 impl Validator {
-    /// Creates a validator that reads this node's state and uses its encryption keys.
     pub fn new(state: StateReader, secrets: Secrets) -> Self {
         Self {
             state,
@@ -134,7 +131,6 @@ impl Validator {
         dry_run(view, at, &proposal)
     }
 
-    /// The encryption keys.
     pub fn secrets(&self) -> &Secrets {
         &self.secrets
     }

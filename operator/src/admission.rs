@@ -48,13 +48,11 @@ pub use server::serve;
 pub use signer::Signer;
 pub use state::Admission;
 
-/// How often the stamp keys are checked for rotation.
 const KEY_RENEWAL_INTERVAL: Duration = Duration::from_mins(10);
 /// How often the certificate and the webhook's CA bundle are reconciled. Short, because nobody can submit or review
 /// while the API server does not trust the webhook.
 const CERTIFICATE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The bound sockets of the admission service.
 pub struct Listeners {
     /// Serves admission reviews and signing requests over HTTPS.
     pub webhook: TcpListener,
@@ -62,7 +60,6 @@ pub struct Listeners {
     pub observe: TcpListener,
 }
 
-/// Binds the listeners and runs the service until SIGTERM or SIGINT.
 pub async fn run(args: AdmissionArgs) -> anyhow::Result<()> {
     let client = Client::try_from(crate::runtime::kube_config::infer().await?)?;
     let stop = crate::runtime::signal::stop_on_signal()?;

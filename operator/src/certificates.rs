@@ -15,28 +15,23 @@ const CA_TTL: Duration = Duration::from_hours(24 * 3650);
 /// Certificates are backdated by this much to tolerate clock skew.
 const MAX_CLOCK_SKEW: Duration = Duration::from_hours(1);
 
-/// An error while issuing a certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
-    /// `rcgen` rejected a name or a key.
     #[error("make a certificate")]
     Make(#[from] rcgen::Error),
 }
 
-/// A certificate authority with its private key.
 pub struct Authority {
     certificate_pem: String,
     issuer: Issuer<'static, KeyPair>,
 }
 
-/// An end-entity certificate with its private key.
 pub struct Leaf {
     pub certificate_pem: String,
     pub key_pem: String,
 }
 
 impl Authority {
-    /// Generates a self-signed CA with the common name `name`.
     pub fn new(name: &str) -> Result<Self, CertificateError> {
         let key = KeyPair::generate()?;
         let params = authority_params(name)?;

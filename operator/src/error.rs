@@ -7,14 +7,12 @@ use confman_api::client::{BuildError, ClientError};
 /// A failed reconcile step. The object is retried with backoff.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// A request to the API server failed.
     #[error("{doing}")]
     Kubernetes {
         /// The action that failed, such as "read the `StatefulSet`".
         doing: &'static str,
         source: Box<kube::Error>,
     },
-    /// A request to a node failed.
     #[error("{doing}")]
     Node {
         /// The action that failed, such as "read the `StatefulSet`".
@@ -27,18 +25,14 @@ pub enum Error {
     /// Admission temporarily cannot sign a stamp.
     #[error("{message}")]
     Unsigned {
-        /// Reason for the object's condition.
         reason: &'static str,
-        /// Message for the object's condition.
         message: String,
     },
-    /// A certificate could not be issued.
     #[error("make certificates")]
     Certificate(#[from] crate::certificates::CertificateError),
     /// An operator-managed Secret has missing or invalid contents.
     #[error("Secret {name} is damaged: {detail}")]
     DamagedSecret { name: String, detail: String },
-    /// The system's random number generator failed.
     #[error("the system gives no randomness")]
     Randomness,
     /// An object lacks a field, or a valid value, that every stored object should have.
@@ -47,7 +41,6 @@ pub enum Error {
 }
 
 impl Error {
-    /// Returns a `map_err` adapter for an API server error that occurred while `doing` something.
     pub fn kubernetes(doing: &'static str) -> impl FnOnce(kube::Error) -> Self {
         move |source| Self::Kubernetes {
             doing,
@@ -69,7 +62,6 @@ impl Error {
         }
     }
 
-    /// Returns a `map_err` adapter for a node error that occurred while `doing` something.
     pub fn node(doing: &'static str) -> impl FnOnce(ClientError) -> Self {
         move |source| Self::Node {
             doing,
@@ -87,7 +79,6 @@ pub fn is_outage(error: &kube::Error) -> bool {
     }
 }
 
-/// Whether the API server responded with 403.
 pub fn is_forbidden(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if status.code == 403)
 }
@@ -116,13 +107,11 @@ fn api_error_message<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option
 /// Why a client for a cluster's nodes cannot be built from the Secret with the operator's client certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeClientError {
-    /// The Secret cannot be read.
     #[error("read the Secret with the operator's client certificate")]
     Read(#[source] Box<kube::Error>),
     /// The Secret does not exist (yet), or lacks an entry.
     #[error("Secret {0} with the operator's client certificate is missing or incomplete")]
     Missing(String),
-    /// The Secret's certificate or key is invalid.
     #[error("the Secret with the operator's client certificate cannot be used")]
     Build(#[from] BuildError),
 }

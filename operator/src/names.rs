@@ -4,13 +4,11 @@ pub use crate::compat::in_names::*;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
 
-/// Length of a Kubernetes UID in text form.
 const UID_LEN: usize = 36;
 /// Name suffixes of a cluster's own `ConfigMap`s. They are reserved, because nodes trust those contents.
 const SERVER_CA_SUFFIX: &str = "-server-ca";
 const SERVICE_ACCOUNTS_SUFFIX: &str = "-service-accounts";
 
-/// The field manager for the operator's writes.
 pub const FIELD_MANAGER: &str = "confman-operator";
 
 /// Whether `name` could be that of a cluster's own `ConfigMap`, whether or not that cluster exists.
@@ -91,7 +89,6 @@ impl ClusterNames {
         format!("{}-{ordinal}", self.cluster)
     }
 
-    /// The `PersistentVolumeClaim` of the node `ordinal`.
     pub fn claim(&self, ordinal: usize) -> String {
         format!("data-{}-{ordinal}", self.cluster)
     }
@@ -119,7 +116,6 @@ impl ClusterNames {
         format!("{}-courier", self.cluster)
     }
 
-    /// The Secret with the nodes' certificates.
     pub fn nodes_secret(&self) -> String {
         format!("{}-nodes", self.cluster)
     }
@@ -149,13 +145,12 @@ impl ClusterNames {
         format!("{}-webhooks", self.cluster)
     }
 
-    /// The Secret with the single-use bootstrap token.
     pub fn bootstrap_secret(&self) -> String {
         format!("{}-bootstrap", self.cluster)
     }
 }
 
-/// Returns `status.clusterVersion`, or 1 if it is not set yet.
+/// 1 if `status.clusterVersion` is not set yet.
 pub(crate) fn cluster_version(cluster: &ConfmanCluster) -> u16 {
     let version = cluster.status.as_ref().and_then(|status| status.cluster_version);
     version.and_then(|version| u16::try_from(version).ok()).unwrap_or(1)

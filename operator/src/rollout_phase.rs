@@ -73,7 +73,6 @@ pub(crate) fn rollout_failures(rollout: &RolloutStatus) -> Vec<String> {
         .collect()
 }
 
-/// Describes the workloads and checks that block `rollout`.
 pub(crate) fn rollout_blockers(rollout: &RolloutStatus) -> Vec<String> {
     let of_stage = |stage: &StageStatus| {
         let check = stage.blocked.as_ref().map(|why| format!("stage {}: {why}", stage.name));
@@ -84,7 +83,6 @@ pub(crate) fn rollout_blockers(rollout: &RolloutStatus) -> Vec<String> {
     reached_stages(rollout).flat_map(of_stage).collect()
 }
 
-/// Describes the workloads and checks that block `watch`.
 pub(crate) fn watch_blockers(watch: &WatchProgress) -> Vec<String> {
     let check = watch.blocked.as_ref().map(|why| format!("watch: {why}"));
     describe_in_state(&watch.workloads, DeliveryState::Waiting)

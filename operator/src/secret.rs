@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::PostParams;
 
-/// Returns an entry of `secret`, or `None` if it is missing or not UTF-8.
+/// `None` if the entry is missing or not UTF-8.
 pub(crate) fn text<'s>(secret: &'s Secret, entry: &str) -> Option<&'s str> {
     std::str::from_utf8(&secret.data.as_ref()?.get(entry)?.0).ok()
 }

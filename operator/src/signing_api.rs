@@ -4,7 +4,6 @@ use confman_api::base64_bytes;
 use confman_api::stamp::{Signed, StampKeyStatement};
 use serde::{Deserialize, Serialize};
 
-/// Path of the endpoint, served on the webhook's port.
 pub const PATH: &str = "/sign";
 
 /// Identifies a stored stamp. The statement is not included: admission reads it from the API server.
@@ -13,7 +12,6 @@ pub const PATH: &str = "/sign";
 pub struct SignRequest {
     /// Plural name of the object's kind, such as `publishrequests`.
     pub resource: String,
-    /// Kubernetes namespace of the object.
     pub namespace: String,
     pub name: String,
     /// The stamp's stored `signature` field. It selects one of the object's stamps, and proves that the caller has read
@@ -22,11 +20,9 @@ pub struct SignRequest {
     pub mac: Vec<u8>,
 }
 
-/// The signature of a stored stamp.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SignResponse {
-    /// ID of the key that signed.
     pub key_id: String,
     /// Ed25519 signature over the stored statement.
     #[serde(with = "base64_bytes")]

@@ -18,16 +18,13 @@ pub const VOUCHERS_ENTRY: &str = "vouchers.json";
 /// `ConfigMap` entry with a JSON list of orders to retire earlier keys, signed by the current key for each cluster.
 pub const RETIREMENTS_ENTRY: &str = "retirements.json";
 
-/// An error while reading the public stamp keys.
 #[derive(Debug, thiserror::Error)]
 pub enum StampKeysError {
-    /// The ConfigMap cannot be read.
     #[error("read ConfigMap {NAME}")]
     Read(#[source] kube::Error),
     /// No key has been published, because admission has never run.
     #[error("ConfigMap {namespace}/{NAME} has no stamp key; is the admission service running?")]
     Missing {
-        /// Kubernetes namespace in which the `ConfigMap` was expected.
         namespace: String,
     },
     /// An entry of the `ConfigMap` does not hold the expected JSON.
@@ -44,14 +41,12 @@ pub async fn current_key(client: &Client, namespace: &str) -> Result<StampKey, S
     keys.into_iter().next().ok_or_else(missing)
 }
 
-/// The stamp keys that a cluster should register and retire.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StampKeyUpdates {
     pub(crate) to_register: Vec<Signed<StampKeyStatement>>,
     pub(crate) to_retire: Vec<Signed<KeyRetirementStatement>>,
 }
 
-/// Computes the key updates for the cluster `id`, whose registered keys are `known`.
 pub(crate) async fn pending_updates(
     client: &Client,
     namespace: &str,

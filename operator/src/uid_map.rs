@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// A shared map from object UID to `T`. Cheap to clone; all clones see the same entries.
+/// Clones share the entries.
 pub struct UidMap<T>(Arc<Mutex<HashMap<String, T>>>);
 
 impl<T> Clone for UidMap<T> {
@@ -22,22 +22,20 @@ impl<T> Default for UidMap<T> {
 }
 
 impl<T> UidMap<T> {
-    /// Runs `action` on the whole map while holding the lock.
     pub fn with<R>(&self, action: impl FnOnce(&mut HashMap<String, T>) -> R) -> R {
         action(&mut self.0.lock())
     }
 
-    /// Applies `read` to the entry for `uid`; `None` if there is no entry.
     pub fn get_with<R>(&self, uid: &str, read: impl FnOnce(&T) -> R) -> Option<R> {
         self.with(|all| all.get(uid).map(read))
     }
 
-    /// Inserts `value` for `uid`, and returns the previous entry.
+    /// Returns the previous entry.
     pub fn set(&self, uid: &str, value: T) -> Option<T> {
         self.with(|all| all.insert(uid.to_owned(), value))
     }
 
-    /// Runs `change` on the entry for `uid`, inserting the default first if there is none.
+    /// Inserts the default first if `uid` has no entry.
     pub fn change<R>(&self, uid: &str, change: impl FnOnce(&mut T) -> R) -> R
     where
         T: Default,
@@ -48,10 +46,8 @@ impl<T> UidMap<T> {
 
 /// Removes the entries of deleted objects from a `UidMap`, whatever its value type.
 pub trait Forget {
-    /// Removes the entry for `uid`.
     fn forget(&self, uid: &str);
 
-    /// Removes all entries except those whose UID is in `live_uids`.
     fn keep(&self, live_uids: &HashSet<String>);
 }
 

@@ -5,7 +5,6 @@ use super::event::Position;
 /// The `previousHash` of the first event.
 const GENESIS_HASH: &str = "sha256:0000000000000000000000000000000000000000000000000000000000000000";
 
-/// The state of the chain after the events so far.
 #[derive(Default)]
 pub(super) struct Chain {
     pub(super) count: u64,
@@ -15,12 +14,11 @@ pub(super) struct Chain {
 }
 
 impl Chain {
-    /// Hash of the last event.
     pub(super) fn hash(&self) -> &str {
         self.last.as_ref().map_or(GENESIS_HASH, |last| &last.hash)
     }
 
-    /// Appends the next event, and returns the ways in which it breaks the chain.
+    /// Returns the ways in which `next` breaks the chain.
     pub(super) fn append(&mut self, next: &Position) -> Vec<&'static str> {
         let mut violations = Vec::new();
         if next.previous_hash != self.hash() {

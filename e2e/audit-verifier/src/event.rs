@@ -8,7 +8,6 @@ use sha2::{Digest as _, Sha256};
 use super::json::{self, Members as _};
 use super::terms::Terms;
 
-/// One line of an export.
 pub(super) enum Line {
     Begin { cluster_id: String, filtered: bool },
     Event(Box<Event>),
@@ -16,7 +15,6 @@ pub(super) enum Line {
     End { count: u64, hidden: u64, hash: String },
 }
 
-/// An event's position and links in the chain.
 #[derive(Clone)]
 pub(super) struct Position {
     pub(super) id: String,
@@ -29,7 +27,6 @@ pub(super) struct Position {
     pub(super) hash: String,
 }
 
-/// The fields of an event that the rules check.
 pub(super) struct Event {
     pub(super) position: Position,
     /// SHA-256 over the canonical form of everything but `hash`.
@@ -44,7 +41,6 @@ pub(super) struct Event {
     pub(super) workflow: Option<Workflow>,
 }
 
-/// A key's version and digest before and after an event.
 #[derive(Default)]
 pub(super) struct Change {
     pub(super) previous_version: Option<u64>,
@@ -53,7 +49,6 @@ pub(super) struct Change {
     pub(super) new_digest: Option<String>,
 }
 
-/// The publish request that an event belongs to.
 pub(super) struct Workflow {
     pub(super) request_id: String,
     pub(super) state: String,
@@ -70,7 +65,7 @@ pub(super) struct Workflow {
 }
 
 impl Line {
-    /// Parses a line, which must end with a newline.
+    /// `bytes` must end with a newline.
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, String> {
         let text = std::str::from_utf8(bytes).map_err(|_| "is no text".to_owned())?;
         let text = text
@@ -116,7 +111,6 @@ impl Position {
 }
 
 impl Event {
-    /// The event's time, or `None` if it is malformed.
     pub(super) fn time(&self) -> Option<jiff::Timestamp> {
         self.position.time.as_ref()?.parse().ok()
     }

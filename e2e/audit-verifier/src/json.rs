@@ -81,7 +81,6 @@ impl<'de> Visitor<'de> for StrictVisitor {
 
 /// Typed access to the members of an object.
 pub(super) trait Members {
-    /// Returns the member `name`, unless it is missing or null.
     fn member(&self, name: &str) -> Option<&Value>;
 
     fn optional_text(&self, name: &str) -> Result<Option<String>, String> {

@@ -24,7 +24,6 @@ const MAX_OBJECTIONS: usize = 100;
 /// A chain head that was recorded earlier and stored elsewhere; it exposes a truncated or rewritten export.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anchor {
-    /// Number of events up to that head.
     pub count: u64,
     /// Hash of the last of those events, as `sha256:HEX`.
     pub hash: String,
@@ -35,18 +34,15 @@ pub struct Anchor {
 pub struct Objection {
     /// Line number, from 1; 0 if the violation concerns the whole export.
     pub line: u64,
-    /// Description of the violation.
     pub what: String,
 }
 
-/// The result of verifying an export.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
     /// Number of events, hidden ones included.
     pub events: u64,
     /// Number of events that appear only as stubs.
     pub hidden: u64,
-    /// Hash of the last event.
     pub hash: String,
     /// Whether the export has its `end` line; without it, truncation cannot be ruled out.
     pub has_end: bool,
@@ -58,7 +54,6 @@ pub struct Report {
     pub unjudged: u64,
     /// The first 100 violations.
     pub objections: Vec<Objection>,
-    /// Number of further violations.
     pub more_objections: u64,
 }
 

@@ -8,17 +8,14 @@ use serde_json::json;
 use super::event::{Event, Workflow, canonical_hash};
 use super::undo::UndoTracker;
 
-/// The state that the rules have built up from the events so far.
 #[derive(Default)]
 pub(super) struct Rules {
     cluster_id: Option<String>,
     /// Whether a filter may hide some events of the exported namespace.
     filtered: bool,
-    /// Whether a hidden event has been seen.
     has_hidden: bool,
     keys: BTreeMap<(String, String), KeyState>,
     requests: BTreeMap<String, Request>,
-    /// The change set whose keys are being published.
     set: Option<PublishedSet>,
     undos: UndoTracker,
     pub(super) checked: u64,
@@ -33,7 +30,6 @@ struct KeyState {
     digest: Option<String>,
 }
 
-/// The part of a change set's publication that has been seen so far.
 struct PublishedSet {
     request_id: String,
     /// The log entry that must publish the whole set.
@@ -43,7 +39,6 @@ struct PublishedSet {
     is_whole: bool,
 }
 
-/// A submitted publish request.
 struct Request {
     digest: String,
     target: (String, Option<String>),
@@ -74,7 +69,7 @@ impl Rules {
             .or(self.undos.unfinished_request())
     }
 
-    /// Processes the next event, and returns the rules that it breaks.
+    /// Returns the rules that `event` breaks.
     pub(super) fn check_event(&mut self, event: &Event) -> Vec<String> {
         let mut violations = Vec::new();
         let request_id = event.workflow.as_ref().map(|workflow| &workflow.request_id);
@@ -132,7 +127,6 @@ impl Rules {
         }
     }
 
-    /// Looks up the request that an event refers to, and reports any mismatch between the two.
     fn find_request<'r>(
         &'r mut self,
         event: &Event,
@@ -201,7 +195,6 @@ impl Rules {
         }
     }
 
-    /// Checks an event that applies a request: its content, timing and approvals.
     fn on_applied(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
         let mut content = self.content_digest(event, workflow);
         self.undos.on_published(event, workflow);

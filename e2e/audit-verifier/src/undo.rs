@@ -20,7 +20,6 @@ struct UndoableRequest {
     keys: BTreeMap<String, (Option<u64>, Option<String>)>,
 }
 
-/// Tracks the requests that may be undone.
 #[derive(Default)]
 pub(super) struct UndoTracker {
     published: BTreeMap<String, UndoableRequest>,
@@ -29,12 +28,10 @@ pub(super) struct UndoTracker {
 }
 
 impl UndoTracker {
-    /// Whether `event` is part of an undo.
     pub(super) fn is_undo(event: &Event) -> bool {
         event.action == "config.rolled-back" && event.workflow.is_some()
     }
 
-    /// Records a published key, if its request has an undo window.
     pub(super) fn on_published(&mut self, event: &Event, workflow: &Workflow) {
         let terms = workflow.terms.as_ref().filter(|terms| terms.undo_window.is_some());
         let (Some(terms), Some(key)) = (terms, &event.key) else {
@@ -61,7 +58,6 @@ impl UndoTracker {
         self.in_progress = None;
     }
 
-    /// The ID of the request whose undo is only partly applied after the events so far.
     pub(super) fn unfinished_request(&self) -> Option<&str> {
         let (id, _) = self.in_progress.as_ref()?;
         self.published
@@ -70,7 +66,7 @@ impl UndoTracker {
             .map(|_| id.as_str())
     }
 
-    /// Reports an incomplete undo that `event` does not continue. Must run before the other rules see the event.
+    /// Must run before the other rules see the event.
     pub(super) fn check_complete(&mut self, event: &Event, violations: &mut Vec<String>) {
         let continues = Self::is_undo(event)
             && self
@@ -86,7 +82,7 @@ impl UndoTracker {
         }
     }
 
-    /// Checks an event that restores a key. Returns `false` if no matching publication has been seen.
+    /// Returns `false` if no matching publication has been seen.
     pub(super) fn on_restored(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) -> bool {
         let id = &workflow.request_id;
         let Some(published) = self.published.get_mut(id) else {

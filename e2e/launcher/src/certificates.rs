@@ -32,7 +32,6 @@ impl Leaf {
     }
 }
 
-/// The in-memory CA of one cluster.
 pub struct Authority {
     cluster_id: String,
     certificate: String,

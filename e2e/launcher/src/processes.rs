@@ -19,7 +19,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts `command` with its output redirected to `dir/name.log`.
+    /// Output goes to `dir/name.log`.
     pub fn start(name: &str, command: &mut Command, dir: &Path) -> anyhow::Result<Self> {
         let log = dir.join(format!("{name}.log"));
         let output = File::create(&log).with_context(|| format!("create {}", log.display()))?;
@@ -51,7 +51,7 @@ impl Process {
         })
     }
 
-    /// Fails if the process has exited; the error includes the tail of its log.
+    /// The error includes the tail of the log.
     pub fn expect_running(&mut self) -> anyhow::Result<()> {
         let Some(status) = self.exit_status()? else {
             return Ok(());
@@ -60,22 +60,18 @@ impl Process {
         anyhow::bail!("{} ended with {status}; the end of its log:\n{tail}", self.name);
     }
 
-    /// The process ID.
     pub fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// Path of the log file.
     pub fn log(&self) -> &Path {
         &self.log
     }
 
-    /// The exit status, or `None` while the process is running.
     pub fn exit_status(&mut self) -> anyhow::Result<Option<ExitStatus>> {
         self.child.try_wait().context("ask for the process")
     }
 
-    /// Waits for the process to exit.
     pub fn wait(&mut self) -> anyhow::Result<ExitStatus> {
         self.child.wait().context("wait for the process")
     }
@@ -109,12 +105,11 @@ impl Process {
         MemoryUsage::for_pid(self.child.id())
     }
 
-    /// CPU time used so far, user plus system.
+    /// User plus system.
     pub fn cpu_time(&self) -> Duration {
         read_cpu_time(&self.id().to_string())
     }
 
-    /// Kills the process with SIGKILL and reaps it.
     pub fn kill(&mut self) {
         // Both calls fail only if the process has already exited.
         let _ = self.child.kill();
@@ -150,7 +145,6 @@ pub struct MemoryUsage {
 }
 
 impl MemoryUsage {
-    /// Reads the current and peak resident memory of the process `pid`.
     pub fn for_pid(pid: u32) -> Self {
         let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
         let field = |name: &str| {
@@ -164,7 +158,6 @@ impl MemoryUsage {
     }
 }
 
-/// The memory use of each process that `find_pids` finds.
 pub fn find_memory_usage(command: &str, group: &str) -> anyhow::Result<Vec<MemoryUsage>> {
     Ok(find_pids(command, group)?
         .into_iter()
@@ -189,7 +182,7 @@ pub fn find_pids(command: &str, group: &str) -> anyhow::Result<Vec<u32>> {
     Ok(found)
 }
 
-/// CPU time used by the current process, user plus system.
+/// User plus system.
 pub fn own_cpu_time() -> Duration {
     read_cpu_time("self")
 }
@@ -214,7 +207,6 @@ pub fn workspace_binary(name: &str) -> anyhow::Result<PathBuf> {
     found.with_context(|| format!("{name} is not built: run `make build`"))
 }
 
-/// Finds `count` distinct free ports on the loopback address.
 pub fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
     // Keep all listeners open until the end, so that no port is returned twice.
     let listeners: Vec<_> = (0..count)

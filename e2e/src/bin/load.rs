@@ -177,7 +177,6 @@ async fn measure_running_node(load: &LoadOptions, address: &str, api_key_file: &
     Ok(findings)
 }
 
-/// Prints the report, and writes it to `dir` if one is given.
 fn output_report(name: &str, load: &LoadOptions, findings: &Findings, dir: Option<&Path>) -> anyhow::Result<()> {
     let results = findings.report();
     let markdown = format!("{load}\n\n{}", results.to_markdown());

@@ -29,7 +29,7 @@ pub(super) fn random_clock_step(random: &mut Random) -> i64 {
     if random.chance(50) { step } else { -step }
 }
 
-/// The faults that can run in the background. Variant names appear in the output.
+/// Variant names appear in the output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum BackgroundFault {
     SlowLink,
@@ -40,7 +40,6 @@ enum BackgroundFault {
 impl BackgroundFault {
     const ALL: [Self; 3] = [Self::SlowLink, Self::SlowSync, Self::WrongClock];
 
-    /// The equivalent standalone fault.
     const fn kind(self) -> FaultKind {
         match self {
             Self::SlowLink => FaultKind::SlowLink,
@@ -58,7 +57,7 @@ impl BackgroundFault {
     }
 }
 
-/// An active background fault. A slow disk ends on drop; links and clocks are reset after every fault.
+/// A slow disk ends on drop; links and clocks are reset after every fault.
 #[derive(Debug)]
 pub struct ActiveBackgroundFault {
     fault: BackgroundFault,

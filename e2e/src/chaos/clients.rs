@@ -14,7 +14,6 @@ use super::random::Random;
 use super::requests::{self, KnownVersion, RequestResult};
 use crate::harness::http::Connection;
 
-/// Number of keys in use at a time.
 const KEYS: usize = 4;
 /// Operations after which clients move to new keys, which keeps each key's history short enough for the linearizability
 /// search.
@@ -25,10 +24,8 @@ const REQUEST_TIMEOUTS: [Duration; 2] = [Duration::from_secs(2), Duration::from_
 /// Retries of a write, each on the next node; together they outlast a leader election.
 const MAX_RETRIES: usize = 30;
 const RETRY_DELAY: Duration = Duration::from_millis(200);
-/// Maximum delay between two operations of a client.
 const MAX_DELAY_MS: u64 = 30;
 
-/// Handle to the running clients.
 pub struct Clients {
     stop: Arc<AtomicBool>,
     tasks: JoinSet<()>,
@@ -47,7 +44,6 @@ struct Client {
 }
 
 impl Clients {
-    /// Starts `count` clients of `cluster`.
     pub fn start(cluster: &Cluster, count: usize, recorder: &Recorder, random: &Random) -> Self {
         let (stop, sequence) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicU64::new(0)));
         let mut tasks = JoinSet::new();

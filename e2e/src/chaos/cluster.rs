@@ -37,14 +37,13 @@ const FAKETIME_ENV: [(&str, &str); 3] = [
 /// Per node, the number of starts plus stops; odd while the node is running.
 pub type StartCounters = Arc<Vec<AtomicU32>>;
 
-/// The nodes of a chaos run, with their network and volumes.
 pub struct Cluster {
     fixture: ClusterFixture,
     token_issuer: TokenIssuer,
     pub network: Network,
     nodes: Vec<Node>,
     starts: StartCounters,
-    /// Path of libfaketime, which is preloaded into each node to skew its clock.
+    /// Preloaded into each node to skew its clock.
     faketime_library: PathBuf,
     binary: PathBuf,
     logs: PathBuf,
@@ -99,7 +98,6 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// The indices of all nodes.
     pub fn node_indices(&self) -> std::ops::Range<usize> {
         0..self.nodes.len()
     }
@@ -109,27 +107,23 @@ impl Cluster {
         &self.fixture.api_key
     }
 
-    /// The token issuer for the test users.
     pub fn token_issuer(&self) -> &TokenIssuer {
         &self.token_issuer
     }
 
-    /// `host:port` of each public HTTP port.
     pub fn http_addresses(&self) -> Vec<String> {
         self.nodes.iter().map(|node| node.addresses.http.clone()).collect()
     }
 
-    /// The start counters, which distinguish one incarnation of a node from the next.
+    /// Distinguishes one incarnation of a node from the next.
     pub fn starts(&self) -> StartCounters {
         Arc::clone(&self.starts)
     }
 
-    /// One operator client per node.
     pub fn operator_clients(&self) -> Vec<OperatorClient> {
         self.nodes.iter().map(|node| node.client.clone()).collect()
     }
 
-    /// The directory of the node logs.
     pub fn logs(&self) -> &Path {
         &self.logs
     }
@@ -138,12 +132,10 @@ impl Cluster {
         &self.nodes[node].volume
     }
 
-    /// The node's process; fails if the node is not running.
     pub fn process(&mut self, node: usize) -> anyhow::Result<&mut Process> {
         self.nodes[node].process.as_mut().context("the node does not run")
     }
 
-    /// Starts a stopped node with the data on its volume.
     pub fn start_node(&mut self, node: usize) -> anyhow::Result<()> {
         let tls = self.dir.join(format!("tls-{node}"));
         let Node { addresses, volume, .. } = &self.nodes[node];
@@ -171,7 +163,6 @@ impl Cluster {
         self.dir.join(format!("clock-{node}"))
     }
 
-    /// Kills a node with SIGKILL, if it is running.
     pub fn kill(&mut self, node: usize) {
         if let Some(process) = self.nodes[node].process.take() {
             drop(process);
@@ -191,7 +182,6 @@ impl Cluster {
         Ok(())
     }
 
-    /// Fails if a node has exited unexpectedly.
     pub fn expect_running(&mut self) -> anyhow::Result<()> {
         let mut processes = self.nodes.iter_mut().filter_map(|node| node.process.as_mut());
         processes.try_for_each(Process::expect_running)
@@ -218,7 +208,6 @@ impl Cluster {
         .await
     }
 
-    /// Waits until every node reports that it is ready to serve requests.
     pub async fn wait_ready(&mut self) -> anyhow::Result<()> {
         for node in self.node_indices() {
             let http = self.nodes[node].addresses.http.clone();
@@ -233,7 +222,7 @@ impl Cluster {
     }
 }
 
-/// Finds libfaketime (Debian package `faketime`) in the multiarch directory under `/usr/lib`.
+/// libfaketime comes from the Debian package `faketime`.
 fn find_faketime_library() -> anyhow::Result<PathBuf> {
     let entries = std::fs::read_dir("/usr/lib").context("list /usr/lib")?;
     let libraries = entries.filter_map(|entry| Some(entry.ok()?.path().join("faketime/libfaketimeMT.so.1")));

@@ -53,38 +53,31 @@ pub enum FaultKind {
     ClockStep,
 }
 
-/// How often a fault kind was injected, and how often that had an observable effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FaultCount {
-    /// Number of injections.
     pub done: usize,
     /// Number of injections with an observable effect.
     pub effective: usize,
 }
 
-/// Injection counts for each fault kind of a run.
 #[derive(Clone, Debug, Default)]
 pub struct FaultTally(BTreeMap<FaultKind, FaultCount>);
 
 impl FaultTally {
-    /// Creates a tally with zero counts for `kinds`.
     pub fn new(kinds: &[FaultKind]) -> Self {
         Self(kinds.iter().map(|kind| (*kind, FaultCount::default())).collect())
     }
 
-    /// Records one injection of `kind`.
     pub fn record(&mut self, kind: FaultKind, is_effective: bool) {
         let count = self.0.entry(kind).or_default();
         count.done += 1;
         count.effective += usize::from(is_effective);
     }
 
-    /// The fault kinds of the run.
     pub fn kinds(&self) -> impl Iterator<Item = FaultKind> {
         self.0.keys().copied()
     }
 
-    /// Total number of injections.
     pub fn total_injections(&self) -> usize {
         self.0.values().map(|count| count.done).sum()
     }

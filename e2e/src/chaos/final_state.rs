@@ -38,7 +38,6 @@ pub async fn read(
     Ok((final_state, violations))
 }
 
-/// Fetches the audit export as lines.
 async fn fetch_audit_export(address: &str, api_key: &str) -> anyhow::Result<Vec<String>> {
     let path = "/api/v1/audit?consistency=linearizable";
     let mut stream = requests::open_stream(address, api_key, path, "accept: application/x-ndjson\r\n").await?;
@@ -131,7 +130,7 @@ fn compare(audited: &Digests, stored: &Digests) -> Vec<Violation> {
         .collect()
 }
 
-/// Fetches the versions of one key, oldest first.
+/// Oldest version first.
 async fn fetch_history(address: &str, api_key: &str, key: &str) -> anyhow::Result<(Vec<StoredVersion>, Digests)> {
     let (mut changes, mut digests, mut cursor) = (Vec::new(), Digests::new(), String::new());
     loop {

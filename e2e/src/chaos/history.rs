@@ -13,20 +13,16 @@ pub enum Action {
     Put(String, Option<u64>),
     /// Deletes the key; if a version is given, only while that version is live.
     Delete(Option<u64>),
-    /// Read with `consistency=linearizable`.
     Read,
-    /// Reads the node's local state, which may be stale.
     ReadStale,
 }
 
-/// The live version of a key and its value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LiveVersion {
     pub version: u64,
     pub value: String,
 }
 
-/// The result of an operation, as the client saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The write created `version` at log index `index`.
@@ -48,10 +44,8 @@ pub enum Outcome {
     Unknown(String),
 }
 
-/// One client operation, including its retries.
 #[derive(Clone, Debug)]
 pub struct Operation {
-    /// Index of the client.
     pub client: usize,
     /// Index of the target node, and its start counter, which identifies the node's incarnation.
     pub node: (usize, u32),
@@ -73,7 +67,6 @@ impl Action {
 }
 
 impl Operation {
-    /// The value that a `Put` writes.
     pub fn value(&self) -> Option<&str> {
         match &self.action {
             Action::Put(value, _) => Some(value),
@@ -86,17 +79,14 @@ impl Operation {
         self.completed < other.invoked
     }
 
-    /// The operation's latency.
     pub fn latency(&self) -> Duration {
         self.completed.saturating_sub(self.invoked)
     }
 
-    /// Whether the outcome is unknown.
     pub fn is_unknown(&self) -> bool {
         matches!(self.outcome, Outcome::Unknown(_))
     }
 
-    /// Whether the operation overlaps the interval `from..=to`.
     pub fn overlaps(&self, (from, to): (Duration, Duration)) -> bool {
         self.invoked <= to && self.completed >= from
     }
@@ -127,7 +117,6 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// Starts an empty history; times are measured from now.
     pub fn start() -> Self {
         Self {
             started: Instant::now(),
@@ -135,7 +124,6 @@ impl Recorder {
         }
     }
 
-    /// Time since the history began.
     pub fn now(&self) -> Duration {
         self.started.elapsed()
     }
@@ -144,12 +132,10 @@ impl Recorder {
         self.lock().push(operation);
     }
 
-    /// A copy of the operations recorded so far.
     pub fn operations(&self) -> Vec<Operation> {
         self.lock().clone()
     }
 
-    /// Counts the recorded operations that satisfy `predicate`.
     pub fn count(&self, predicate: impl Fn(&Operation) -> bool) -> usize {
         self.lock()
             .iter()

@@ -17,7 +17,6 @@ use super::requests;
 use super::tracer::Tracer;
 pub use crate::compat::chaos_injector::*;
 
-/// How long to wait for an ongoing fault to show its effect.
 const EFFECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// A slower response counts as delayed by the fault.
 const SLOW_RESPONSE_THRESHOLD: Duration = Duration::from_millis(700);
@@ -29,17 +28,12 @@ pub struct FaultInjector<'c> {
     pub cluster: &'c mut Cluster,
     /// The clients' history, in which the effects of faults show up.
     pub recorder: Recorder,
-    /// Detects leader changes.
     pub monitor: &'c Monitor,
-    /// Chooses target nodes and durations.
     pub random: Random,
     /// Whether a background fault may be active during another fault.
     pub in_pairs: bool,
-    /// Injection counts so far.
     pub tally: FaultTally,
-    /// Start and end of each injected fault.
     pub spans: Vec<FaultSpan>,
-    /// Violations detected while injecting faults.
     pub violations: Vec<Violation>,
     /// Prints a progress line.
     pub say: fn(&str),
@@ -179,7 +173,7 @@ impl FaultInjector<'_> {
         }
     }
 
-    /// Waits for `evidence`; returns `false` if it does not appear within `timeout`.
+    /// Returns `false` on timeout.
     async fn wait_for_evidence(&self, evidence: &Evidence, timeout: Duration) -> bool {
         let deadline = Instant::now() + timeout;
         while Instant::now() < deadline {
@@ -191,7 +185,6 @@ impl FaultInjector<'_> {
         self.has_observed(evidence)
     }
 
-    /// Keeps the fault active for a random extra time of up to 1.5 s.
     async fn prolong_fault(&mut self) {
         let millis = self.random.below(1_500);
         tokio::time::sleep(Duration::from_millis(millis)).await;
@@ -373,7 +366,6 @@ impl FaultInjector<'_> {
             >= MIN_CLOCK_STEP_SECS / 2)
     }
 
-    /// Restores all links and clocks.
     fn clear_faults(&self) -> anyhow::Result<()> {
         self.cluster.network.heal()?;
         self.cluster
@@ -381,7 +373,6 @@ impl FaultInjector<'_> {
             .try_for_each(|node| self.cluster.set_clock(node, 0))
     }
 
-    /// Clears all faults and waits until the cluster is ready again.
     pub async fn heal(&mut self) -> anyhow::Result<()> {
         self.clear_faults()?;
         self.cluster.wait_ready().await

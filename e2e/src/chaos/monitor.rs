@@ -22,7 +22,6 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Starts polling the nodes of `cluster`.
     pub fn start(cluster: &Cluster) -> Self {
         let terms: Arc<Mutex<BTreeSet<u64>>> = Arc::default();
         let mut tasks = JoinSet::new();

@@ -17,17 +17,14 @@ pub struct Network {
     nodes: usize,
 }
 
-/// How a partition blocks packets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PartitionMode {
-    /// Packets are dropped silently.
     Drop,
-    /// Packets are answered with a TCP reset.
     Reset,
 }
 
 impl Network {
-    /// Creates the bridge, and a namespace and veth pair per node. Must be called inside the sandbox.
+    /// Must be called inside the sandbox.
     pub fn create(nodes: usize) -> anyhow::Result<Self> {
         // Namespace names are files in `/run/netns`; a private tmpfs avoids collisions with other sandboxes.
         std::fs::create_dir_all("/run/netns").context("create /run/netns")?;
@@ -50,7 +47,7 @@ impl Network {
         Ok(Self { nodes })
     }
 
-    /// Wraps `command` so that it runs in the network namespace of `node`.
+    /// Runs `command` in the network namespace of `node`.
     pub fn wrap_command(node: usize, command: &Command) -> Command {
         // `nsenter` execs the command, so the PID stays the same. Unlike `ip netns exec`, it copies no mounts.
         let mut nsenter = Command::new("nsenter");
@@ -135,7 +132,6 @@ impl Network {
     }
 }
 
-/// The IP address of a node.
 pub fn node_ip(node: usize) -> String {
     format!("10.77.0.{}", node + 1)
 }

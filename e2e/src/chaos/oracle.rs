@@ -54,12 +54,9 @@ pub enum ViolationKind {
     SurvivedFailedSync,
 }
 
-/// A violated guarantee with its evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The guarantee that was violated.
     pub broken: ViolationKind,
-    /// The operations or state that show the violation, as text.
     pub evidence: String,
 }
 
@@ -76,7 +73,6 @@ impl fmt::Display for Violation {
     }
 }
 
-/// One version of a key in the cluster's final state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredVersion {
     pub version: u64,
@@ -89,7 +85,6 @@ pub struct StoredVersion {
 /// The cluster's final state: the versions of each key, oldest first.
 pub type FinalState = BTreeMap<String, Vec<StoredVersion>>;
 
-/// The result of checking a history.
 #[derive(Clone, Debug, Default)]
 pub struct CheckResult {
     pub violations: Vec<Violation>,
@@ -99,7 +94,6 @@ pub struct CheckResult {
     pub undecided: usize,
 }
 
-/// Checks `operations` against the cluster's final state.
 pub fn check_history(operations: &[Operation], final_state: &FinalState) -> CheckResult {
     let mut result = CheckResult::default();
     let keys = group_by_key(operations);

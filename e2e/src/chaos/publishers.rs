@@ -16,7 +16,6 @@ use super::requests;
 use crate::harness::http::{Connection, post};
 use crate::harness::people::TokenIssuer;
 
-/// The config namespace that holds the publishers' keys.
 pub const NAMESPACE: &str = "/governed";
 /// Every user may submit and approve; a request needs two approvals from other users.
 const USERS: [&str; 4] = ["ada", "ben", "cyd", "dan"];
@@ -25,10 +24,8 @@ const REQUIRED_APPROVALS: u8 = 2;
 const CONCURRENT_REQUESTS: usize = 2;
 const KEYS: usize = 3;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
-/// Maximum delay between two publish requests.
 const MAX_DELAY_MS: u64 = 300;
 
-/// Handle to the running publishers.
 pub struct Publishers {
     stop: Arc<AtomicBool>,
     tasks: JoinSet<BTreeSet<String>>,

@@ -1,6 +1,5 @@
 //! A seeded, reproducible random number generator (`SplitMix64`).
 
-/// A `SplitMix64` generator.
 #[derive(Clone, Debug)]
 pub struct Random(u64);
 
@@ -18,18 +17,17 @@ impl Random {
         branch
     }
 
-    /// Returns a number in `0..bound`; `bound` must not be 0.
+    /// `bound` is exclusive and must not be 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         self.next() % bound
     }
 
-    /// Returns an index in `0..count`; `count` must not be 0.
+    /// `count` is exclusive and must not be 0.
     pub fn index(&mut self, count: usize) -> usize {
         let bound = u64::try_from(count).unwrap_or(u64::MAX);
         usize::try_from(self.below(bound)).unwrap_or(0)
     }
 
-    /// Returns `true` with a probability of `percent`%.
     pub fn chance(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }

@@ -6,7 +6,6 @@ use super::cluster::{Cluster, eventually};
 use super::oracle::{Violation, ViolationKind};
 use crate::harness::http;
 
-/// The observable state of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replica {
     /// Number of audit events, and hash of the last.
@@ -65,7 +64,6 @@ async fn read_replica(address: &str, api_key: &str, index: u64) -> anyhow::Resul
     Ok((Replica { head, pages }, is_chain_valid))
 }
 
-/// Reports each node whose state differs from that of node 0.
 fn compare(replicas: &[Replica]) -> Vec<Violation> {
     let first = replicas.first();
     let others = replicas.iter().enumerate().skip(1);

@@ -22,8 +22,7 @@ pub struct KnownVersion {
 /// The outcome of a request, and the live version if the response reveals it.
 pub type RequestResult = (Outcome, Option<KnownVersion>);
 
-/// Sends `request` on `connection`, first connecting to `address` if needed. `timeout` applies to each of the two
-/// steps.
+/// Connects first if needed. `timeout` applies to connecting and to sending separately.
 pub async fn send(
     connection: &mut Option<Connection>,
     address: &str,
@@ -60,8 +59,7 @@ pub async fn send(
     }
 }
 
-/// Encodes `action` on `key` as an HTTP request. `known` sets `If-Match`; `name` is the idempotency key of a retryable
-/// write.
+/// `known` sets `If-Match`; `name` is the idempotency key of a retryable write.
 pub fn format_request(
     action: &Action,
     key: &str,
@@ -148,7 +146,6 @@ fn problem_type(problem: &Value) -> String {
     kind.rsplit('/').next().unwrap_or_default().to_owned()
 }
 
-/// Posts `body` to `path` on the node at `address` and returns the status code.
 pub async fn post(address: &str, api_key: &str, path: &str, body: &str) -> anyhow::Result<u16> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;
@@ -160,7 +157,7 @@ pub async fn post(address: &str, api_key: &str, path: &str, body: &str) -> anyho
     response.with_context(|| format!("{path}: no answer in time"))?
 }
 
-/// Returns the clock offset of the node at `address` in seconds, from its `Date` header.
+/// In seconds, from the node's `Date` header.
 pub async fn clock_offset(address: &str) -> anyhow::Result<i64> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;

@@ -24,16 +24,12 @@ use super::{final_state, replicas};
 const MAX_EXTRA_ROUNDS: usize = 4;
 const MAX_PRINTED_VIOLATIONS: usize = 20;
 
-/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// Reproduces the same faults and operations, as far as timing allows.
     pub seed: u64,
-    /// Number of nodes, such as 3 or 5.
     pub nodes: usize,
-    /// Number of clients that read and write.
     pub clients: usize,
-    /// The fault kinds to inject.
     pub kinds: Vec<FaultKind>,
     /// Minimum duration of fault injection.
     pub duration: Duration,
@@ -49,7 +45,6 @@ pub struct Plan {
     pub say: fn(&str),
 }
 
-/// The statistics and violations of a run.
 #[derive(Clone, Debug)]
 pub struct Report {
     seed: u64,
@@ -227,13 +222,11 @@ impl Report {
         Ok(())
     }
 
-    /// The set of violated guarantees.
     pub fn violation_kinds(&self) -> BTreeSet<ViolationKind> {
         let violations = self.check_result.violations.iter();
         violations.map(|violation| violation.broken).collect()
     }
 
-    /// Counts the failed operations by reason.
     fn failure_reasons(&self) -> BTreeMap<&str, usize> {
         let mut reasons = BTreeMap::new();
         for operation in &self.operations {

@@ -26,10 +26,8 @@ const REQUIRED_BINARIES: [(&str, &str); 14] = [
     ("setpriv", "util-linux"),
     ("faketime", "faketime"),
 ];
-/// Environment variable that is set inside the sandbox.
 const INSIDE_ENV_VAR: &str = "CONFMAN_CHAOS_INSIDE";
 
-/// Whether this process runs inside the sandbox.
 pub fn is_inside() -> bool {
     std::env::var_os(INSIDE_ENV_VAR).is_some()
 }
@@ -69,7 +67,6 @@ async fn kill_sandbox(child: &mut Child) -> anyhow::Result<ExitStatus> {
     child.wait().await.context("wait for the room")
 }
 
-/// `PATH`, extended with the `sbin` directories.
 fn search_path() -> anyhow::Result<OsString> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let sbin_dirs = ["/usr/sbin", "/sbin"].map(PathBuf::from);
@@ -108,7 +105,6 @@ pub(crate) fn run<'a>(program: &str, arguments: impl IntoIterator<Item = &'a str
     run_command(&mut command)
 }
 
-/// Like `run`, for a prepared `Command`.
 pub(crate) fn run_command(command: &mut Command) -> anyhow::Result<String> {
     let program = command.get_program().display().to_string();
     let output = command.stdin(Stdio::null()).output();

@@ -8,7 +8,6 @@ use anyhow::Context as _;
 
 use crate::harness::processes::Process;
 
-/// The system calls that make a write durable.
 const SYNC_SYSCALLS: &str = "fsync,fdatasync";
 
 /// An attached strace process, which detaches on drop.
@@ -18,7 +17,6 @@ pub struct Tracer {
 }
 
 impl Tracer {
-    /// Delays every sync of `process` by `by`.
     pub fn delay(process: &Process, by: Duration, dir: &Path) -> anyhow::Result<Self> {
         Self::attach(process, &format!("delay_enter={}", by.as_micros()), dir)
     }
@@ -39,7 +37,6 @@ impl Tracer {
         Ok(Self { process })
     }
 
-    /// Number of syncs delayed or failed so far.
     pub fn injection_count(&self) -> anyhow::Result<usize> {
         let log = std::fs::read_to_string(self.process.log()).context("read what strace says")?;
         let is_injected = |line: &&str| line.contains("(DELAYED)") || line.contains("(INJECTED)");

@@ -27,7 +27,6 @@ pub struct Volume {
 }
 
 impl Volume {
-    /// Creates and mounts the file system `name` under `dir`.
     pub fn create(dir: &Path, name: &str) -> anyhow::Result<Self> {
         let volume = Self {
             image: dir.join(format!("{name}.ext4")),
@@ -50,7 +49,6 @@ impl Volume {
         Ok(volume)
     }
 
-    /// The node's data directory.
     pub fn data_dir(&self) -> PathBuf {
         self.mount_point.join("data")
     }
@@ -78,7 +76,6 @@ impl Volume {
         Ok(())
     }
 
-    /// Fills the volume to the last byte.
     pub fn fill_completely(&self) -> anyhow::Result<()> {
         self.fill()?;
         let ballast = File::options().append(true).open(self.mount_point.join("ballast"));
@@ -89,7 +86,6 @@ impl Volume {
         }
     }
 
-    /// Frees the space again by removing the ballast file.
     pub fn free_space(&self) -> anyhow::Result<()> {
         std::fs::remove_file(self.mount_point.join("ballast")).context("remove what takes the room")
     }

@@ -19,12 +19,10 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// test.
 const MAX_CONNECTION_MS: u64 = 5_000;
 
-/// The events that one watcher received.
 #[derive(Clone, Debug, Default)]
 pub struct ReceivedEvents {
     /// The log index at which the watch started; only later changes are expected. `None` until the stream is ready.
     pub since: Option<u64>,
-    /// ID of the last event, for `Last-Event-ID`.
     last_id: Option<String>,
     /// Log index, key and version of each change.
     pub changes: Vec<(u64, String, u64)>,
@@ -34,7 +32,7 @@ pub struct ReceivedEvents {
     pub resumed: usize,
 }
 
-/// Handle to the running watchers, which stop on drop.
+/// The watchers stop on drop.
 pub struct Watchers {
     received: Vec<Arc<Mutex<ReceivedEvents>>>,
     _tasks: JoinSet<()>,
@@ -75,7 +73,6 @@ impl Watchers {
         Ok(watchers)
     }
 
-    /// The events that each watcher has received so far.
     pub fn received(&self) -> Vec<ReceivedEvents> {
         self.received.iter().map(|events| lock(events).clone()).collect()
     }
@@ -107,7 +104,6 @@ impl Watcher {
         }
     }
 
-    /// Reads events from one connection until it fails.
     async fn listen(&self) -> anyhow::Result<()> {
         let last_id = lock(&self.received).last_id.clone();
         let resume = last_id.map_or(String::new(), |id| format!("last-event-id: {id}\r\n"));
@@ -162,7 +158,6 @@ impl ReceivedEvents {
     }
 }
 
-/// Checks the events that a watcher received against the changes in the final state.
 pub fn check(events: &ReceivedEvents, final_state: &FinalState) -> Vec<Violation> {
     let complaints = events
         .complaints

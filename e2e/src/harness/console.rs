@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// Without a terminal, a progress line is printed this often during a wait.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
-/// Longer lines of command output are truncated.
 const MAX_OUTPUT_WIDTH: usize = 160;
 /// Progress lines are truncated to this width, because they must not wrap.
 const MAX_PROGRESS_WIDTH: usize = 74;
@@ -35,12 +34,10 @@ impl Default for Console {
 }
 
 impl Console {
-    /// Prints a heading above the steps.
     pub fn title(&self, text: &str) {
         print_line(&format!("\n{}", self.paint("1", text)));
     }
 
-    /// Prints the header of step `number` of `total`.
     pub fn step(&self, number: usize, total: usize, title: &str) {
         let elapsed = format_duration(self.started.elapsed());
         print_line(&format!(
@@ -55,12 +52,10 @@ impl Console {
         print_line(&format!("  {}", self.paint("2", text)));
     }
 
-    /// Prints a command that is about to run, as a user would type it.
     pub fn command(&self, text: &str) {
         print_line(&format!("  {} {text}", self.paint("1", "$")));
     }
 
-    /// Prints a command's output, truncating long lines.
     pub fn output(&self, text: &str) {
         for full_line in text.trim_end().lines() {
             let truncated: String = full_line.chars().take(MAX_OUTPUT_WIDTH).collect();
@@ -79,7 +74,6 @@ impl Console {
         }
     }
 
-    /// Prints the step's result and duration.
     pub fn done(&self, text: &str, elapsed: Duration) {
         print_line(&format!(
             "  {} {text}  ({})",
@@ -88,12 +82,10 @@ impl Console {
         ));
     }
 
-    /// Prints that the step failed.
     pub fn failed(&self, text: &str) {
         print_line(&format!("  {} {text}", self.paint("1;31", "FAILED")));
     }
 
-    /// Prints plain text under the step.
     pub fn note(&self, text: &str) {
         for note_line in text.lines() {
             print_line(&format!("  {note_line}"));
@@ -143,7 +135,6 @@ impl Console {
         }
     }
 
-    /// Whether child processes may use colours.
     pub fn has_colour(&self) -> bool {
         self.colour
     }
@@ -157,17 +148,14 @@ impl Console {
     }
 }
 
-/// The result of polling a condition once.
 #[derive(Debug)]
 pub enum PollResult<T> {
-    /// The condition is met.
     Found(T),
     /// The condition is not met yet; holds the current status for display.
     NotYet(String),
 }
 
 impl<T> PollResult<T> {
-    /// Maps the value of `Found`.
     pub fn map<U>(self, change: impl FnOnce(T) -> U) -> PollResult<U> {
         match self {
             Self::Found(found) => PollResult::Found(change(found)),

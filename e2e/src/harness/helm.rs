@@ -10,12 +10,11 @@ use crate::harness::console::Console;
 use crate::harness::kubectl::{Kubectl, shell_quote};
 use crate::harness::repository_root;
 
-/// Path of the CRD chart, relative to the repository root.
+/// Relative to the repository root.
 pub const CRDS_CHART: &str = "charts/confman-crds";
-/// Path of the chart of the operator and admission, relative to the repository root.
+/// The chart of the operator and admission, relative to the repository root.
 pub const CONFMAN_CHART: &str = "charts/confman";
 
-/// A Helm CLI bound to one Kubernetes cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Helm {
     /// `None` uses Helm's default kubeconfig.
@@ -23,7 +22,6 @@ pub struct Helm {
 }
 
 impl Helm {
-    /// Targets the same cluster as `kubectl`.
     pub fn for_kubectl(kubectl: &Kubectl) -> Self {
         Self {
             kubeconfig: kubectl.kubeconfig.clone(),
@@ -40,14 +38,12 @@ impl Helm {
         Ok(printed)
     }
 
-    /// Runs Helm and shows the command, but not its output.
     pub fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<String> {
         let words: Vec<_> = arguments.iter().map(|argument| shell_quote(argument)).collect();
         console.command(&format!("helm {}", words.join(" ")));
         self.run_silently(arguments)
     }
 
-    /// Runs a command without showing it.
     pub fn run_silently(&self, arguments: &[&str]) -> anyhow::Result<String> {
         let mut command = Command::new(repository_root().join("e2e/scripts/helm"));
         command

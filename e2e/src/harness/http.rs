@@ -8,7 +8,6 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpSocket, TcpStream};
 
-/// Connects to `host:port` with `TCP_NODELAY` set.
 pub async fn connect(address: &str) -> anyhow::Result<TcpStream> {
     let stream = TcpStream::connect(address)
         .await
@@ -26,7 +25,6 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Connects to `host:port`.
     pub async fn open(address: &str) -> anyhow::Result<Self> {
         connect(address).await.map(Self::from_stream)
     }
@@ -52,7 +50,6 @@ impl Connection {
         }
     }
 
-    /// Sends a raw request and returns the response's status and body.
     pub async fn send(&mut self, request: &[u8]) -> anyhow::Result<(u16, &[u8])> {
         let status = self.send_for_status(request).await?;
         anyhow::ensure!(
@@ -96,7 +93,7 @@ impl Connection {
     }
 }
 
-/// Formats a `POST` request with the JSON `body`; `credential` is a complete header line.
+/// `credential` is a complete header line.
 pub(crate) fn post(path: &str, credential: &str, body: &impl ToString) -> String {
     let body = body.to_string();
     let length = body.len();
@@ -106,7 +103,7 @@ pub(crate) fn post(path: &str, credential: &str, body: &impl ToString) -> String
     )
 }
 
-/// Fetches `path` from the node at `address` as JSON; fails unless the status is 200.
+/// Fails unless the status is 200.
 pub async fn get(address: &str, api_key: &str, path: &str) -> anyhow::Result<Value> {
     let exchange = async {
         let mut connection = Connection::open(address).await?;

@@ -9,12 +9,10 @@ use sha2::{Digest as _, Sha256};
 pub use crate::compat::harness_images::*;
 use crate::harness::repository_root;
 
-/// A container image that the demo runs.
 #[derive(Clone, Copy, Debug)]
 pub struct Image {
     /// Name of the binary in the image.
     pub program: &'static str,
-    /// The image reference in the manifests.
     pub reference: &'static str,
     /// The environment variable that gives the reference to use with `CLUSTER=current`.
     pub variable: &'static str,

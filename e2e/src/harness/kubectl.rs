@@ -21,23 +21,18 @@ pub enum Identity {
     Impersonation,
 }
 
-/// A `kubectl` bound to one Kubernetes cluster.
 #[derive(Clone, Debug)]
 pub struct Kubectl {
-    /// Path of the `kubectl` binary.
     pub program: PathBuf,
     /// `None` uses the default kubeconfig.
     pub kubeconfig: Option<PathBuf>,
     pub identity: Identity,
-    /// Additional environment variables.
     pub variables: Vec<(&'static str, String)>,
 }
 
 /// The subcommand of our plugin. `kubectl` accepts flags for a plugin only after this word.
 const PLUGIN: &str = "confman";
-/// The escape sequence that erases the current terminal line.
 const ERASE_LINE: &str = "\u{1b}[K";
-/// The end of the plugin's confirmation prompt.
 const PROMPT_SUFFIX: &str = "[y/N] ";
 /// More prompts than any one shell snippet shows.
 const MAX_PROMPTS: usize = 8;
@@ -79,7 +74,6 @@ impl Kubectl {
         Ok(printed)
     }
 
-    /// Runs a command and shows it, but not its output.
     pub fn run_hiding_output(&self, console: &Console, arguments: &[&str]) -> anyhow::Result<()> {
         console.command(&self.format_command(None, arguments));
         stdout_or_error(&self.execute(None, arguments)?).map(drop)
@@ -132,7 +126,6 @@ impl Kubectl {
         Ok(rejection)
     }
 
-    /// Runs a command without showing it.
     pub fn run_silently(&self, arguments: &[&str]) -> anyhow::Result<String> {
         let output = self.execute(None, arguments)?;
         anyhow::ensure!(
@@ -144,7 +137,6 @@ impl Kubectl {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
-    /// Fetches an object as JSON; `None` if it does not exist.
     pub fn get(&self, namespace: &str, kind: &str, name: &str) -> anyhow::Result<Option<Value>> {
         let printed = self.run_silently(&["-n", namespace, "get", kind, name, "--ignore-not-found", "-o", "json"])?;
         if printed.trim().is_empty() {
@@ -155,7 +147,6 @@ impl Kubectl {
             .context("read what kubectl printed")
     }
 
-    /// Polls the object until `check` returns `Found`.
     pub fn wait_for<T>(
         &self,
         console: &Console,
@@ -178,7 +169,7 @@ impl Kubectl {
         format!("kubectl {}", words.join(" "))
     }
 
-    /// Builds the command for the caller to run; its working directory is the repository root.
+    /// The working directory is the repository root.
     pub fn command(&self, user: Option<&str>, arguments: &[&str]) -> Command {
         let mut command = self.with_environment(Command::new(&self.program));
         command
@@ -219,14 +210,12 @@ impl Kubectl {
     }
 }
 
-/// Returns the command's stdout, or its stderr as an error if it failed.
 fn stdout_or_error(output: &Output) -> anyhow::Result<String> {
     let stderr = String::from_utf8_lossy(&output.stderr);
     anyhow::ensure!(output.status.success(), "{}", stderr.trim());
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Quotes `argument` for a shell, if necessary.
 pub(crate) fn shell_quote(argument: &str) -> String {
     let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_=./:,@".contains(letter);
     if !argument.is_empty() && argument.chars().all(plain) {
@@ -241,7 +230,6 @@ pub fn text_at<'a>(object: &'a Value, pointer: &str) -> &'a str {
     object.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// Returns the status condition of type `kind`.
 pub fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     let conditions = object.pointer("/status/conditions")?.as_array()?;
     conditions.iter().find(|condition| text_at(condition, "/type") == kind)

@@ -14,11 +14,8 @@ use crate::harness::console::{Console, format_duration};
 use crate::harness::kubectl::{Identity, Kubectl};
 use crate::harness::repository_root;
 
-/// Kubernetes namespace of the operator.
 pub const SYSTEM_NAMESPACE: &str = "confman-system";
-/// Kubernetes namespace of the samples.
 pub const NAMESPACE: &str = "confman-demo";
-/// The manifest of everything that is installed once per Kubernetes cluster.
 pub const INSTALL_MANIFEST: &str = "manifests/install.yaml";
 /// Label on the operator's Kubernetes namespace that names the demo run that created it.
 const OWNER_LABEL: &str = "confman.io/story";
@@ -28,7 +25,6 @@ const OWNER_LABEL: &str = "confman.io/story";
 pub enum Origin {
     /// Started from `e2e/kube`, on this machine, as root.
     Local,
-    /// A kind cluster, in Docker.
     Kind,
     /// The current context of the kubeconfig. The cluster itself is neither started nor removed.
     Current,
@@ -46,7 +42,6 @@ impl Origin {
     }
 }
 
-/// A handle to a Kubernetes cluster.
 #[derive(Clone, Debug)]
 pub struct Kubernetes {
     pub origin: Origin,
@@ -72,7 +67,7 @@ impl Kubernetes {
         result.and(teardown)
     }
 
-    /// Starts the cluster if necessary; idempotent.
+    /// Idempotent.
     pub fn up(console: &Console, origin: Origin, name: &str) -> anyhow::Result<Self> {
         let started = Instant::now();
         let kubernetes = Self::new(origin, name)?;
@@ -108,7 +103,7 @@ impl Kubernetes {
         Ok(kubernetes)
     }
 
-    /// Returns a handle to the cluster without starting it.
+    /// Does not start the cluster.
     pub fn new(origin: Origin, name: &str) -> anyhow::Result<Self> {
         let impersonating = |kubeconfig| Kubectl {
             program: PathBuf::from("kubectl"),
@@ -210,7 +205,7 @@ impl Kubernetes {
         Ok(true)
     }
 
-    /// A directory for this cluster's files, which is removed with the cluster.
+    /// Removed with the cluster.
     pub fn dir(&self) -> anyhow::Result<PathBuf> {
         demo_dir(self.origin, &self.name)
     }
@@ -291,7 +286,6 @@ fn demo_dir(origin: Origin, name: &str) -> anyhow::Result<PathBuf> {
     Ok(dir)
 }
 
-/// The directory for builds and local clusters.
 pub(crate) fn cache_dir() -> anyhow::Result<PathBuf> {
     let home = std::env::var_os("HOME").context("HOME is not set")?;
     Ok(PathBuf::from(home).join(".cache/confman"))

@@ -21,10 +21,8 @@ const START_TIMEOUT: Duration = Duration::from_mins(1);
 const OPERATOR_CLIENT_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Configuration of a local cluster.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Path of the `confman-node` binary.
     pub program: PathBuf,
     /// Directory for data, certificates and logs; created if missing, and never removed by the harness.
     pub folder: PathBuf,
@@ -35,7 +33,6 @@ pub struct Options {
 }
 
 impl Options {
-    /// Options for `nodes` nodes of this build under `dir`, with API key authentication only.
     pub fn new(dir: &Path, nodes: usize) -> anyhow::Result<Self> {
         Ok(Self {
             program: workspace_binary("confman-node")?,
@@ -50,7 +47,7 @@ impl Options {
 #[derive(Debug)]
 pub struct LocalNodes {
     nodes: Vec<Process>,
-    /// The command that started each node, for restarts.
+    /// Kept for restarts.
     commands: Vec<Command>,
     dir: PathBuf,
     /// `127.0.0.1:port` of each node's public HTTP port.
@@ -62,7 +59,6 @@ pub struct LocalNodes {
 }
 
 impl LocalNodes {
-    /// Starts the nodes, bootstraps them and waits for a leader.
     pub async fn start(options: &Options) -> anyhow::Result<Self> {
         let fixture = ClusterFixture::create(&options.folder)?;
         let ports = free_ports(options.nodes * 4)?;
@@ -92,7 +88,7 @@ impl LocalNodes {
         Ok(started)
     }
 
-    /// Fails if a node has exited; the error includes the tail of its log.
+    /// The error includes the tail of the exited node's log.
     pub fn expect_running(&mut self) -> anyhow::Result<()> {
         self.nodes.iter_mut().try_for_each(Process::expect_running)
     }

@@ -16,9 +16,7 @@ const TOKEN_TTL_SECS: i64 = 24 * 60 * 60;
 /// Tokens are backdated by this much, so that a node whose clock is behind accepts them.
 const TOKEN_BACKDATE_SECS: i64 = 3 * 60 * 60;
 
-/// The user who submits changes.
 pub const AUTHOR: &str = "author";
-/// The user who approves changes.
 pub const REVIEWER: &str = "reviewer";
 
 /// A fake OIDC issuer that signs tokens for the test users.
@@ -30,7 +28,6 @@ impl TokenIssuer {
     /// The realm of all test users.
     pub const REALM: &str = "bench";
 
-    /// Creates an issuer with a new random signing key.
     pub fn new() -> Self {
         let seed: [u8; 32] = Sha256::digest(uuid::Uuid::new_v4().as_bytes()).into();
         Self {
@@ -56,7 +53,6 @@ impl TokenIssuer {
         })
     }
 
-    /// Issues a token for the user `name`.
     pub fn token(&self, name: &str) -> String {
         let now = jiff::Timestamp::now().as_second();
         let claims = json!({

@@ -9,7 +9,7 @@ use crate::harness::kubernetes::cache_dir;
 
 const BINARY: &str = "usr/bin/prometheus";
 
-/// Returns the path of the binary. The first call downloads the package.
+/// The first call downloads the package.
 pub(crate) fn binary() -> anyhow::Result<PathBuf> {
     let tools = cache_dir()?.join("tools");
     let binary = tools.join("prometheus/prometheus");

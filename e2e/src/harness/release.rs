@@ -11,14 +11,13 @@ use crate::harness::repository_root;
 /// A past release: one line of `e2e/testdata/releases.txt`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Release {
-    /// For example `0.2.0`.
     pub version: &'static str,
     /// The highest cluster version that the release supports.
     pub cluster_version: u16,
 }
 
 impl Release {
-    /// Every release, oldest first.
+    /// Oldest first.
     pub fn all() -> anyhow::Result<Vec<Self>> {
         let parse = |line: &'static str| {
             let (version, rest) = line.split_once(' ')?;
@@ -34,7 +33,6 @@ impl Release {
             .collect()
     }
 
-    /// The release whose binaries are in `directory`.
     pub fn of_binaries(directory: &Path) -> anyhow::Result<Self> {
         let node = directory.join("confman-node");
         let output = Command::new(&node).arg("--version").output();
@@ -44,7 +42,6 @@ impl Release {
         release.with_context(|| format!("{} is not in releases.txt", printed.trim()))
     }
 
-    /// The path of the recorded file `name`.
     pub fn file(self, name: &str) -> PathBuf {
         repository_root().join("e2e/testdata").join(self.version).join(name)
     }

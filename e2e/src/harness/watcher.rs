@@ -21,7 +21,7 @@ struct History {
 /// Object histories by kind and name.
 type Objects = BTreeMap<(&'static str, String), History>;
 
-/// The running watches, which stop on drop.
+/// The watches stop on drop.
 pub(crate) struct Watcher {
     objects: Arc<Mutex<Objects>>,
     processes: Mutex<Vec<Child>>,
@@ -81,7 +81,7 @@ impl Watcher {
             .collect()
     }
 
-    /// Every recorded version of an object, oldest first.
+    /// Oldest first.
     pub(crate) fn history(&self, kind: &'static str, name: &str) -> Vec<Arc<Value>> {
         let objects = lock(&self.objects);
         let history = objects.get(&(kind, name.to_owned()));

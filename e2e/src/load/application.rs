@@ -50,7 +50,6 @@ impl ServiceAccount {
         Ok(account)
     }
 
-    /// The token of pod number `pod`.
     pub(super) fn token(&self, pod: usize) -> anyhow::Result<String> {
         let now = jiff::Timestamp::now().as_second();
         let claims = json!({
@@ -71,7 +70,6 @@ impl ServiceAccount {
     }
 }
 
-/// Formats a `GET` request with a bearer token and additional `headers`.
 pub(super) fn get_request(path: &str, token: &str, headers: &str) -> String {
     format!("GET {path} HTTP/1.1\r\nhost: confman\r\nauthorization: Bearer {token}\r\n{headers}\r\n\r\n")
 }
@@ -89,7 +87,6 @@ pub(super) async fn create_namespaces(nodes: &LocalNodes, paths: &[String]) -> a
     Ok(())
 }
 
-/// Opens a client that writes the keys of `namespace`.
 pub(super) async fn open_writer(nodes: &LocalNodes, namespace: &str, keys: u64) -> anyhow::Result<ConfmanClient> {
     let work = Workload {
         operation: Operation::Put,

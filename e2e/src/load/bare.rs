@@ -26,7 +26,6 @@ pub async fn start(body_bytes: usize, dir: &Path) -> anyhow::Result<(String, Pro
     Ok((address, server))
 }
 
-/// Serves on `127.0.0.1:port` until the process exits.
 pub async fn serve(port: u16, body_bytes: usize) -> anyhow::Result<()> {
     let body: &'static str = super::value(0, body_bytes).leak();
     let listener = TcpListener::bind(("127.0.0.1", port)).await.context("listen")?;

@@ -47,7 +47,6 @@ impl fmt::Display for ChangeSetReport {
     }
 }
 
-/// Starts `nodes` nodes under `dir`, and publishes change sets of each size.
 pub async fn measure(dir: &Path, nodes: usize) -> anyhow::Result<ChangeSetReport> {
     let issuer = TokenIssuer::new();
     let options = Options {

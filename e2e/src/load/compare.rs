@@ -18,7 +18,6 @@ use crate::harness::nodes::{self, LocalNodes};
 use crate::harness::people::{AUTHOR, REVIEWER, TokenIssuer};
 use crate::harness::processes::{MemoryUsage, Process};
 
-/// One benchmark, with its default client counts.
 #[derive(Clone, Copy, Debug)]
 pub enum Task {
     /// A single-key operation, its name in the report, and the client counts.
@@ -29,11 +28,8 @@ pub enum Task {
     Publish(&'static [u16]),
 }
 
-/// Direct writes.
 pub const WRITES: Task = Task::Each(Operation::Put, "put", &[1, 64, 256, 1024]);
-/// Stale reads, served from a node's local state.
 pub const STALE_READS: Task = Task::Each(Operation::GetStale, "get stale", &[64, 256]);
-/// All benchmarks of the comparison.
 pub const TASKS: [Task; 7] = [
     WRITES,
     Task::OverHttp2(Operation::Put, "put", &[1, 64, 256, 1024]),
@@ -44,12 +40,9 @@ pub const TASKS: [Task; 7] = [
     Task::Publish(&[256]),
 ];
 
-/// A system under test.
 #[derive(Clone, Copy, Debug)]
 pub enum System {
-    /// A local Confman cluster.
     Confman,
-    /// A local etcd cluster of the same size.
     Etcd,
     /// An HTTP server that returns a constant.
     Bare,
@@ -64,7 +57,6 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Creates an empty set of results; `progress` prints progress lines.
     pub fn new(progress: fn(&str)) -> Self {
         Self {
             report: Report::default(),
@@ -117,7 +109,6 @@ impl Findings {
         cluster.stop()
     }
 
-    /// Runs `tasks` against running nodes.
     pub async fn measure_confman(
         &mut self,
         load: &LoadOptions,
@@ -238,7 +229,6 @@ impl Findings {
     }
 }
 
-/// The maximum of `kib` over the memory use of `processes`.
 pub fn max_memory_kib(processes: &[Process], kib: impl Fn(MemoryUsage) -> u64) -> u64 {
     processes.iter().map(|process| kib(process.memory())).max().unwrap_or(0)
 }

@@ -12,12 +12,9 @@ use hdrhistogram::Histogram;
 pub use crate::compat::load_drive::*;
 use crate::harness::processes::own_cpu_time;
 
-/// The size and duration of one measurement.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
-    /// Number of concurrent clients.
     pub clients: usize,
-    /// Unmeasured time before the measurement.
     pub warm_up: Duration,
     /// Maximum duration of the measurement.
     pub duration: Duration,
@@ -41,22 +38,18 @@ impl Plan {
     }
 }
 
-/// The results of running one `Plan`.
 #[derive(Clone, Debug)]
 pub struct Measurement {
-    /// Number of operations that succeeded during the measurement.
     pub operations: u64,
     pub failures: u64,
     pub first_failure: Option<String>,
     pub elapsed: Duration,
-    /// Latencies of the successful operations, in microseconds.
     pub latency_us: Histogram<u64>,
     /// CPU time that the driver itself used during the measurement, and that the servers therefore lacked.
     pub driver_processor: Duration,
 }
 
 impl Measurement {
-    /// Successful operations per second.
     pub fn per_second(&self) -> f64 {
         // Counts here are far below 2^52, where a double is exact.
         #[expect(clippy::cast_precision_loss, reason = "operations are bounded far below 2^52")]
@@ -77,7 +70,6 @@ impl Measurement {
     }
 }
 
-/// One benchmark client.
 pub trait Client: Send + 'static {
     /// Runs operation number `sequence` and waits for its response.
     fn call(&mut self, sequence: u64) -> impl Future<Output = anyhow::Result<()>> + Send;

@@ -92,7 +92,6 @@ impl LocalEtcd {
         Ok(())
     }
 
-    /// Creates client number `index`, on one of the shared connections.
     pub fn client(&self, index: usize, work: Workload) -> EtcdClient {
         EtcdClient {
             grpc: Grpc::new(self.channels[index % self.channels.len()].clone()),
@@ -112,7 +111,6 @@ pub fn default_binary() -> PathBuf {
     home.join(".cache/confman/kube/bin/etcd")
 }
 
-/// A benchmark client for etcd.
 #[derive(Debug)]
 pub struct EtcdClient {
     grpc: Grpc<Channel>,
@@ -169,7 +167,6 @@ impl Client for EtcdClient {
     }
 }
 
-/// The used fields of `etcdserverpb.PutRequest`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct PutRequest {
     #[prost(bytes = "bytes", tag = "1")]
@@ -178,11 +175,9 @@ struct PutRequest {
     value: Bytes,
 }
 
-/// `etcdserverpb.PutResponse`; no field is used.
 #[derive(Clone, PartialEq, prost::Message)]
 struct PutResponse {}
 
-/// The used fields of `etcdserverpb.RangeRequest`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct RangeRequest {
     #[prost(bytes = "bytes", tag = "1")]
@@ -193,7 +188,6 @@ struct RangeRequest {
     serializable: bool,
 }
 
-/// The used fields of `etcdserverpb.RangeResponse`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct RangeResponse {
     #[prost(message, repeated, tag = "2")]
@@ -202,7 +196,6 @@ struct RangeResponse {
     count: i64,
 }
 
-/// The used fields of `mvccpb.KeyValue`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct KeyValue {
     #[prost(bytes = "bytes", tag = "5")]

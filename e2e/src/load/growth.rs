@@ -87,7 +87,6 @@ impl Rates {
     }
 }
 
-/// The results for one size.
 #[derive(Clone, Debug)]
 struct Point {
     size: Size,
@@ -113,14 +112,13 @@ struct Series {
 /// A series to measure: file name, title, label function and sizes.
 type SeriesSpec = (&'static str, &'static str, fn(&Size) -> String, Vec<Size>);
 
-/// The results of the scaling benchmarks.
 #[derive(Clone, Debug)]
 pub struct GrowthReport {
     series: Vec<Series>,
     seconds: u64,
 }
 
-/// Measures each size on a new cluster with data under `dir`; `progress` prints progress lines.
+/// Each size runs on a new cluster.
 pub async fn measure(growth: &GrowthOptions, dir: &Path, progress: fn(&str)) -> anyhow::Result<GrowthReport> {
     let nodes = growth.nodes.iter().map(|nodes| Size {
         nodes: *nodes,
@@ -244,7 +242,6 @@ async fn wait_until_idle(processes: &[Process]) {
 }
 
 impl GrowthReport {
-    /// Renders one table per series.
     pub fn to_markdown(&self) -> String {
         let about = format!(
             "{CLIENTS} clients, {} s for each figure; where nothing else is said {} nodes, values of {} bytes, {} keys.\n\

@@ -6,18 +6,13 @@ pub use crate::compat::load_http::*;
 #[doc(hidden)]
 pub use crate::harness::http::{Connection, connect};
 
-/// A benchmark operation on one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
-    /// A direct write.
     Put,
-    /// A read of the node's local state.
     GetStale,
-    /// A read that is confirmed by a quorum.
     GetLinearizable,
 }
 
-/// Generates one client's requests from its credentials and workload.
 #[derive(Clone, Debug)]
 pub struct RequestGenerator {
     pub api_key: String,
@@ -27,7 +22,6 @@ pub struct RequestGenerator {
 }
 
 impl RequestGenerator {
-    /// Creates the generator for `work` on the keys of `namespace`.
     pub fn new(api_key: &str, namespace: &str, work: Workload) -> Self {
         Self {
             api_key: api_key.to_owned(),
@@ -56,7 +50,6 @@ pub struct ConfmanClient {
 }
 
 impl ConfmanClient {
-    /// Connects to the public port of a node.
     pub async fn open(address: &str, calls: RequestGenerator) -> anyhow::Result<Self> {
         Ok(Self {
             connection: Connection::open(address).await?,
@@ -84,7 +77,6 @@ impl Client for ConfmanClient {
     }
 }
 
-/// Fails unless `status` is 2xx.
 pub fn ensure_success(status: u16, body: &[u8]) -> anyhow::Result<()> {
     let text = || String::from_utf8_lossy(body);
     anyhow::ensure!((200..300).contains(&status), "status {status}: {}", text());

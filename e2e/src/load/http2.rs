@@ -12,14 +12,13 @@ use super::http::{RequestGenerator, ensure_success};
 pub use crate::compat::load_http2::*;
 use crate::harness::http::connect;
 
-/// An HTTP/2 connection that many clients share.
 #[derive(Clone, Debug)]
 pub struct SharedConnection {
     sender: SendRequest<Full<Bytes>>,
 }
 
 impl SharedConnection {
-    /// Connects to `host:port`, which must accept HTTP/2 with prior knowledge.
+    /// The server must accept HTTP/2 with prior knowledge.
     pub async fn open(address: &str) -> anyhow::Result<Self> {
         let stream = connect(address).await?;
         let (sender, connection) = handshake(TokioExecutor::new(), TokioIo::new(stream))
@@ -31,7 +30,6 @@ impl SharedConnection {
     }
 }
 
-/// A benchmark client on a shared HTTP/2 connection.
 #[derive(Debug)]
 pub struct Http2Client {
     pub connection: SharedConnection,

@@ -16,9 +16,7 @@ pub use crate::compat::load_large_state::*;
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options};
 
-/// Size of each value that fills the state.
 const VALUE_BYTES: usize = 256 << 10;
-/// Number of connections that fill the state.
 const WRITERS: usize = 8;
 /// The background load: its number of connections, and its workload.
 const CLIENTS: usize = 64;
@@ -35,12 +33,10 @@ const MAX_JOIN_TIME: Duration = Duration::from_mins(2);
 /// How long to wait for the new member, or for one batch of the fill.
 const WAIT_TIMEOUT: Duration = Duration::from_mins(6);
 
-/// The results of the large-state benchmark.
 #[derive(Clone, Debug)]
 pub struct LargeStateReport {
     state_bytes: u64,
     rate: u32,
-    /// How long each snapshot took.
     snapshots: Vec<Duration>,
     writes_during_snapshots: Measurement,
     /// Time from starting an empty node until it has caught up and votes.
@@ -167,7 +163,6 @@ impl Client for Filler {
     }
 }
 
-/// Returns pseudo-random text that is determined by `seed`.
 fn random_text(seed: u64) -> String {
     let mut state = seed.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     let letters = (0..VALUE_BYTES).map(|_| {
@@ -282,7 +277,6 @@ async fn replace_member(nodes: &mut LocalNodes, leader: usize, node: usize) -> a
     }
 }
 
-/// Returns the indices of the leader and of one follower.
 async fn find_leader_and_follower(nodes: &LocalNodes, cluster: &ClusterStatusView) -> anyhow::Result<(usize, usize)> {
     for node in 0..nodes.http.len() {
         if cluster.leader == Some(status(nodes, node).await?.node_id) {

@@ -11,7 +11,7 @@ pub const DIRECT_NAMESPACE: &str = "/bench";
 /// The namespace in which changes need one approval.
 pub const REVIEWED_NAMESPACE: &str = "/reviewed";
 
-/// Creates both namespaces unless they exist; `api_key` must belong to an admin of `/`.
+/// Idempotent. `api_key` must belong to an admin of `/`.
 pub async fn create(address: &str, api_key: &str) -> anyhow::Result<()> {
     let schema = json!({ "additionalProperties": { "type": "string", "minLength": 1 } });
     let written = json!({ "inherit": true, "schema": { "inline": schema.to_string() } });

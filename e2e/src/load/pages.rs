@@ -15,7 +15,6 @@ pub use crate::compat::load_pages::*;
 use crate::harness::http::Connection;
 use crate::harness::nodes::{LocalNodes, Options};
 
-/// Number of clients that fill the namespace.
 const WRITERS: usize = 256;
 const FILL_TIMEOUT: Duration = Duration::from_mins(10);
 /// Number of measured passes over all pages, after one warm-up pass.
@@ -23,12 +22,9 @@ const WALKS: usize = 5;
 /// Number of pages compared at each end of a pass.
 const PAGES_PER_END: usize = 10;
 
-/// The results of the pagination benchmark.
 #[derive(Clone, Debug)]
 pub struct PaginationReport {
-    /// Number of keys in the namespace.
     pub keys: u64,
-    /// Number of pages in one pass.
     pub pages: usize,
     /// Median latency of the first pages.
     pub first: Duration,
@@ -53,14 +49,12 @@ impl fmt::Display for PaginationReport {
     }
 }
 
-/// The fields of a listing page that the benchmark needs.
 #[derive(Debug, Deserialize)]
 struct Page {
     items: Vec<IgnoredAny>,
     pagination: Pagination,
 }
 
-/// Starts a node, fills the namespace `/` with `keys` keys, and lists them in pages of `limit` items.
 pub async fn measure(options: &Options, keys: u64, limit: usize) -> anyhow::Result<PaginationReport> {
     let nodes = LocalNodes::start(options).await?;
     let address = nodes.http.first().context("no node")?;

@@ -14,7 +14,6 @@ const COLOURS: [&str; 3] = ["#0072b2", "#d55e00", "#009e73"];
 /// One line of a chart: its name, and a positive value for each x axis label.
 pub type Line = (&'static str, Vec<f64>);
 
-/// Renders a chart with the x axis labels `axis`.
 pub fn chart(title: &str, axis: &[String], lines: &[Line]) -> String {
     let values = || lines.iter().flat_map(|(_, values)| values).copied();
     let lowest = values().fold(f64::INFINITY, f64::min).max(1e-9).log10().floor();
@@ -69,7 +68,6 @@ pub fn chart(title: &str, axis: &[String], lines: &[Line]) -> String {
     svg + "</svg>\n"
 }
 
-/// Converts a small axis index.
 fn index_to_f64(index: usize) -> f64 {
     u32::try_from(index).map_or(f64::MAX, f64::from)
 }

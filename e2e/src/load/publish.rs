@@ -17,7 +17,6 @@ pub struct PublishClient {
     value_bytes: usize,
 }
 
-/// The fields of a publish request response that the benchmark needs.
 #[derive(Debug, Deserialize)]
 pub(super) struct PublishResponse {
     pub(super) id: String,
@@ -26,7 +25,7 @@ pub(super) struct PublishResponse {
 }
 
 impl PublishClient {
-    /// Connects to a node's public port with the tokens of both users. `number` selects this client's key.
+    /// `number` selects this client's key.
     pub async fn open(
         address: &str,
         [author, reviewer]: &[String; 2],

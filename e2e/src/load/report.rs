@@ -13,18 +13,15 @@ use super::drive::Measurement;
 pub const CONFMAN: &str = "confman";
 /// Label for Confman with shared HTTP/2 connections.
 pub const CONFMAN_HTTP2: &str = "confman, HTTP/2";
-/// Label for etcd.
 pub const ETCD: &str = "etcd";
 /// Label for the bare HTTP server, the baseline for reads.
 pub const BARE: &str = "bare axum";
 
-/// One row of the results table.
 #[derive(Clone, Debug)]
 pub struct Row {
     /// One of [`CONFMAN`], [`CONFMAN_HTTP2`], [`ETCD`] and [`BARE`].
     pub system: &'static str,
     pub operation: &'static str,
-    /// Number of concurrent clients.
     pub clients: usize,
     pub measured: Measurement,
 }
@@ -32,7 +29,6 @@ pub struct Row {
 /// Resident memory of one system's processes.
 #[derive(Clone, Copy, Debug)]
 pub struct Memory {
-    /// The system's label, as in [`Row`].
     pub system: &'static str,
     /// Size of the largest process just after its start.
     pub idle_kib: u64,
@@ -40,7 +36,6 @@ pub struct Memory {
     pub loaded_kib: u64,
 }
 
-/// All results of a benchmark run.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     rows: Vec<Row>,
@@ -185,7 +180,7 @@ pub fn write(dir: &Path, name: &str, markdown: &str, json: &Value) -> anyhow::Re
     Ok(())
 }
 
-/// Renders a Markdown table, padded so that its columns also align in a terminal.
+/// Markdown, padded so that the columns also align in a terminal.
 pub fn table(head: &[&str], rows: &[Vec<String>]) -> String {
     let width = |column: usize| {
         let cells = rows.iter().filter_map(|row| row.get(column));

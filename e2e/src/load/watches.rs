@@ -26,10 +26,8 @@ const WRITES: Workload = Workload {
     value_bytes: 256,
 };
 
-/// The results of the watch benchmark.
 #[derive(Clone, Debug)]
 pub struct WatchReport {
-    /// Number of watches.
     pub count: usize,
     /// Resident memory of the node before and after opening the watches.
     pub memory_kib: (u64, u64),
@@ -59,7 +57,6 @@ impl fmt::Display for WatchReport {
     }
 }
 
-/// Starts a node, opens `count` watches on all keys, and makes `writes` writes.
 pub async fn measure(options: &Options, count: usize, writes: usize) -> anyhow::Result<WatchReport> {
     let nodes = LocalNodes::start(options).await?;
     let address = nodes.http.first().context("no node")?.clone();

@@ -39,7 +39,6 @@ pub fn reconfigure_during_reads(demo: &DemoContext<'_>) -> anyhow::Result<String
     ))
 }
 
-/// Waits until the cluster is ready, and checks that it has `count` members.
 pub(super) fn await_members(demo: &DemoContext<'_>, count: usize) -> anyhow::Result<()> {
     let found = demo.await_condition("confmancluster", CLUSTER, "Ready")?;
     let members = found.pointer("/status/members").and_then(Value::as_array);
@@ -48,7 +47,6 @@ pub(super) fn await_members(demo: &DemoContext<'_>, count: usize) -> anyhow::Res
     Ok(())
 }
 
-/// UIDs of the first `count` pods.
 pub(super) fn pod_uids(demo: &DemoContext<'_>, count: usize) -> anyhow::Result<Vec<String>> {
     let uid = |ordinal| {
         let pod = demo.kubectl.get(NAMESPACE, "pod", &format!("{CLUSTER}-{ordinal}"))?;

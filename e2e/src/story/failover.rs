@@ -33,7 +33,6 @@ pub(super) fn delete_leader(demo: &mut DemoContext<'_>) -> anyhow::Result<String
     ))
 }
 
-/// Returns `Found` once a new pod of the same name is ready.
 fn check_replaced(pod: &Value, old_uid: &str) -> PollResult<()> {
     if text_at(pod, "/metadata/uid") == old_uid {
         return PollResult::NotYet("the old pod is ending".to_owned());

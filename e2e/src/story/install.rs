@@ -14,7 +14,6 @@ use crate::harness::kubectl::text_at;
 use crate::harness::kubernetes::Origin;
 use crate::harness::processes::workspace_binary;
 
-/// Every `ConfigNamespace` of the samples.
 const CONFIG_NAMESPACES: [&str; 3] = ["teams", "payments", "shop"];
 
 /// Builds and loads the images. With `CLUSTER=current`, records the pushed images' references and the installing user
@@ -47,7 +46,7 @@ pub(super) fn load_images(demo: &mut DemoContext<'_>) -> anyhow::Result<String> 
     Ok(format!("{} images", IMAGES.len()))
 }
 
-/// The reference of the node image; `load_images` must have run.
+/// `load_images` must have run.
 pub(super) fn node_image(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let (repository, tag) = image_repository_and_tag(&demo.replacements, "localhost/confman-node")?;
     Ok(format!("{repository}:{tag}"))
@@ -124,7 +123,6 @@ pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String
     Ok(format!("three nodes are ready, {} is the leader", demo.leader))
 }
 
-/// Waits until the cluster and all config namespaces of the samples are ready.
 pub(super) fn await_ready(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     demo.await_condition("confmancluster", CLUSTER, "Ready")?;
     for name in CONFIG_NAMESPACES {
@@ -162,7 +160,6 @@ fn create_api_key(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Reads the reader pod's API key from its Secret.
 pub(super) fn reader_api_key(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let secret = demo.kubectl.get(NAMESPACE, "secret", READER_KEY_SECRET)?;
     let secret = secret.context("the reader has no API key")?;

@@ -23,7 +23,7 @@ const CLUSTER_STATUS: &str = "kubectl describe confmancluster demo";
 const PODS: &str = "kubectl get pods,persistentvolumeclaims -o wide";
 const RESTORE_LOGS: &str = "kubectl logs demo-0 --all-containers --tail=50";
 
-/// The lifecycle steps, in order; they run after [`run_demo_on_release`](super::run_demo_on_release).
+/// These run after [`run_demo_on_release`](super::run_demo_on_release).
 pub const LIFECYCLE_STEPS: &[Step] = &[
     Step {
         title: "Operator and nodes are upgraded to this build; every read succeeds",
@@ -269,7 +269,7 @@ fn restore(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     Ok(format!("the pod reads {value} again, still version {version}"))
 }
 
-/// The backup location, as JSON for the spec.
+/// JSON for the spec.
 fn backup_location() -> String {
     format!(r#"{{"url": "file://{BACKUP_DIR}", "claimName": "backups"}}"#)
 }
@@ -280,7 +280,7 @@ fn member_id(demo: &DemoContext<'_>, name: &str) -> anyhow::Result<String> {
     id.with_context(|| format!("{name} is no member"))
 }
 
-/// The ID of the member `name`, which is stable for the lifetime of its volume.
+/// Stable for the lifetime of the member's volume.
 fn find_member_id(cluster: &Value, name: &str) -> Option<String> {
     let members = cluster.pointer("/status/members")?.as_array()?;
     let member = members.iter().find(|member| text_at(member, "/name") == name)?;

@@ -14,7 +14,6 @@ use crate::harness::http::Connection;
 use crate::harness::processes::Process;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// How long to wait for the new value to become readable.
 const READ_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Publishes `count` changes and measures each, from starting `kubectl patch` to reading the value over HTTP.
@@ -91,7 +90,7 @@ fn submit_quietly(demo: &DemoContext<'_>, manifest: &str) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// The median of `durations`, or zero if it is empty.
+/// Zero if `durations` is empty.
 pub fn median(durations: &[Duration]) -> Duration {
     let mut sorted = durations.to_vec();
     sorted.sort_unstable();

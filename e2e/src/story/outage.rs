@@ -7,7 +7,6 @@ use super::reading::reader_stats;
 use super::{DemoContext, SYSTEM_NAMESPACE};
 use crate::harness::helm::Helm;
 
-/// How long the API server stays stopped.
 const API_SERVER_OUTAGE: Duration = Duration::from_secs(10);
 
 /// Uninstalls the charts, stops the API server, and restores both, while the reader pod keeps reading.

@@ -4,7 +4,7 @@ use anyhow::Context as _;
 
 use super::DemoContext;
 
-/// Submits `value` for `key` (such as `payments/api-version`) as `user`, and returns the name of the request.
+/// `key` is qualified, as in `payments/api-version`. Returns the name of the request.
 pub(super) fn submit(
     demo: &DemoContext<'_>,
     user: &str,
@@ -16,14 +16,13 @@ pub(super) fn submit(
     parse_request_name(&printed)
 }
 
-/// Extracts the request's name from the output of `submit` or `rollback`.
 pub(super) fn parse_request_name(printed: &str) -> anyhow::Result<String> {
     let name = printed.lines().last().and_then(|line| line.split_once(": "));
     let (name, _) = name.with_context(|| format!("no request is named in {printed:?}"))?;
     Ok(name.to_owned())
 }
 
-/// Approves the request as `user`, and returns the published version.
+/// Returns the published version.
 pub(super) fn approve(demo: &DemoContext<'_>, user: &str, request: &str) -> anyhow::Result<u64> {
     let line = demo
         .kubectl
@@ -34,7 +33,6 @@ pub(super) fn approve(demo: &DemoContext<'_>, user: &str, request: &str) -> anyh
     version.with_context(|| format!("{request} is not published: {printed}"))
 }
 
-/// Tries to approve the request as `user`, expects a rejection, and returns its message.
 pub(super) fn expect_approval_rejected(demo: &DemoContext<'_>, user: &str, request: &str) -> anyhow::Result<String> {
     let line = demo
         .kubectl

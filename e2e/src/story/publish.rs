@@ -58,7 +58,6 @@ pub(super) fn await_digest(demo: &DemoContext<'_>, name: &str) -> anyhow::Result
     })
 }
 
-/// The manifest of a `PublishRequest` that changes the demo's key.
 pub(super) fn request_manifest(name: &str, value: &str, reason: &str) -> String {
     format!(
         "\
@@ -84,7 +83,6 @@ pub(super) fn review_patch(reviewer: &str, digest: &str, comment: &str) -> Strin
     json!([{"op": "add", "path": "/status/reviews/-", "value": entry}]).to_string()
 }
 
-/// The `kubectl patch` arguments that apply a review patch to a request.
 pub(super) fn approval_arguments<'a>(name: &'a str, patch: &'a str) -> [&'a str; 7] {
     ["patch", KIND, name, "--subresource=status", "--type=json", "-p", patch]
 }

@@ -60,7 +60,6 @@ impl ReaderStats {
     }
 }
 
-/// Fetches the reader pod's counters, waiting for its first log line if necessary.
 pub(super) fn reader_stats(demo: &DemoContext<'_>) -> anyhow::Result<ReaderStats> {
     demo.console.wait_for("the reader", STEP_TIMEOUT, || {
         let log = demo.kubectl.run_silently(&["logs", POD, "--tail=1"])?;
@@ -68,7 +67,6 @@ pub(super) fn reader_stats(demo: &DemoContext<'_>) -> anyhow::Result<ReaderStats
     })
 }
 
-/// Waits until the reader pod has read `value`.
 pub(super) fn await_value(demo: &DemoContext<'_>, value: &str) -> anyhow::Result<()> {
     let seen = format!("value={value}");
     demo.console.wait_for("the reader", STEP_TIMEOUT, || {

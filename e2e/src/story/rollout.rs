@@ -54,7 +54,6 @@ pub(super) fn start_good_rollout(demo: &DemoContext<'_>) -> anyhow::Result<Strin
     Ok(request)
 }
 
-/// Deploys the sample service, and waits until it is available.
 pub(super) fn deploy(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     let mut replacements = demo.replacements.clone();
     if matches!(&demo.released, Some((release, _)) if release.version == "0.2.0") {
@@ -83,7 +82,7 @@ pub(super) fn main_stage_version(demo: &DemoContext<'_>) -> anyhow::Result<(Valu
     ))
 }
 
-/// Applies the `ConfigSet` `name` as ada, and returns the name of its request.
+/// Runs as ada. Returns the name of the request.
 fn apply_config_set(demo: &DemoContext<'_>, name: &str, manifest: &str) -> anyhow::Result<String> {
     let apply = ["apply", "-f", manifest];
     demo.kubectl.run(demo.console, Some(REQUESTER), &apply)?;
@@ -96,7 +95,6 @@ fn apply_config_set(demo: &DemoContext<'_>, name: &str, manifest: &str) -> anyho
     })
 }
 
-/// Sets `value` in the `ConfigSet` `name` as ada, and returns the name of its request.
 pub(super) fn submit_value(demo: &DemoContext<'_>, name: &str, value: &str) -> anyhow::Result<String> {
     let replacements = [
         ("WORKERS: 500".to_owned(), value.to_owned()),

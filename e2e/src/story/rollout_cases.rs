@@ -67,7 +67,6 @@ const WATCHED_KINDS: &[&str] = &[
     "pod",
 ];
 
-/// A selection of the cases of `make rollouts`.
 #[derive(Debug)]
 pub struct RolloutCases {
     concurrent: Vec<(&'static str, CaseFn)>,

@@ -28,7 +28,6 @@ if [[ $- == *i* ]]; then
 fi
 ";
 
-/// Path of the rc file that points a shell at this cluster.
 pub fn rc_file(kubernetes: &Kubernetes) -> anyhow::Result<PathBuf> {
     Ok(kubernetes.dir()?.join("shell"))
 }

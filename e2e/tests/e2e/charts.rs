@@ -377,7 +377,7 @@ fn preserved_uids(kubectl: &Kubectl) -> anyhow::Result<Vec<Value>> {
     uids(kubectl, &PRESERVED)
 }
 
-/// Returns the UIDs of `objects`; fails if one is missing or terminating.
+/// Fails if an object is missing or terminating.
 fn uids(kubectl: &Kubectl, objects: &[(&str, &str, &str)]) -> anyhow::Result<Vec<Value>> {
     let uid = |(namespace, kind, name): &(&str, &str, &str)| {
         let object = kubectl.get(namespace, kind, name)?;

@@ -152,7 +152,6 @@ fn write_operation(page: &mut String, operation: &Value) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Formats the media types, each with its schema names if it has any.
 fn format_media_types(content: &Map<String, Value>) -> String {
     let shown = content.iter().map(|(media_type, content)| {
         let schema = &content["schema"];

@@ -12,7 +12,7 @@ use confman_e2e::harness::repository_root;
 
 const USERS: [&str; 7] = ["admin", "platform", "ada", "bob", "cleo", "dan", "mallory"];
 
-/// Runs a script of `e2e/kube` and returns its output, which is also included in the error on failure.
+/// The error includes the script's output.
 fn run_script(name: &str, arguments: &[&str]) -> anyhow::Result<String> {
     let output = Command::new(repository_root().join("e2e/kube").join(name))
         .args(arguments)
@@ -139,7 +139,6 @@ fn node_in_image_chroot_supports_https() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Writes an image of `binary` to `archive`.
 fn write_image(binary: &Path, archive: &Path) -> anyhow::Result<()> {
     let [binary, archive] = [binary, archive].map(|path| path.display().to_string());
     run_script("image", &["program", "localhost/confman-test:dev", &binary, &archive]).map(drop)
@@ -152,7 +151,7 @@ fn unpack_layer(outer: &BTreeSet<String>, dir: &Path) -> anyhow::Result<BTreeSet
     unpack(&dir.join(layer.context("a layer")?), dir)
 }
 
-/// Unpacks a tar archive and returns its entry names.
+/// Returns the entry names.
 fn unpack(archive: &Path, into: &Path) -> anyhow::Result<BTreeSet<String>> {
     let output = Command::new("tar")
         .arg("-xvf")

@@ -12,11 +12,9 @@ use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::nodes::{LocalNodes, Options};
 use serde_json::{Value, json};
 
-/// Kubernetes namespace of the service accounts.
 const APPS_NAMESPACE: &str = "apps";
 /// The service accounts: a reader, a writer, and one without a role.
 const ACCOUNTS: [&str; 3] = ["web", "deployer", "idle"];
-/// The token audience that nodes require.
 const AUDIENCE: &str = "confman";
 const GREETING: &str = "/api/v1/config/apps/greeting";
 /// How long a change may take to reach every node.

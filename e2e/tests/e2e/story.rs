@@ -5,7 +5,6 @@ use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::processes::{MemoryUsage, find_memory_usage};
 use confman_e2e::story;
 
-/// Number of changes published to measure the latency from approval to read.
 const LATENCY_SAMPLES: usize = 11;
 
 #[test]

@@ -5,7 +5,6 @@ use super::{Finding, TrackedFile};
 /// The page whose tables list test names in their last column.
 const THREAT_MODEL_PAGE: &str = "docs/security/threat-model.md";
 
-/// Reports every cited test that no source file defines.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     let Some(page) = files.iter().find(|file| file.path == THREAT_MODEL_PAGE) else {
         return vec![Finding::new(THREAT_MODEL_PAGE, 0, "the page is gone")];

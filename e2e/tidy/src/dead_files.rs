@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Finding, TrackedFile, source};
 
-/// Reports every `.rs` file that nothing compiles; `roots` are the root files of all targets, including build scripts.
+/// `roots` are the root files of all targets, including build scripts.
 pub fn check(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
     let modules = roots.iter().flat_map(|root| source::modules(files, root, true));
     let reached: BTreeSet<&str> = modules.map(|module| module.file).collect();

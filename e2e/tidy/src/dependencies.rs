@@ -71,7 +71,6 @@ fn is_test_support(name: &str) -> bool {
         .any(|part| name.contains(part))
 }
 
-/// The part of `cargo metadata` that is used here.
 #[derive(Debug, Deserialize)]
 pub struct Metadata {
     packages: Vec<Package>,
@@ -99,7 +98,6 @@ struct Target {
 }
 
 impl Metadata {
-    /// Runs `cargo metadata` for the workspace's own crates.
     pub fn load(root: &Path) -> anyhow::Result<Self> {
         let output = Command::new("cargo")
             .args(["metadata", "--format-version=1", "--no-deps", "--offline"])
@@ -136,7 +134,6 @@ impl Metadata {
     }
 }
 
-/// Reports every dependency between workspace crates that is not allowed.
 pub fn check(metadata: &Metadata) -> Vec<Finding> {
     let mut findings = Vec::new();
     for package in metadata

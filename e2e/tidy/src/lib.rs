@@ -23,14 +23,12 @@ use std::process::Command;
 pub use self::compat::root::*;
 use anyhow::Context as _;
 
-/// A file that git tracks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TrackedFile {
     /// Relative to the repository root, with `/` as the separator.
     pub path: String,
-    /// Whether git records the file as executable.
     pub executable: bool,
-    /// The content; empty if the file is not UTF-8.
+    /// Empty if the file is not UTF-8.
     pub text: String,
 }
 
@@ -44,12 +42,11 @@ impl TrackedFile {
         }
     }
 
-    /// Last segment of the path.
     pub fn name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or(&self.path)
     }
 
-    /// Whether the file has this extension, given without the dot.
+    /// `extension` has no dot.
     pub fn has_extension(&self, extension: &str) -> bool {
         Path::new(&self.path)
             .extension()
@@ -57,7 +54,6 @@ impl TrackedFile {
     }
 }
 
-/// One violation of a check.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Finding {
     pub path: String,
@@ -68,7 +64,6 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// Creates a finding about a line (from 1), or about the whole file (0).
     pub fn new(path: &str, line: usize, text: impl Into<String>) -> Self {
         Self {
             path: path.to_owned(),

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Finding, TrackedFile};
 
-/// Reports every broken link and every unknown `make` target.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     let by_path: BTreeMap<&str, &TrackedFile> = files.iter().map(|file| (file.path.as_str(), file)).collect();
     let targets = make_targets(by_path.get("Makefile").map_or("", |file| file.text.as_str()));
@@ -75,7 +74,7 @@ fn link_problem(page: &TrackedFile, link: &str, files: &BTreeMap<&str, &TrackedF
     }
 }
 
-/// Resolves `link` relative to `page`; `None` if it leaves the repository.
+/// `None` if the link leaves the repository.
 fn resolve(page: &str, link: &str) -> Option<String> {
     let mut parts: Vec<&str> = page.split('/').collect();
     parts.pop();

@@ -5,7 +5,6 @@ use super::{Finding, TrackedFile};
 const SHEBANG: &str = "#!/usr/bin/env bash";
 const STRICT_MODE: &str = "set -euo pipefail";
 
-/// Reports every violation in the shell scripts among `files`.
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     files
         .iter()
@@ -14,7 +13,6 @@ pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
         .collect()
 }
 
-/// Whether the file ends in `.sh` or starts with a shell's shebang.
 pub fn is_script(file: &TrackedFile) -> bool {
     let first = file.text.lines().next().unwrap_or_default();
     file.has_extension("sh") || (first.starts_with("#!") && first.ends_with("sh"))

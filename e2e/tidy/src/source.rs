@@ -36,7 +36,6 @@ pub(crate) fn tokenize(text: &str) -> Vec<&str> {
     found
 }
 
-/// Length of the comment at the start of `text`.
 fn comment_length(text: &str) -> Option<usize> {
     if text.starts_with("//") {
         return Some(text.find('\n').unwrap_or(text.len()));

@@ -59,7 +59,6 @@ pub(super) fn measure_apply() -> Vec<Duration> {
 }
 
 impl Replica {
-    /// Creates a cluster that does not require approval.
     pub(super) fn new() -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let store = confman_store::open(directory.path(), &confman_store::Options::default()).expect("the store opens");

@@ -21,7 +21,6 @@ use confman_schema::{NamespaceObject, SchemaCache, SchemaSet, SchemaValue};
 use confman_testing::builders::stored_namespace;
 use serde_json::{Map, Value, json};
 
-/// Number of timed batches per benchmark.
 const BATCHES: usize = 301;
 /// Batches run at least this long, so that the cost of reading the clock is negligible.
 const MIN_BATCH_DURATION: Duration = Duration::from_millis(2);
@@ -129,7 +128,6 @@ fn bench_permission(what: &str, depth: usize, groups: usize) {
     });
 }
 
-/// Builds a namespace with three users per role, plus `viewer` as a viewer.
 fn namespace(path: NamespacePath, viewer: Principal) -> ConfigNamespace {
     let user_ca = |role: Role| {
         let user_ca = (0..3).map(|number| Principal::user(&format!("{role}-{number}")));
@@ -144,7 +142,6 @@ fn namespace(path: NamespacePath, viewer: Principal) -> ConfigNamespace {
     stored_namespace(path, governance)
 }
 
-/// Times batches of calls to `once` and passes the per-call times to [`report`].
 fn measure(what: &str, goal: Duration, mut once: impl FnMut()) {
     let mut batch = |calls: u32| {
         let started = Instant::now();
@@ -158,7 +155,6 @@ fn measure(what: &str, goal: Duration, mut once: impl FnMut()) {
     report(what, goal, (0..BATCHES).map(|_| batch(calls) / calls).collect());
 }
 
-/// Prints the median and 90th percentile of `times`, and whether the median meets `goal`.
 fn report(what: &str, goal: Duration, mut times: Vec<Duration>) {
     times.sort_unstable();
     let (median, p90) = (times[times.len() / 2], times[times.len() * 9 / 10]);

@@ -12,7 +12,6 @@ use http::{HeaderMap, Response, StatusCode};
 
 pub use self::login::{Login, Provider, SampleUser};
 
-/// The URL path under which the console is served.
 pub const PREFIX: &str = "/ui/";
 
 /// Name, content and gzip copy of each built file.
@@ -21,7 +20,7 @@ const INDEX_PAGE: &str = "index.html";
 /// Replaced in the page by the Content Security Policy nonce that lets libraries add styles.
 const NONCE_PLACEHOLDER: &str = "__CSP_NONCE__";
 
-/// The response to a `GET` of `path`. Any path outside [`PREFIX`] redirects to it.
+/// Any path outside [`PREFIX`] redirects to it.
 pub fn respond(path: &str, headers: &HeaderMap, login: &Login) -> Response<Bytes> {
     let response = match path.strip_prefix(PREFIX) {
         None => Some(redirect(PREFIX)),
@@ -98,7 +97,6 @@ fn file_response(
     }
 }
 
-/// True if `Accept-Encoding` allows gzip.
 pub fn accepts_gzip(headers: &HeaderMap) -> bool {
     let lines = headers.get_all(ACCEPT_ENCODING).into_iter();
     let mut codings = lines

@@ -8,18 +8,15 @@ use serde::Serialize;
 pub enum Login {
     /// Served by a node: OIDC, or a pasted token.
     Node {
-        /// The issuers that have a client for the console.
         providers: Vec<Provider>,
     },
     /// Served by `confman-node dev`: also a switch between sample users.
     Dev {
-        /// The issuers that have a client for the console.
         providers: Vec<Provider>,
         users: Vec<SampleUser>,
     },
     /// Served by `kubectl confman ui`: acts as the kubeconfig's user.
     Kubectl {
-        /// Name of the kubeconfig context.
         context: String,
     },
 }
@@ -28,10 +25,8 @@ pub enum Login {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Provider {
-    /// The issuer's realm.
     pub name: String,
     pub issuer: String,
-    /// ID of the console's public OIDC client.
     pub client_id: String,
     pub scopes: Vec<String>,
     /// URLs on other origins that the browser must reach during login.
@@ -39,11 +34,9 @@ pub struct Provider {
     pub origins: Vec<String>,
 }
 
-/// A sample user in dev mode.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct SampleUser {
     pub name: String,
-    /// The bearer token that logs in as this user.
     pub token: String,
 }
 

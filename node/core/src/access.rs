@@ -24,7 +24,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// Every role, weakest first.
+    /// Weakest first.
     pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
 }
 
@@ -36,13 +36,10 @@ pub enum Action {
     ReadPublished,
     ReadDrafts,
     EditDraft,
-    /// Submit a change for review.
     Submit,
-    /// Approve or reject.
     Review,
     /// Publish, or write directly where approval is not required.
     Publish,
-    /// Roll back to an earlier version.
     Rollback,
     /// Change roles, schema, workflow or inheritance.
     Govern,
@@ -50,10 +47,8 @@ pub enum Action {
 }
 
 impl Action {
-    /// Every action, in declaration order.
     pub const ALL: [Self; 9] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    /// The weakest role that allows this action.
     pub const fn least_role(self) -> Role {
         match self {
             Self::ReadPublished => Role::Viewer,
@@ -89,7 +84,6 @@ impl fmt::Display for Action {
     }
 }
 
-/// Returns whether `role` allows `action`.
 pub fn allows(role: Role, action: Action) -> bool {
     role >= action.least_role()
 }

@@ -27,7 +27,6 @@ pub struct ApiKeyRecord {
     pub created_by: Principal,
     /// Proposal time of the command that issued the key.
     pub created_at: Timestamp,
-    /// `None` if the key never expires.
     #[serde(default)]
     pub expires_at: Option<Timestamp>,
     /// Once set, the key is rejected permanently.
@@ -44,7 +43,6 @@ pub struct KeyScope {
     pub read_only: bool,
 }
 
-/// Why a stored API key is no longer accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InactiveKeyError {
     #[error("the API key expired at {0}")]
@@ -53,7 +51,6 @@ pub enum InactiveKeyError {
     Revoked(Timestamp),
 }
 
-/// An invalid field of an [`ApiKeyRecord`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field} must be {limit}")]
 pub struct ApiKeyError {
@@ -70,14 +67,12 @@ impl KeyScope {
         }
     }
 
-    /// Returns whether the scope adds no restriction to the key's roles.
     pub fn is_unlimited(&self) -> bool {
         *self == Self::default()
     }
 }
 
 impl ApiKeyRecord {
-    /// Checks that the key is neither revoked nor expired at `now`.
     pub fn check(&self, now: Timestamp) -> Result<(), InactiveKeyError> {
         if let Some(time) = self.revoked_at {
             return Err(InactiveKeyError::Revoked(time));
@@ -88,7 +83,6 @@ impl ApiKeyRecord {
         }
     }
 
-    /// The principal that the key authenticates as.
     pub fn principal(&self) -> Principal {
         Principal::api_key(&self.name)
     }
@@ -104,7 +98,6 @@ impl ApiKeyRecord {
         }
     }
 
-    /// Validates the name, the environment and the expiry time.
     pub fn validate(&self) -> Result<(), ApiKeyError> {
         let reject = |field, limit| Err(ApiKeyError { field, limit });
         if self.name.len() > Principal::MAX_NAME_BYTES || !self.unprefixed_name().is_some_and(is_valid_name) {

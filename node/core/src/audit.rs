@@ -17,7 +17,6 @@ pub use self::chain::{Chain, ChainError, verify};
 /// The kind of an audit event. The serialized name is stable and part of the hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum AuditAction {
-    /// The cluster was bootstrapped.
     #[serde(rename = "cluster.initialised")]
     ClusterInitialised,
     /// A stamp key was added or retired.
@@ -31,7 +30,6 @@ pub enum AuditAction {
     /// A namespace's `ConfigNamespace` object was deleted; its values stay.
     #[serde(rename = "namespace.released")]
     NamespaceReleased,
-    /// A publish request was opened.
     #[serde(rename = "request.submitted")]
     RequestSubmitted,
     /// An approval was counted.
@@ -61,10 +59,8 @@ pub enum AuditAction {
     /// A key's description, tags, pins or `final` flag changed.
     #[serde(rename = "entry.described")]
     EntryDescribed,
-    /// A revision of a schema was stored.
     #[serde(rename = "schema.stored")]
     SchemaStored,
-    /// The identity settings changed.
     #[serde(rename = "identity.updated")]
     IdentityUpdated,
     /// The `ConfmanCluster` object changed the cluster-wide governance.
@@ -82,7 +78,6 @@ pub enum AuditAction {
     ClusterRecovered,
 }
 
-/// The actor of an audit event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditActor {
@@ -97,12 +92,10 @@ pub struct AuditActor {
     /// ID of the key that signed the actor's stamp, if there was one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stamp_key_id: Option<String>,
-    /// The client's address, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ip: Option<String>,
 }
 
-/// The namespace or key that an audit event is about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditResource {
@@ -118,10 +111,8 @@ pub struct AuditResource {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditChange {
-    /// The live version before the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_version: Option<u64>,
-    /// The live version after the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_version: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -131,7 +122,6 @@ pub struct AuditChange {
 }
 
 impl AuditChange {
-    /// The change in which `new` replaces the `live` version.
     pub(crate) fn from_versions(live: Option<&VersionHead>, new: &VersionHead) -> Self {
         Self {
             previous_version: live.map(|version| version.number),
@@ -142,7 +132,6 @@ impl AuditChange {
     }
 }
 
-/// The publish request that an audit event belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditWorkflow {
@@ -183,7 +172,6 @@ pub struct AuditWorkflow {
 pub struct AuditEvent {
     /// `evt_INDEX_SEQ`, unique in the cluster.
     pub id: String,
-    /// Position of the log entry.
     pub position: LogPosition,
     /// Zero-based position among the events of one log entry.
     pub seq: u32,
@@ -223,11 +211,9 @@ pub struct AuditStub {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditHead {
-    /// Number of events so far.
     pub count: u64,
     /// Hash of the last event; 64 zeros before the first.
     pub hash: Digest,
-    /// Time of the last event.
     pub time: Timestamp,
 }
 
@@ -255,7 +241,6 @@ struct AuditHashInput<'a> {
 }
 
 impl Default for AuditHead {
-    /// The head of an empty chain.
     fn default() -> Self {
         Self {
             count: 0,
@@ -266,7 +251,6 @@ impl Default for AuditHead {
 }
 
 impl AuditEvent {
-    /// Formats the ID of event number `seq` of the log entry at `index`.
     pub fn id_of(index: u64, seq: u32) -> String {
         format!("evt_{index}_{seq}")
     }
@@ -307,7 +291,6 @@ impl AuditEvent {
         })
     }
 
-    /// Returns the stub that replaces this event in a partial export.
     pub fn stub(&self) -> AuditStub {
         AuditStub {
             id: self.id.clone(),

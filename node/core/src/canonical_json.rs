@@ -9,10 +9,8 @@ use serde_json::value::RawValue;
 
 use crate::json::{Json, JsonNode, Member, NotJson};
 
-/// Maximum nesting depth that can be canonicalized.
 pub(crate) const MAX_DEPTH: usize = 64;
 
-/// Why a text has no canonical form.
 #[derive(Debug)]
 pub(crate) enum Error {
     Malformed(String),
@@ -37,7 +35,7 @@ pub fn canonical_json(value: &impl Serialize) -> String {
     out
 }
 
-/// Canonicalizes externally supplied JSON text.
+/// For externally supplied text.
 pub(crate) fn canonicalize(text: &str) -> Result<String, Error> {
     canonicalize_with(text, write_number)
 }
@@ -89,7 +87,6 @@ fn canonicalize_with(text: &str, numbers: NumberWriter) -> Result<String, Error>
     Ok(out)
 }
 
-/// Writes a number in canonical form, or fails if it has none.
 type NumberWriter = fn(&str, &mut String) -> Result<(), Error>;
 
 fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &mut String) -> Result<(), Error> {

@@ -65,10 +65,8 @@ pub struct ClusterGovernance {
 }
 
 impl ClusterGovernance {
-    /// Maximum admins of `/`, at bootstrap or later.
     pub const MAX_ROOT_ADMINS: usize = 64;
 
-    /// The current governance of `cluster`, whose root namespace is `root`.
     pub fn in_force(cluster: &ClusterRecord, root: &ConfigNamespace) -> Self {
         let admins = root.settings.governance.roles.get(&Role::Admin);
         Self {
@@ -84,7 +82,6 @@ impl ClusterGovernance {
     }
 }
 
-/// The lowest cluster version.
 pub const FIRST_VERSION: u16 = 1;
 
 const fn first_version() -> u16 {
@@ -104,7 +101,6 @@ impl ClusterRecord {
             .unwrap_or_else(|| self.has_version_3_defaults())
     }
 
-    /// True if an object in `kubernetes_namespace` may declare `path`.
     pub fn may_declare(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
         self.kubernetes_namespace == kubernetes_namespace || self.delegations.allow(kubernetes_namespace, path)
     }
@@ -118,7 +114,6 @@ impl ClusterRecord {
     }
 }
 
-/// A recovery of the cluster from another cluster's volume or backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Recovery {
@@ -144,7 +139,6 @@ impl Recovery {
     }
 }
 
-/// What a cluster was recovered from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum RecoveryCause {
@@ -154,7 +148,7 @@ pub enum RecoveryCause {
 }
 
 impl RecoveryCause {
-    /// The name used in the audit log.
+    /// Appears in the audit log.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Volume => "volume",

@@ -213,7 +213,6 @@ fn request_reason(stored: Option<&StoredSet<'_>>, new: &NewSet<'_>) -> Option<St
     Some(truncate(text.trim_end(), RequestSpec::MAX_REASON_BYTES))
 }
 
-/// Returns the name of the request for the edit with this nonce.
 pub fn request_name(set: &str, nonce: &str) -> String {
     let prefix: String = set.chars().take(MAX_PREFIX_CHARS).collect();
     let suffix: String = nonce.chars().take(8).collect();

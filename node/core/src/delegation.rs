@@ -14,10 +14,9 @@ pub struct Delegations(BTreeMap<String, BTreeSet<NamespacePath>>);
 
 impl Delegations {
     pub const MAX_KUBERNETES_NAMESPACES: usize = 256;
-    /// Maximum paths per Kubernetes namespace.
+    /// Per Kubernetes namespace.
     pub const MAX_PATHS: usize = 64;
 
-    /// Each Kubernetes namespace with its paths.
     pub fn iter(&self) -> impl Iterator<Item = (&String, &BTreeSet<NamespacePath>)> {
         self.0.iter()
     }

@@ -11,7 +11,7 @@ use crate::digest::Digest;
 use crate::json::{Json, JsonNode, pointer_token};
 use crate::value::{ConfigValue, ValueType};
 
-/// Maximum entries in a diff; a longer one is truncated.
+/// A longer diff is truncated.
 pub const MAX_ENTRIES: usize = 1_000;
 /// Maximum total size of a diff's pointers. A long member name is repeated in the pointer of everything nested in it.
 pub const MAX_POINTER_BYTES: usize = 256 * 1024;
@@ -19,7 +19,6 @@ pub const MAX_POINTER_BYTES: usize = 256 * 1024;
 /// verbose.
 const MAX_COMPARISONS: usize = 250_000;
 
-/// The difference between two values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Diff {
     /// In patch order; empty if the values are equal.
@@ -28,7 +27,6 @@ pub struct Diff {
     pub truncated: bool,
 }
 
-/// One operation of a [`Diff`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiffEntry {
     /// JSON pointer (RFC 6901) to the changed part; empty for the whole value.
@@ -40,7 +38,6 @@ pub struct DiffEntry {
     pub after: Option<DiffContent>,
 }
 
-/// A JSON Patch operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiffOp {
     Add,
@@ -66,7 +63,6 @@ pub enum DiffContent {
     Json(String),
     /// A binary value, shown only by its size and digest.
     Binary {
-        /// Number of bytes.
         size: usize,
         /// [`ConfigValue::digest`].
         digest: Digest,

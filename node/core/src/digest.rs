@@ -24,12 +24,10 @@ impl Digest {
         &self.0
     }
 
-    /// SHA-256 of `bytes`.
     pub fn of(bytes: &[u8]) -> Self {
         Self(Sha256::digest(bytes).into())
     }
 
-    /// SHA-256 of the canonical JSON of `value`.
     pub fn of_canonical(value: &impl Serialize) -> Self {
         Self::of(crate::canonical_json::canonical_json(value).as_bytes())
     }
@@ -80,13 +78,11 @@ impl fmt::Debug for Digest {
     }
 }
 
-/// The error for text that is not a valid digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a digest is \"sha256:\" and 64 lower-case hex digits")]
 pub struct DigestError;
 
 impl Digest {
-    /// Parses `sha256:` followed by 64 lower-case hex digits.
     pub fn parse(text: &str) -> Result<Self, DigestError> {
         let digits = text.strip_prefix(PREFIX).ok_or(DigestError)?;
         if digits.bytes().any(|digit| digit.is_ascii_uppercase()) {

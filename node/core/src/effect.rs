@@ -29,7 +29,6 @@ pub const MAX_DESCENDANTS: usize = 20_000;
 /// The message about a frozen descendant for a reader who may not see its path.
 pub const FROZEN_DESCENDANT: &str = "a namespace whose values it changes is frozen";
 
-/// The rejection for a change in a namespace with more than [`MAX_DESCENDANTS`].
 pub fn too_many_descendants(namespace: &NamespacePath) -> Rejection {
     Rejection::InvalidField {
         field: "namespace".to_owned(),
@@ -59,17 +58,15 @@ pub enum Edit<'a> {
     Final(&'a ConfigKey, bool),
     /// Replaces the settings. Only `inherit` affects values.
     Settings(&'a NamespaceSettings),
-    /// Creates the namespace.
     Create,
 }
 
 impl<'a> Edit<'a> {
-    /// An edit that writes or deletes a single key.
     pub fn value(key: &'a ConfigKey, value: Option<&'a ConfigValue>) -> Self {
         Self::Values(vec![(key, value)])
     }
 
-    /// The keys and values that the edit writes, without deletions.
+    /// Excludes deletions.
     pub fn new_values(&self) -> impl Iterator<Item = (&'a ConfigKey, &'a ConfigValue)> {
         let values = match self {
             Self::Values(values) => values.as_slice(),
@@ -86,7 +83,6 @@ struct EffectiveValue {
     is_final: bool,
 }
 
-/// The effect on one key of one effective view.
 #[derive(Clone, Debug)]
 pub struct KeyEffect {
     key: ConfigKey,
@@ -99,12 +95,10 @@ impl KeyEffect {
         &self.key
     }
 
-    /// The effective value before the edit.
     pub fn before(&self) -> Option<&Origin> {
         self.before.as_ref().map(|resolved| resolved.origin.as_ref())
     }
 
-    /// The effective value after the edit.
     pub fn after(&self) -> Option<&Origin> {
         self.after.as_ref().map(|resolved| resolved.origin.as_ref())
     }
@@ -185,7 +179,6 @@ impl ViewEffect {
     }
 }
 
-/// The effect of one [`Edit`].
 #[derive(Clone, Debug)]
 pub struct Effect {
     own: ViewEffect,
@@ -202,7 +195,6 @@ pub struct Effect {
 }
 
 impl Effect {
-    /// The view of the edited namespace.
     pub const fn own(&self) -> &ViewEffect {
         &self.own
     }

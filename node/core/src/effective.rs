@@ -13,9 +13,8 @@ use crate::ids::ConfigKey;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnKey {
     pub key: ConfigKey,
-    /// The live version number.
     pub version: u64,
-    /// If true, descendants cannot override the key.
+    /// Descendants cannot override a final key.
     pub is_final: bool,
 }
 
@@ -51,7 +50,6 @@ where
         }
     }
 
-    /// The smallest key remaining in any layer. Fails if a layer cannot be read.
     fn smallest_key(&mut self) -> Result<Option<ConfigKey>, E> {
         let mut smallest: Option<&ConfigKey> = None;
         for layer in &mut self.layers {

@@ -37,7 +37,7 @@ pub struct EntryMeta {
     /// At most 32 tags of at most 63 bytes each.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub tags: BTreeSet<String>,
-    /// If true, descendants cannot override this key.
+    /// Descendants cannot override a final key.
     #[serde(default, rename = "final")]
     pub is_final: bool,
     /// Versions that retention never drops; at most 64.
@@ -88,7 +88,6 @@ pub struct Draft {
     pub namespace: NamespacePath,
     pub key: ConfigKey,
     pub value: ConfigValue,
-    /// The principal who created the draft.
     pub author: Principal,
     /// Everyone who has written to the draft. None of them may approve it.
     pub contributors: BTreeSet<Principal>,
@@ -117,7 +116,6 @@ pub struct VersionHead {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Origin {
-    /// The namespace that owns the value.
     pub namespace: NamespacePath,
     /// The version in that namespace; 0 for the value that the change writes.
     pub version: u64,

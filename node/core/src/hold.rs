@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{ConfigNamespace, Freeze, iter_lineage};
 
-/// Why a change cannot be published yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hold<'a> {
     /// The request's `publishAt` is in the future.

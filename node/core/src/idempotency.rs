@@ -15,15 +15,12 @@ use crate::principal::Principal;
 #[serde(try_from = "String", into = "String")]
 pub struct IdempotencyKey(String);
 
-/// Why an idempotency key is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdempotencyKeyError {
     #[error("the key is empty")]
     Empty,
-    /// Longer than [`IdempotencyKey::MAX_BYTES`].
     #[error("the key has {actual} characters, the limit is {limit}")]
     TooLong { actual: usize, limit: usize },
-    /// A space, a control character or something outside of ASCII.
     #[error("the key has a character that is not visible ASCII")]
     NotVisibleAscii,
     /// A quote or backslash that the string syntax of RFC 8941 section 3.3.3 does not allow.
@@ -47,7 +44,6 @@ impl IdempotencyKey {
         }
     }
 
-    /// Parses an unquoted key.
     pub fn parse(text: &str) -> Result<Self, IdempotencyKeyError> {
         if text.is_empty() {
             return Err(IdempotencyKeyError::Empty);
@@ -64,13 +60,11 @@ impl IdempotencyKey {
         Ok(Self(text.to_owned()))
     }
 
-    /// The key without quotes.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// Unescapes the content of an RFC 8941 string.
 fn unescape(inner: &str) -> Result<String, IdempotencyKeyError> {
     let mut text = String::with_capacity(inner.len());
     let mut chars = inner.chars();
@@ -104,24 +98,18 @@ pub struct Idempotency {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct IdempotencyRecord {
-    /// See [`Idempotency::key`].
     pub key: Digest,
-    /// See [`Idempotency::fingerprint`].
     pub fingerprint: Digest,
-    /// The outcome of the original write.
     pub outcome: Outcome,
-    /// The log position of the original write.
     pub position: LogPosition,
     /// The expiry time, [`IdempotencyRecord::TTL_MS`] after the original write.
     pub ends_at: Timestamp,
 }
 
 impl IdempotencyRecord {
-    /// How long a retry is recognised: one day.
     pub const TTL_MS: i64 = 24 * 60 * 60 * 1000;
 }
 
-/// Hashes an idempotency key together with its principal.
 pub fn key_digest(principal: &Principal, key: &IdempotencyKey) -> Digest {
     Digest::of_canonical(&(principal, key))
 }

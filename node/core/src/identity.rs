@@ -29,7 +29,6 @@ pub struct Identity {
     pub issuers: Vec<Issuer>,
     /// PEM CA certificates whose client certificates authenticate people, in the realm [`CERTIFICATE_REALM`].
     pub client_ca_pem: Option<String>,
-    /// Which users are people.
     pub humans: HumanPatterns,
     /// Maps a login to the person behind it. Both must be users, and aliases cannot be chained.
     pub aliases: BTreeMap<Principal, Principal>,
@@ -74,7 +73,7 @@ pub struct Issuer {
     pub url: String,
     /// A token must name one of these as `aud`; at least one.
     pub audiences: Vec<String>,
-    /// Accepted signing algorithms; at least one.
+    /// Must not be empty.
     #[serde(default = "default_algorithms")]
     pub algorithms: Vec<SigningAlgorithm>,
     /// The claim with the user name, read as a JSON pointer if it starts with `/`.
@@ -114,7 +113,6 @@ pub struct ConsoleClient {
 }
 
 impl ConsoleClient {
-    /// Every scope to request.
     pub fn requested_scopes(&self) -> Vec<String> {
         let defaults = ["profile", "email"].into_iter().filter(|_| self.scopes.is_empty());
         let given = self
@@ -142,7 +140,6 @@ impl Issuer {
         self.username_claim == "/email" && self.require_email_verified.is_none()
     }
 
-    /// True if its tokens must have `email_verified`.
     pub fn requires_email_verified(&self) -> bool {
         self.names_by_email() && self.require_email_verified.unwrap_or(!self.has_legacy_email())
     }
@@ -161,7 +158,6 @@ fn default_groups_claim() -> Option<String> {
     Some("groups".to_owned())
 }
 
-/// The kind of subjects that an issuer authenticates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum IssuerSubjects {
@@ -174,7 +170,6 @@ pub enum IssuerSubjects {
     Machines,
 }
 
-/// The source of an issuer's public keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum IssuerKeys {
@@ -191,28 +186,20 @@ pub enum IssuerKeys {
 /// enabled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum SigningAlgorithm {
-    /// RSA PKCS #1, SHA-256.
     #[serde(rename = "RS256")]
     Rs256,
-    /// RSA PKCS #1, SHA-384.
     #[serde(rename = "RS384")]
     Rs384,
-    /// RSA PKCS #1, SHA-512.
     #[serde(rename = "RS512")]
     Rs512,
-    /// RSA PSS, SHA-256.
     #[serde(rename = "PS256")]
     Ps256,
-    /// RSA PSS, SHA-384.
     #[serde(rename = "PS384")]
     Ps384,
-    /// RSA PSS, SHA-512.
     #[serde(rename = "PS512")]
     Ps512,
-    /// ECDSA, P-256.
     #[serde(rename = "ES256")]
     Es256,
-    /// ECDSA, P-384.
     #[serde(rename = "ES384")]
     Es384,
     /// Ed25519.
@@ -257,18 +244,15 @@ impl Default for HumanPatterns {
 impl Identity {
     pub const MAX_ISSUERS: usize = 16;
     pub const MAX_ALIASES: usize = 4096;
-    /// Maximum patterns in each list of [`HumanPatterns`].
+    /// Applies to each list of [`HumanPatterns`].
     pub const MAX_PATTERNS: usize = 64;
-    /// Longest pattern, audience or claim name in bytes.
+    /// Applies to each pattern, audience and claim name.
     pub const MAX_TEXT_BYTES: usize = 256;
-    /// Longest URL in bytes.
     pub const MAX_URL_BYTES: usize = 512;
-    /// Largest PEM text or inline JWKS in bytes.
+    /// Applies to each PEM text and inline JWKS.
     pub const MAX_KEYS_BYTES: usize = 64 * 1024;
-    /// Maximum audiences per issuer.
     pub const MAX_AUDIENCES: usize = 16;
 
-    /// Validates every field, and returns the first error.
     pub fn validate(&self) -> Result<(), IdentityError> {
         validate::validate_identity(self)
     }

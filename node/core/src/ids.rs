@@ -11,10 +11,8 @@ mod period;
 
 pub use period::Period;
 
-/// Why a path, key or ID is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
-    /// A namespace path does not begin with `/`.
     #[error("a config namespace path begins with \"/\"")]
     NotAbsolute,
     #[error("{what} has {actual} bytes, the limit is {limit}")]
@@ -24,10 +22,8 @@ pub enum IdError {
         actual: usize,
         limit: usize,
     },
-    /// More segments than [`NamespacePath::MAX_SEGMENTS`].
     #[error("the path has {actual} segments, the limit is {limit}")]
     TooDeep { actual: usize, limit: usize },
-    /// A segment, key or ID that does not match its required pattern.
     #[error("{what} {given:?} must match {shape}")]
     Shape {
         /// The kind of identifier, for the message.
@@ -37,7 +33,6 @@ pub enum IdError {
         /// The required pattern, as a regular expression.
         shape: &'static str,
     },
-    /// A key that is not allowed.
     #[error("the key {given:?} {reason}")]
     Key {
         /// The key, cut to 64 characters.
@@ -74,7 +69,6 @@ impl NamespacePath {
     pub const MAX_BYTES: usize = 512;
     pub const MAX_SEGMENTS: usize = 16;
 
-    /// The root namespace `/`.
     pub fn root() -> Self {
         Self("/".to_owned())
     }
@@ -109,12 +103,11 @@ impl NamespacePath {
         &self.0
     }
 
-    /// True for `/`.
     pub fn is_root(&self) -> bool {
         self.0 == "/"
     }
 
-    /// The segments from the top down; empty for `/`.
+    /// From the top down; empty for `/`.
     pub fn segments(&self) -> impl Iterator<Item = &str> {
         self.0.split('/').filter(|segment| !segment.is_empty())
     }
@@ -154,7 +147,6 @@ impl NamespacePath {
                 || (self.0.starts_with(&other.0) && self.0.as_bytes().get(other.0.len()) == Some(&b'/')))
     }
 
-    /// The full path of `key` in this namespace, as text.
     pub fn join(&self, key: &ConfigKey) -> String {
         if self.is_root() {
             format!("/{key}")
@@ -179,7 +171,6 @@ pub struct ConfigKey(String);
 
 impl ConfigKey {
     pub const MAX_BYTES: usize = 253;
-    /// The rule for keys, for error messages.
     pub const RULE: &str = "1 to 253 bytes of visible characters and inner spaces, without /";
 
     pub fn parse(text: &str) -> Result<Self, IdError> {
@@ -215,7 +206,7 @@ impl ConfigKey {
     }
 }
 
-/// Length of a Kubernetes UID (RFC 9562).
+/// A UUID in text form (RFC 9562).
 const UID_LENGTH: usize = 36;
 
 /// Id of a cluster: the UID of its `ConfmanCluster`. 1 to 64 characters of `[A-Za-z0-9_-]`.
@@ -263,7 +254,6 @@ impl RequestId {
     }
 }
 
-/// Implements `Display` and the `String` conversions that serde uses, for string newtypes with a `parse` function.
 macro_rules! text_conversions {
     ($error:ty: $($name:ident),+) => {$(
         impl std::fmt::Display for $name {
@@ -293,7 +283,6 @@ fn is_segment(text: &str) -> bool {
     matches_label_format(text, edge, |byte| edge(byte) || matches!(byte, b'.' | b'_' | b'-'))
 }
 
-/// Returns why `text` is not a valid key, or `None` if it is.
 fn invalid_key_reason(text: &str) -> Option<String> {
     let code = |character: char| format!("U+{:04X}", u32::from(character));
     let reason_for = |character: char| match character {
@@ -339,9 +328,7 @@ fn is_id(text: &str) -> bool {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LogPosition {
-    /// Raft term of the entry.
     pub term: u64,
-    /// Raft index of the entry.
     pub index: u64,
 }
 
@@ -351,12 +338,11 @@ pub struct LogPosition {
 pub struct Timestamp(i64);
 
 impl Timestamp {
-    /// From milliseconds since the epoch, clamped to the range that can be formatted: the years 1970 to 9999.
+    /// Clamped to the range that can be formatted: the years 1970 to 9999.
     pub fn from_millis(millis: i64) -> Self {
         Self(millis.clamp(0, jiff::Timestamp::MAX.as_second() * 1000))
     }
 
-    /// Milliseconds since the epoch.
     pub fn as_millis(self) -> i64 {
         self.0
     }

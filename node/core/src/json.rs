@@ -10,7 +10,6 @@ pub struct Json<'t> {
     pub node: JsonNode<'t>,
 }
 
-/// The kind of a JSON node, with its children.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JsonNode<'t> {
     /// null, a boolean or a number.
@@ -25,12 +24,9 @@ pub enum JsonNode<'t> {
 /// Name and value of a member of an object.
 pub type Member<'t> = (Cow<'t, str>, Json<'t>);
 
-/// Why a text could not be parsed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotJson {
-    /// Invalid JSON syntax.
     Malformed,
-    /// Nested deeper than [`MAX_DEPTH`].
     TooDeep,
 }
 
@@ -44,7 +40,6 @@ impl<'t> Json<'t> {
         Self::read(text).ok()
     }
 
-    /// Like `parse`, but returns the reason for a failure.
     pub fn read(text: &'t str) -> Result<Self, NotJson> {
         let mut reader = Parser {
             text,

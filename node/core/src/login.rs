@@ -49,7 +49,6 @@ impl Statement for LoginStatement {
 }
 
 impl LoginStatement {
-    /// How long a login is valid: ten minutes.
     pub const LIFETIME_MS: i64 = 10 * 60_000;
 
     pub fn expires_at(&self) -> Timestamp {
@@ -61,7 +60,6 @@ impl LoginStatement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RequestHead {
-    /// The HTTP method, such as `GET`.
     pub method: String,
     /// Path and query, as sent.
     pub target: String,
@@ -109,19 +107,16 @@ impl Statement for Proof {
     const KIND: &'static str = "confman.io/login-proof/v1";
 }
 
-/// Why a login token is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginTokenError {
     /// The token cannot be parsed, or has a user or group name that is not a valid role subject.
     #[error("the login token is malformed")]
     Malformed,
-    /// The stamp is for another cluster.
     #[error("the login is for another cluster")]
     OtherCluster,
     /// The stamp key is unknown, expired or retired.
     #[error("the login is signed with a stamp key that this cluster does not trust")]
     UntrustedKey,
-    /// The stamp's signature is wrong.
     #[error("the signature of the login does not verify")]
     BadStamp,
     /// The stamp is too old, or from the future.
@@ -172,12 +167,10 @@ impl LoginToken {
         format!("{PREFIX}{stamp}.{proof}")
     }
 
-    /// Returns whether `bearer` has the prefix of a login token.
     pub fn is_login_token(bearer: &str) -> bool {
         bearer.starts_with(PREFIX)
     }
 
-    /// Parses a bearer token.
     pub fn parse(bearer: &str) -> Result<Self, LoginTokenError> {
         let parts = bearer.strip_prefix(PREFIX).and_then(|rest| rest.split_once('.'));
         let (stamp, proof) = parts.ok_or(LoginTokenError::Malformed)?;
@@ -227,13 +220,11 @@ impl LoginToken {
         is_fresh.then_some(()).ok_or(LoginTokenError::StaleProof)
     }
 
-    /// Rejects a proof for another method, target or headers.
     pub fn check_head(&self, request: &RequestHead) -> Result<(), LoginTokenError> {
         let is_same = self.proof.statement.request == *request;
         is_same.then_some(()).ok_or(LoginTokenError::OtherRequest)
     }
 
-    /// Rejects a proof for another body.
     pub fn check_body(&self, body: &[u8]) -> Result<(), LoginTokenError> {
         let is_same = self.proof.statement.body == Digest::of(body);
         is_same.then_some(()).ok_or(LoginTokenError::OtherRequest)
@@ -245,7 +236,6 @@ fn decode<T: DeserializeOwned>(part: &str) -> Result<T, LoginTokenError> {
     serde_json::from_slice(&json).map_err(|_| LoginTokenError::Malformed)
 }
 
-/// The public key of a login's private key.
 pub fn public_key(private_key: &[u8; 32]) -> [u8; 32] {
     SigningKey::from_bytes(private_key).verifying_key().to_bytes()
 }

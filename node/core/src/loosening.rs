@@ -22,12 +22,10 @@ pub struct Loosening {
 }
 
 impl Loosening {
-    /// Maximum loosenings listed in a summary.
     const MAX_IN_SUMMARY: usize = 8;
     /// The end of a summary that omits some loosenings.
     pub const MORE: &str = "see the publish request";
 
-    /// A loosening that `what` describes fully.
     pub(crate) const fn new(what: String) -> Self {
         Self {
             what,

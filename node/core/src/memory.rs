@@ -41,7 +41,6 @@ pub struct MemoryState {
 }
 
 impl MemoryState {
-    /// Writes the changes of one applied proposal, in order.
     pub fn commit(&mut self, changes: Vec<Change>) {
         for change in changes {
             self.write(change);
@@ -137,17 +136,17 @@ impl MemoryState {
         }
     }
 
-    /// Every draft, in order of namespace and key.
+    /// Ordered by namespace and key.
     pub fn drafts(&self) -> impl Iterator<Item = &Draft> {
         self.drafts.values()
     }
 
-    /// Every unfinished webhook delivery, ordered by ID.
+    /// Unfinished deliveries, ordered by ID.
     pub fn deliveries(&self) -> impl Iterator<Item = &Delivery> {
         self.deliveries.values()
     }
 
-    /// Every audit event, oldest first.
+    /// Oldest first.
     pub fn audit(&self) -> &[AuditEvent] {
         &self.audit
     }
@@ -156,7 +155,7 @@ impl MemoryState {
         self.requests.values()
     }
 
-    /// Every version of every key, in order of namespace, key and number.
+    /// Ordered by namespace, key and number.
     pub fn versions(&self) -> impl Iterator<Item = &Version> {
         self.versions.values()
     }

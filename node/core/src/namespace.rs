@@ -29,7 +29,6 @@ pub use crate::compat::namespace::*;
 /// automatic undo whose window would expire first.
 pub const SOAK_LABEL: &str = "confman.io/soak";
 
-/// The subjects that have each role in a namespace.
 pub type RoleAssignments = BTreeMap<Role, BTreeSet<Principal>>;
 
 /// The review and publishing policy of a namespace. Omitted fields default to [`Workflow::REVIEWED`].
@@ -67,7 +66,6 @@ pub struct Workflow {
     pub protect_inherited: Option<bool>,
 }
 
-/// How warnings about a change are handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum WarningMode {
@@ -77,7 +75,6 @@ pub enum WarningMode {
     Deny,
 }
 
-/// How an approved request is published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum PublishMode {
@@ -87,7 +84,6 @@ pub enum PublishMode {
     Manual,
 }
 
-/// Whether a rollback needs review.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum RollbackMode {
@@ -107,13 +103,10 @@ pub struct Channels {
     pub http: bool,
 }
 
-/// One of the [`Channels`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Channel {
-    /// Kubernetes objects, stamped by admission.
     Kubernetes,
-    /// The nodes' HTTP API, with its own authentication.
     Http,
 }
 
@@ -123,7 +116,6 @@ impl Channels {
         http: true,
     };
 
-    /// True if `channel` is open.
     pub const fn are_open_to(self, channel: Channel) -> bool {
         match channel {
             Channel::Kubernetes => self.kubernetes,
@@ -144,7 +136,7 @@ pub struct HistoryRetention {
 }
 
 impl HistoryRetention {
-    /// The lower bound of `versions`: the live version and the one before it.
+    /// The live version and the one before it.
     pub const MIN_VERSIONS: u32 = 2;
 }
 
@@ -169,7 +161,6 @@ pub struct SchemaReference {
 }
 
 impl Workflow {
-    /// The upper bound of `min_approvers`.
     pub const MAX_APPROVERS: u8 = 16;
     /// The longest undo window that a namespace may allow.
     pub const MAX_UNDO_WINDOW: Period = Period::from_secs(7 * 24 * 3600);
@@ -228,22 +219,19 @@ impl Workflow {
         }
     }
 
-    /// The maximum undo window, with the default applied.
+    /// `max_undo_window` with the default applied.
     pub fn longest_undo_window(self) -> Period {
         self.max_undo_window.unwrap_or(Self::MAX_UNDO_WINDOW)
     }
 
-    /// Returns whether a change with warnings is rejected.
     pub fn denies_warnings(self) -> bool {
         self.warnings == Some(WarningMode::Deny)
     }
 
-    /// Returns whether a publisher may roll back without review.
     pub fn allows_instant_rollback(self) -> bool {
         self.rollback == Some(RollbackMode::Instant)
     }
 
-    /// Returns whether approved requests need a manual publish.
     pub fn waits_for_publisher(self) -> bool {
         self.publish == Some(PublishMode::Manual)
     }
@@ -259,11 +247,9 @@ impl Default for Workflow {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Claim {
-    /// Kubernetes namespace of the object.
     pub kubernetes_namespace: String,
-    /// Name of the object.
     pub name: String,
-    /// UID of the object; an object recreated under the same name has another.
+    /// An object recreated under the same name has another UID.
     pub uid: String,
 }
 
@@ -314,7 +300,6 @@ pub struct Governance {
 }
 
 impl Governance {
-    /// Governance that sets nothing and inherits everything from the ancestors.
     pub fn inherited() -> Self {
         Self {
             owner: None,
@@ -371,13 +356,12 @@ impl NamespaceSettings {
         self.governance.cluster_version()
     }
 
-    /// Parses the safeguards label. Empty if the label is missing or invalid.
+    /// Empty if the safeguards label is missing or invalid.
     pub fn safeguards(&self) -> Safeguards {
         let label = self.labels.get(SAFEGUARDS_LABEL);
         label.and_then(|text| Safeguards::parse(text).ok()).unwrap_or_default()
     }
 
-    /// Settings with the given governance and all other fields empty.
     pub fn from_governance(governance: Governance) -> Self {
         Self {
             display_name: None,
@@ -391,7 +375,7 @@ impl NamespaceSettings {
 
 impl Governance {
     pub const MAX_OWNER_BYTES: usize = 256;
-    /// Maximum subjects across all role assignments.
+    /// Across all roles.
     pub const MAX_SUBJECTS: usize = 256;
 }
 
@@ -462,7 +446,6 @@ pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Optio
     })
 }
 
-/// The fields that a governance stamp binds.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct GovernanceDigestInput<'a> {

@@ -16,7 +16,7 @@ pub use crate::compat::outcome::*;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
-    /// The cluster is bootstrapped. Also returned for a retry with the same cluster ID.
+    /// Also returned for a retry with the same cluster ID.
     ClusterInitialised {
         cluster_id: ClusterId,
     },
@@ -43,7 +43,7 @@ pub enum Outcome {
     /// A direct write created this version, or the value was already live.
     EntryWritten {
         version: u64,
-        /// Digest of the value; `None` for a deletion.
+        /// `None` for a deletion.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         digest: Option<Digest>,
         /// The log entry that wrote the version.
@@ -52,14 +52,12 @@ pub enum Outcome {
     /// The change loosens governance, so the old settings stay in force until it is approved.
     GovernancePending {
         path: NamespacePath,
-        /// The governance request that awaits approval.
         request_id: RequestId,
     },
     NamespaceDeleted {
         path: NamespacePath,
     },
     DraftWritten {
-        /// Digest of the draft's value.
         digest: Digest,
         /// Log index of the draft's last change.
         revision: u64,
@@ -87,14 +85,11 @@ pub enum Outcome {
     RotationNoted,
     /// The state now belongs to a new cluster.
     ClusterRecovered {
-        /// The new cluster's ID.
         cluster_id: ClusterId,
     },
-    /// The divergence check was applied.
     ReplicasCompared,
     /// The cluster is at the requested version or a higher one.
     ClusterVersionRaised {
-        /// The current cluster version.
         version: u16,
     },
 }

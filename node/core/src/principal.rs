@@ -16,7 +16,6 @@ pub enum PrincipalKind {
     Group,
     /// A Kubernetes `ServiceAccount`, named `namespace/name`.
     ServiceAccount,
-    /// An API key, by its name.
     ApiKey,
 }
 
@@ -32,10 +31,8 @@ pub struct Principal {
     pub name: String,
 }
 
-/// Why a subject string is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubjectError {
-    /// The subject has no known prefix.
     #[error("subject {given:?} must be user:NAME, group:NAME, serviceaccount:NAMESPACE/NAME or key:NAME")]
     UnknownKind {
         /// The text, cut to 64 characters.
@@ -96,7 +93,6 @@ impl Principal {
         }
     }
 
-    /// Parses a role subject.
     pub fn parse(text: &str) -> Result<Self, SubjectError> {
         let truncated = || text.chars().take(64).collect::<String>();
         let (prefix, rest) = text
@@ -192,13 +188,11 @@ pub struct Actor {
     /// At most 200. For a trusted AWS session, this also includes the session's ARN.
     #[serde(default)]
     pub groups: BTreeSet<Principal>,
-    /// The client's address, if known.
     #[serde(default)]
     pub ip: Option<String>,
 }
 
 impl Actor {
-    /// An actor without groups or address.
     pub fn new(principal: Principal) -> Self {
         Self {
             principal,

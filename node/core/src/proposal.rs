@@ -49,45 +49,31 @@ pub struct Proposal {
 pub enum Command {
     /// Bootstraps the state, once: the cluster record, the root namespace and the first stamp key.
     InitialiseCluster(InitialiseCluster),
-    /// Adds a stamp key that a current one has signed.
     RegisterStampKey(RegisterStampKey),
     /// Retires a stamp key before it expires.
     RetireStampKey(RetireStampKey),
-    /// Creates or updates a config namespace from a `ConfigNamespace` object.
     DeclareNamespace(DeclareNamespace),
-    /// Releases the claim of a deleted `ConfigNamespace` object; values stay.
     ReleaseNamespace(ReleaseNamespace),
-    /// Opens a publish request from a `PublishRequest` object.
     SubmitRequest(SubmitRequest),
     /// Records an approval. The last required one publishes the request.
     ApproveRequest(ReviewRequest),
     /// Rejects a request, which is final.
     RejectRequest(ReviewRequest),
-    /// Closes an open request without a decision.
     WithdrawRequest(WithdrawRequest),
-    /// Writes a key directly, if the namespace does not require approval.
     PutEntry(PutEntry),
-    /// Deletes a key directly, if the namespace does not require approval.
     DeleteEntry(DeleteEntry),
     PutDraft(PutDraft),
     DeleteDraft(DeleteDraft),
-    /// Opens a publish request for a caller authenticated over HTTP.
     OpenRequest(OpenRequest),
     /// Publishes an approved request in a namespace with manual publishing.
     PublishApproved(ReviewRequest),
     /// Rolls a key back to an earlier version, instantly or through a publish request.
     RollBackEntry(RollBackEntry),
-    /// Creates or updates a config namespace for a caller authenticated over HTTP.
     PutNamespace(PutNamespace),
-    /// Deletes an empty config namespace.
     DeleteNamespace(DeleteNamespace),
-    /// Updates a key's metadata.
     DescribeEntry(DescribeEntry),
-    /// Stores a revision of a schema.
     PutSchema(PutSchema),
-    /// Changes the identity settings.
     SetIdentity(SetIdentity),
-    /// Changes the cluster-wide governance from the `ConfmanCluster` object.
     GovernCluster(GovernCluster),
     /// Adds a stamp key with the approval of two root admins.
     AddStampKey(AddStampKey),
@@ -95,7 +81,6 @@ pub enum Command {
     RevokeApiKey(RevokeApiKey),
     /// Records one webhook delivery attempt. Not audited.
     RecordDelivery(RecordDelivery),
-    /// Records that a live value is due for rotation under its schema.
     NoteRotation(NoteRotation),
     /// Turns the state of a lost cluster into a new cluster. Never proposed to a running cluster.
     RecoverCluster(RecoverCluster),
@@ -272,7 +257,6 @@ impl Command {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DeclareNamespace {
-    /// The object that claims the path.
     pub claim: Claim,
     /// Immutable path of the config namespace.
     pub path: NamespacePath,
@@ -282,7 +266,6 @@ pub struct DeclareNamespace {
     pub governance: Signed<GovernanceStatement>,
 }
 
-/// Releases the `claim` on `path`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ReleaseNamespace {
@@ -315,7 +298,6 @@ pub struct DeleteNamespace {
     pub expected_revision: Option<u64>,
 }
 
-/// Stores the next revision of a schema.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PutSchema {
@@ -340,7 +322,6 @@ pub struct IssueApiKey {
     pub key: ApiKeyRecord,
 }
 
-/// Revokes an API key immediately.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RevokeApiKey {
@@ -349,7 +330,6 @@ pub struct RevokeApiKey {
     pub name: String,
 }
 
-/// Records one webhook delivery attempt.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RecordDelivery {

@@ -70,35 +70,27 @@ impl RequestSpec {
     /// Maximum canonical size of a value: the object and its copy in an annotation must fit within etcd's limit.
     pub const MAX_VALUE_BYTES: usize = 128 * 1024;
     pub const MAX_REASON_BYTES: usize = 2048;
-    /// Maximum users in `on_behalf_of`.
     pub const MAX_ON_BEHALF_OF: usize = 16;
 }
 
-/// What a request does to its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Operation {
-    /// Publish a new value.
     Put,
-    /// Delete the key.
     Delete,
     /// Publish the value of an earlier version again.
     Rollback,
-    /// Change the governance of the namespace.
     Govern,
 }
 
-/// The life cycle state of a publish request.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display, VariantArray,
 )]
 pub enum RequestState {
-    /// Waiting for reviews.
     PendingReview,
     /// Enough approvals; waits for a publisher, for its `publishAt` or for the end of a freeze.
     Approved,
     /// Published, although later changes may have replaced the values.
     Published,
-    /// Rejected by a reviewer.
     Rejected,
     /// Closed without a decision.
     Withdrawn,
@@ -110,7 +102,6 @@ pub enum RequestState {
 impl RequestState {
     pub const ALL: [Self; 6] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    /// Returns whether the request is closed.
     pub const fn is_final(self) -> bool {
         match self {
             Self::PendingReview | Self::Approved => false,
@@ -119,13 +110,11 @@ impl RequestState {
     }
 }
 
-/// What a reviewer decided.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display)]
 pub enum Decision {
     Approve,
     /// Closes the request permanently.
     Reject,
-    /// The requester withdraws the request.
     Withdraw,
     /// Publishes an approved request manually.
     Publish,
@@ -162,7 +151,6 @@ impl Step {
     }
 }
 
-/// Kind of a [`Step`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum StepKind {
     Submitted,
@@ -172,7 +160,6 @@ pub enum StepKind {
     Withdrawn,
     /// Published as [`PublishRequest::published_version`].
     Published,
-    /// Superseded, see [`RequestState::Superseded`].
     Superseded,
 }
 
@@ -186,14 +173,12 @@ pub struct RequestObject {
     pub requested_by_username: String,
 }
 
-/// What a request changes: keys or governance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[expect(clippy::large_enum_variant, reason = "most requests are for keys")]
 pub enum Subject {
     /// One key, or a change set.
     Key(RequestSpec),
-    /// The governance of the namespace.
     Governance(Box<GovernanceChange>),
 }
 
@@ -205,7 +190,6 @@ pub struct PublishRequest {
     pub id: RequestId,
     /// `None` for a request over HTTP and for a governance request.
     pub object: Option<RequestObject>,
-    /// Config namespace of the change.
     pub namespace: NamespacePath,
     pub subject: Subject,
     /// The value of the draft or earlier version at submission, if the spec itself has none.
@@ -263,7 +247,6 @@ impl PublishRequest {
         self.steps.iter().filter(|step| step.kind == StepKind::Approved)
     }
 
-    /// The actors of `approvals`.
     pub fn approvers(&self) -> impl Iterator<Item = &Principal> {
         self.approvals().map(|step| &step.actor)
     }
@@ -312,7 +295,6 @@ impl PublishRequest {
         }
     }
 
-    /// The spec, or `None` for a governance request.
     pub fn spec(&self) -> Option<&RequestSpec> {
         match &self.subject {
             Subject::Key(spec) => Some(spec),
@@ -356,7 +338,6 @@ pub struct Content<'a> {
     pub namespace: &'a NamespacePath,
     pub key: &'a ConfigKey,
     pub operation: Operation,
-    /// Digest of the new value.
     pub value_digest: Option<Digest>,
     /// The key's last version at submission, counting deletions; 0 before the first.
     pub base_version: u64,
@@ -382,7 +363,6 @@ pub struct GovernanceContent<'a> {
     pub base_digest: Option<Digest>,
 }
 
-/// The digest that an approval of `content` binds to.
 pub fn content_digest(content: &Content<'_>) -> Digest {
     Digest::of_canonical(content)
 }

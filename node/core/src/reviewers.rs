@@ -19,7 +19,6 @@ pub struct Approvals {
     pub approvers: Vec<Principal>,
     /// The same people under all their current names.
     pub persons: BTreeSet<Principal>,
-    /// The number of approvals needed.
     pub required: u8,
     /// True if all required admins have approved. Only governance changes, and final values that override a
     /// descendant's, require any.
@@ -27,13 +26,11 @@ pub struct Approvals {
 }
 
 impl Approvals {
-    /// Returns whether the request needs no further approval.
     pub fn are_enough(&self) -> bool {
         self.has_all_sides && self.approvers.len() >= usize::from(self.required)
     }
 }
 
-/// The action that a reviewer of `request` must be authorized for.
 pub fn review_action(request: &PublishRequest) -> Action {
     match request.operation() {
         Operation::Put | Operation::Delete | Operation::Rollback => Action::Review,

@@ -13,9 +13,7 @@ use crate::loosening::Loosening;
 
 /// The cluster version from which the nodes record and govern safeguards.
 pub const GOVERNED_SAFEGUARDS: u16 = 3;
-/// The label that holds the [`Safeguards`].
 pub const SAFEGUARDS_LABEL: &str = "confman.io/safeguards";
-/// Maximum size of the safeguards label.
 pub const MAX_SAFEGUARDS_BYTES: usize = 128 * 1024;
 /// The shortest default soak. Slow liveness probes lengthen it.
 pub const DEFAULT_SOAK: Period = Period::from_secs(120);
@@ -38,7 +36,6 @@ pub struct Safeguards {
     pub watch: Option<WatchRules>,
 }
 
-/// The rollout of one projection.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RolloutRules {
@@ -49,13 +46,11 @@ pub struct RolloutRules {
     pub bake: Option<Period>,
 }
 
-/// One stage of a rollout.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StageRules {
     /// Unique in its rollout.
     pub name: String,
-    /// The `ConfigMap` that its workloads use.
     pub config_map: String,
     /// Default: at least [`DEFAULT_SOAK`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -87,7 +82,6 @@ pub struct HealthRules {
     pub deadline: Option<Period>,
 }
 
-/// A `PromQL` query and its threshold.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckRule {
     pub query: String,
@@ -98,9 +92,7 @@ pub struct CheckRule {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Threshold {
-    /// Larger values breach.
     Max(Number),
-    /// Smaller values breach.
     Min(Number),
 }
 
@@ -136,7 +128,6 @@ impl Safeguards {
         serde_json::from_str(text)
     }
 
-    /// Whether there is neither a rollout nor a watch.
     pub fn is_empty(&self) -> bool {
         self.rollouts.is_empty() && self.watch.is_none()
     }
@@ -165,7 +156,6 @@ impl Safeguards {
         rollouts.chain(watch).max().unwrap_or(Period::ZERO)
     }
 
-    /// Lists the ways in which `next` is weaker than these safeguards.
     pub(crate) fn weakened_by(&self, next: &Self) -> Vec<Loosening> {
         let mut found = Vec::new();
         for (name, before) in &self.rollouts {

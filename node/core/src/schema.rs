@@ -35,7 +35,6 @@ pub const MAX_VIOLATION_TEXT_BYTES: usize = 512;
 /// Keyword of the violation that stands for all those over [`MAX_VIOLATIONS`].
 pub const TOO_MANY: &str = "too-many-violations";
 
-/// Maximum size of a schema's text at the given cluster `version`.
 pub const fn max_schema_bytes(version: u16) -> usize {
     if version < 2 {
         MAX_SCHEMA_BYTES
@@ -53,7 +52,6 @@ pub struct Violation {
     pub pointer: String,
     /// The violated keyword, such as `required` or `x-confman-immutable`.
     pub keyword: String,
-    /// A human-readable description.
     pub message: String,
     /// For `x-confman-allowed-values`, the allowed values and their descriptions; otherwise empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -11,7 +11,6 @@ use crate::outcome::Rejection;
 use crate::schema::{MAX_REFERENCED_SCHEMAS, MAX_SCHEMA_BYTES_V2};
 use crate::value::ValueError;
 
-/// The texts of stored schemas.
 pub type StoredTexts = BTreeMap<SchemaReference, String>;
 
 /// Canonical JSON of a schema. Unlike a value it may start with a byte-order mark and have any number: 64-bit integers keep

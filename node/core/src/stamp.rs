@@ -22,7 +22,6 @@ pub use crate::compat::stamp::*;
 pub struct StampedUser {
     /// `userInfo.username`, at most 256 bytes.
     pub username: String,
-    /// `userInfo.uid`, where there is one.
     #[serde(default)]
     pub uid: Option<String>,
     /// `userInfo.groups` without `system:*`, sorted, at most [`Self::max_groups`].
@@ -65,18 +64,14 @@ pub trait Statement: Serialize + Sized {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RequesterStatement {
-    /// The cluster the object's `ConfigNamespace` belongs to.
     pub cluster_id: ClusterId,
-    /// Kubernetes namespace of the object.
     pub kubernetes_namespace: String,
-    /// Name of the object.
     pub name: String,
     /// [`crate::publish_request::spec_digest`] of the spec.
     pub spec_digest: Digest,
     pub user: StampedUser,
     /// 32 hex digits, random.
     pub nonce: String,
-    /// When the stamp was made.
     pub time: Timestamp,
 }
 
@@ -100,7 +95,6 @@ pub struct ReviewStatement {
     /// At most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
-    /// When the stamp was made.
     pub time: Timestamp,
 }
 
@@ -117,11 +111,8 @@ impl Statement for ReviewStatement {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GovernanceStatement {
     pub cluster_id: ClusterId,
-    /// Kubernetes namespace of the object.
     pub kubernetes_namespace: String,
-    /// Name of the object.
     pub name: String,
-    /// The path that the object declares.
     pub path: NamespacePath,
     /// [`crate::namespace::governance_digest`] of the settings.
     pub governance_digest: Digest,
@@ -129,7 +120,6 @@ pub struct GovernanceStatement {
     #[serde(default)]
     pub previous: Option<Digest>,
     pub user: StampedUser,
-    /// When the stamp was made.
     pub time: Timestamp,
 }
 
@@ -166,14 +156,12 @@ impl Statement for KeyRetirementStatement {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Signed<S> {
     pub statement: S,
-    /// Id of the key that signed.
     pub key_id: String,
     /// 64 bytes, base64 in JSON.
     #[serde(with = "crate::base64_bytes")]
     pub signature: Vec<u8>,
 }
 
-/// Why a signature could not be verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StampError {
     /// The public key is not a valid Ed25519 point.

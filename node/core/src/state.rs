@@ -18,10 +18,9 @@ use crate::webhook::{Delivery, TargetHealth};
 ///
 /// An `Err` is a storage failure and stops the node. A missing row is `Ok(None)`.
 pub trait StateView {
-    /// Why a row could not be read.
     type Error: std::error::Error + Send + Sync + 'static;
 
-    /// The cluster record; `None` before bootstrap.
+    /// `None` before bootstrap.
     fn cluster(&self) -> Result<Option<Arc<ClusterRecord>>, Self::Error>;
     fn stamp_key(&self, key_id: &str) -> Result<Option<StampKey>, Self::Error>;
     /// The request that used this nonce.
@@ -61,28 +60,24 @@ pub trait StateView {
     fn content_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
     fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Draft>, Self::Error>;
     fn schema(&self, reference: &SchemaReference) -> Result<Option<StoredSchema>, Self::Error>;
-    /// The last revision of a schema; 0 before the first.
+    /// 0 before the first revision.
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
     fn api_key(&self, name: &str) -> Result<Option<ApiKeyRecord>, Self::Error>;
     /// An unfinished webhook delivery.
     fn delivery(&self, id: &str) -> Result<Option<Delivery>, Self::Error>;
-    /// The delivery statistics of a webhook target; `None` before its first delivery.
+    /// `None` before the target's first delivery.
     fn target_health(&self, namespace: &NamespacePath, target: &str) -> Result<Option<TargetHealth>, Self::Error>;
-    /// The stored outcome of the write with this idempotency key.
     fn idempotency(&self, key: Digest) -> Result<Option<IdempotencyRecord>, Self::Error>;
     /// Up to `limit` idempotency keys that expired before `time`, oldest first.
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, Self::Error>;
-    /// The end of the audit chain.
     fn audit_head(&self) -> Result<AuditHead, Self::Error>;
 }
 
 /// Content that prevents a namespace from being deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Occupant {
-    /// A live key.
     Key(ConfigKey),
     Draft(ConfigKey),
-    /// An open publish request.
     Request(RequestId),
 }
 
@@ -96,7 +91,6 @@ impl std::fmt::Display for Occupant {
     }
 }
 
-/// The replicated record of one schema revision.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StoredSchema {
@@ -113,18 +107,14 @@ pub enum Change {
     PutCluster(ClusterRecord),
     /// A stamp key, by `key_id`.
     PutStampKey(StampKey),
-    /// A used nonce and the request that used it.
     PutNonce {
         nonce: String,
         request_id: RequestId,
     },
     /// Marks an object's spec as published by the given request.
     PutAppliedSpec {
-        /// Kubernetes namespace of the object.
         kubernetes_namespace: String,
-        /// Name of the object.
         name: String,
-        /// Digest of the spec.
         spec_digest: Digest,
         request_id: RequestId,
     },
@@ -132,18 +122,12 @@ pub enum Change {
     PutNamespace(Box<ConfigNamespace>),
     /// Records that the object `kubernetes_namespace/name` claims `path`.
     PutClaim {
-        /// Kubernetes namespace of the object.
         kubernetes_namespace: String,
-        /// Name of the object.
         name: String,
-        /// The claimed path.
         path: NamespacePath,
     },
-    /// Removes the claim of the object `kubernetes_namespace/name`.
     DeleteClaim {
-        /// Kubernetes namespace of the object.
         kubernetes_namespace: String,
-        /// Name of the object.
         name: String,
     },
     /// An entry, by (namespace, key).
@@ -184,7 +168,6 @@ pub enum Change {
     PutTargetHealth(Box<TargetHealth>),
     /// The outcome of a write, by its idempotency key.
     PutIdempotency(Box<IdempotencyRecord>),
-    /// Removes an expired idempotency record.
     DeleteIdempotency {
         ends_at: Timestamp,
         key: Digest,

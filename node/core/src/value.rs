@@ -15,23 +15,18 @@ use crate::digest::Digest;
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum ValueType {
-    /// UTF-8 text.
     String,
     /// A number whose decimal value an IEEE 754 double carries exactly as written (RFC 7493).
     Number,
-    /// true or false.
     Boolean,
-    /// JSON null.
     Null,
     /// A JSON object or array.
     Json,
-    /// Bytes.
     Binary,
     /// A reference to an external secret, like `vault://payments/stripe#key`. Stored and returned unresolved.
     SecretRef,
 }
 
-/// Why a value is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ValueError {
     #[error("not valid JSON: {0}")]
@@ -39,18 +34,15 @@ pub enum ValueError {
     /// A number that a double would round (RFC 7493 section 2.2).
     #[error("the number {0} cannot be carried exactly; write it as a string")]
     InexactNumber(String),
-    /// The same member twice in one object.
     #[error("the object member {0:?} appears twice")]
     DuplicateMember(String),
-    /// Nested deeper than [`ConfigValue::MAX_DEPTH`].
     #[error("nested deeper than {limit} levels")]
     TooDeep { limit: usize },
-    /// The value exceeds the size limit, in bytes.
+    /// Sizes are in bytes.
     #[error("the value has {actual} bytes, the limit is {limit}")]
     TooLarge { actual: usize, limit: usize },
     #[error("not valid base64: {0}")]
     BadBase64(String),
-    /// Not a valid secret reference.
     #[error(
         "a secret reference begins with vault://, keyvault://, k8s://secret/ or env:// and has at most {limit} visible ASCII characters"
     )]
@@ -82,11 +74,8 @@ pub struct ConfigValue {
 }
 
 impl ConfigValue {
-    /// Largest canonical size in bytes.
     pub const MAX_BYTES: usize = 1024 * 1024;
-    /// Deepest nesting of JSON values.
     pub const MAX_DEPTH: usize = canonical_json::MAX_DEPTH;
-    /// Longest secret reference in bytes.
     pub const MAX_REFERENCE_BYTES: usize = 2048;
     /// Maximum bytes that encryption adds to a value.
     pub const MAX_ENVELOPE_BYTES: usize = 64;
@@ -111,17 +100,15 @@ impl ConfigValue {
         Self::new_checked(value_type, canonical.into_bytes())
     }
 
-    /// A string value.
     pub fn from_text(text: &str) -> Result<Self, ValueError> {
         Self::new_checked(ValueType::String, text.as_bytes().to_vec())
     }
 
-    /// A binary value.
     pub fn from_bytes(bytes: Vec<u8>) -> Result<Self, ValueError> {
         Self::new_checked(ValueType::Binary, bytes)
     }
 
-    /// A binary value from standard base64.
+    /// Expects standard base64.
     pub fn from_base64(text: &str) -> Result<Self, ValueError> {
         // Up to two bytes of the last group are padding.
         check_size((text.len() / 4 * 3).saturating_sub(2))?;
@@ -132,7 +119,6 @@ impl ConfigValue {
         )
     }
 
-    /// A reference to an external secret.
     pub fn from_reference(text: &str) -> Result<Self, ValueError> {
         let limit = Self::MAX_REFERENCE_BYTES;
         let schemes = ["vault://", "keyvault://", "k8s://secret/", "env://"];
@@ -187,12 +173,11 @@ impl ConfigValue {
         })
     }
 
-    /// How the value is protected; `None` for an ordinary value.
+    /// `None` for an ordinary value.
     pub fn protection(&self) -> Option<&Protection> {
         self.protection.as_deref()
     }
 
-    /// Returns whether the stored bytes are encrypted.
     pub fn is_sealed(&self) -> bool {
         self.protection.as_ref().is_some_and(|protection| protection.is_sealed)
     }

@@ -25,7 +25,6 @@ pub struct Verdict {
     /// The live version that the change was compared with, 0 for none. `None` if the new value is valid whatever it
     /// replaces, so that concurrent writers of one key do not outdate each other's verdicts.
     pub live_version: Option<u64>,
-    /// The schemas' rules for the key.
     #[serde(default)]
     pub rules: KeyRules,
     /// Violations that the change would introduce, at most [`crate::schema::MAX_VIOLATIONS`].

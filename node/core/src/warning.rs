@@ -10,7 +10,6 @@ pub struct Warning {
     /// One of the constants of this type. A string, so that clients can read the codes of later versions.
     pub code: String,
     pub key: ConfigKey,
-    /// A human-readable description.
     pub message: String,
 }
 
@@ -41,10 +40,9 @@ impl Warning {
     /// Maximum warnings per change, including [`Self::TOO_MANY`].
     pub const MAX_LISTED: usize = 50;
     pub const MAX_MESSAGE_BYTES: usize = 1024;
-    /// Maximum warnings listed by [`Self::summary`].
     const MAX_IN_SUMMARY: usize = 3;
 
-    /// A warning, with `message` cut to the limit.
+    /// Truncates `message` to the limit.
     pub fn new(code: &str, key: &ConfigKey, mut message: String) -> Self {
         message.truncate(message.floor_char_boundary(Self::MAX_MESSAGE_BYTES));
         Self {
@@ -54,7 +52,6 @@ impl Warning {
         }
     }
 
-    /// Joins the first few `warnings` into one line.
     pub fn summary(warnings: &[Self]) -> String {
         let first = warnings.iter().take(Self::MAX_IN_SUMMARY);
         let first: Vec<_> = first.map(|it| format!("{}: {}", it.key, it.message)).collect();

@@ -21,16 +21,12 @@ pub use headers::WebhookHeaders;
 pub use health::{TargetHealth, TargetState};
 pub use url::{WebhookHost, WebhookUrl};
 
-/// Why a webhook target is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum WebhookError {
-    /// More targets than [`WebhookTarget::MAX_PER_NAMESPACE`].
     #[error("{actual} webhook targets, the limit is {limit}")]
     TooMany { actual: usize, limit: usize },
-    /// Two targets in one namespace have the same name.
     #[error("two webhook targets are named {name}")]
     DuplicateName { name: String },
-    /// A name that does not match its required pattern.
     #[error("{what} {given:?} must match {shape}")]
     Shape {
         /// The kind of name, for the message.
@@ -43,7 +39,6 @@ pub enum WebhookError {
     /// An invalid or forbidden URL. The error omits the URL, which may contain a credential.
     #[error("the webhook url is refused: {detail}")]
     Url { detail: &'static str },
-    /// More headers than [`WebhookHeaders::MAX`].
     #[error("{actual} headers, the limit is {limit}")]
     TooManyHeaders { actual: usize, limit: usize },
     /// An invalid or forbidden header. The error omits the value, which may be a credential.
@@ -61,7 +56,7 @@ pub struct WebhookTarget {
     pub url: WebhookUrl,
     #[serde(default)]
     pub format: WebhookFormat,
-    /// Which events are sent; empty for all.
+    /// Empty subscribes to all events.
     #[serde(default)]
     pub events: BTreeSet<WebhookEvent>,
     /// The file with the secret that signs payloads.
@@ -105,13 +100,11 @@ impl WebhookTarget {
         self.url.has_secret() || self.headers.has_secret()
     }
 
-    /// Returns whether this target subscribes to `event`.
     pub fn wants(&self, event: WebhookEvent) -> bool {
         self.events.is_empty() || self.events.contains(&event)
     }
 }
 
-/// The payload format of a webhook.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum WebhookFormat {
@@ -124,15 +117,12 @@ pub enum WebhookFormat {
     Teams,
 }
 
-/// The events that a webhook can subscribe to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, VariantArray)]
 #[serde(rename_all = "camelCase")]
 pub enum WebhookEvent {
     /// A publish request waits for review.
     Submitted,
-    /// An approval was counted.
     Approved,
-    /// A publish request was rejected.
     Rejected,
     /// A new value, or a deletion, went live.
     Published,
@@ -198,7 +188,6 @@ impl SecretSource {
         }
     }
 
-    /// The file name.
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -67,7 +67,6 @@ pub fn find_credential(name: &str, text: &str) -> Option<usize> {
     text.lines().position(has_credential).map(|index| index + 1)
 }
 
-/// Returns the line of the first credential in `node`, which is the value of `name`.
 pub(crate) fn find_in_node(name: &str, node: &Node) -> Option<usize> {
     if let Value::Map(members) = &node.value {
         // An environment variable as Kubernetes and Helm charts list it.
@@ -157,7 +156,6 @@ fn is_token(word: &str) -> bool {
     TOKEN_PREFIXES.iter().any(matches) && word.contains(|character: char| character.is_ascii_digit())
 }
 
-/// Whether what follows the `://` of a URL starts with `user:password@`.
 fn has_password(rest: &str) -> bool {
     let authority = rest.split(['/', ' ', '"', ',']).next().unwrap_or_default();
     let password = authority.rsplit_once('@').and_then(|(user, _)| user.split_once(':'));

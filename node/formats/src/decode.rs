@@ -6,26 +6,21 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 use crate::lines::LineIndex;
 
-/// Decoded text and its original encoding.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decoded<'b> {
-    /// The text, without a byte-order mark.
+    /// Without a byte-order mark.
     pub text: Cow<'b, str>,
-    /// Name of the encoding, such as `UTF-16LE`.
     pub encoding: &'static str,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// The charset label is not a known encoding.
     #[error("unknown charset {0:?}")]
     UnknownCharset(String),
-    /// The bytes are not valid in the encoding.
     #[error("not valid {encoding}")]
     Malformed {
-        /// Name of the encoding.
         encoding: &'static str,
-        /// The first invalid line, starting at 1.
+        /// The first invalid line, from 1.
         line: usize,
     },
 }

@@ -19,13 +19,11 @@ use crate::write::to_flat_text;
 
 pub type Values = BTreeMap<ConfigKey, ConfigValue>;
 
-/// A key or value that the export format cannot represent.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
 pub struct ExportError {
     /// The key or nested member.
     pub key: String,
-    /// Why the format cannot represent it.
     pub reason: &'static str,
 }
 
@@ -36,7 +34,7 @@ impl ExportError {
     }
 }
 
-/// Converts a value to JSON; binary becomes a base64 string.
+/// Binary becomes a base64 string.
 pub fn to_json(value: &ConfigValue) -> Value {
     let text = value.to_json_text();
     // Canonical JSON always parses.
@@ -65,7 +63,6 @@ pub fn to_consul(values: &Values, prefix: &str, separator: Option<&str>) -> Valu
     entries.collect()
 }
 
-/// The manifest of a `ConfigMap` with an entry for each key.
 pub fn to_config_map(values: &Values, name: &str) -> Result<Value, ExportError> {
     let mut manifest = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}});
     for (key, value) in values {

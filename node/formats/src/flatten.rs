@@ -11,9 +11,7 @@ use crate::tree::{Members, Node, Value};
 /// How nested names are joined into keys.
 #[derive(Clone, Copy, Debug)]
 pub struct Flattening<'a> {
-    /// The text between two nested names.
     pub separator: &'a str,
-    /// Whether and how arrays are flattened.
     pub arrays: Arrays,
 }
 

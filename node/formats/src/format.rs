@@ -1,12 +1,9 @@
 //! The supported file formats, and their detection from file names.
 
-/// A format of configuration files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumString, strum::VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Format {
-    /// `NAME=value` lines.
     Dotenv,
-    /// Java properties.
     Properties,
     /// JSON, with comments and trailing commas.
     Json,
@@ -17,13 +14,12 @@ pub enum Format {
     Ini,
     /// The output of `consul kv export`.
     Consul,
-    /// The manifest of a `ConfigMap`.
     ConfigMap,
     /// Not parsed: the whole file is the value of one key.
     Raw,
 }
 
-/// Returns the last component of a Unix or Windows path.
+/// Accepts Unix and Windows paths.
 pub(crate) fn base_name(path: &str) -> &str {
     path.rsplit(['/', '\\']).next().unwrap_or(path)
 }
@@ -45,7 +41,6 @@ impl Format {
         matches!(self, Self::Json | Self::Yaml | Self::Toml)
     }
 
-    /// Returns `true` if the format supports nested objects.
     pub fn is_nested(self) -> bool {
         self.is_typed() || self == Self::Ini
     }

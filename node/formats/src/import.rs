@@ -19,15 +19,13 @@ use crate::tree::{Node, Value};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     pub value: ConfigValue,
-    /// The format of the file that the value came from.
     pub format: Format,
-    /// Whether the value looks like a credential.
     pub is_credential: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ImportResult {
-    /// The imported keys; empty if any message is an error.
+    /// Empty if any message is an error.
     pub entries: BTreeMap<ConfigKey, Entry>,
     /// The keys that were left out as credentials.
     pub skipped: BTreeSet<ConfigKey>,
@@ -38,13 +36,12 @@ pub struct ImportResult {
 }
 
 impl ImportResult {
-    /// Returns `true` if any message is an error, in which case nothing is imported.
     pub fn has_errors(&self) -> bool {
         self.messages.iter().any(|message| message.severity == Severity::Error)
     }
 }
 
-/// Imports `sources` as one set of keys. Time and memory are bounded by [`limits`].
+/// Time and memory are bounded by [`limits`].
 pub fn import(sources: &[Source<'_>], options: &Options) -> ImportResult {
     let mut importer = Importer {
         options,

@@ -20,7 +20,7 @@ pub struct Message {
     pub severity: Severity,
     /// The file's name, as the caller gave it.
     pub file: String,
-    /// Line number, starting at 1.
+    /// Starts at 1.
     pub line: Option<usize>,
     /// The key or nested member that the message is about.
     pub key: Option<String>,
@@ -32,11 +32,9 @@ pub struct Message {
 /// An import option that resolves a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fix {
-    /// Name of the option.
     pub option: &'static str,
     /// The value to use; `None` if the user has to choose one.
     pub value: Option<&'static str>,
-    /// Describes the effect of setting the option.
     pub effect: &'static str,
 }
 
@@ -64,7 +62,7 @@ impl Message {
         Self::new(Severity::Note, text.into())
     }
 
-    /// Sets the line; 0 means the whole file.
+    /// 0 means the whole file.
     pub(crate) fn at_line(self, line: usize) -> Self {
         let line = (line > 0).then_some(line);
         Self { line, ..self }
@@ -110,7 +108,6 @@ pub(crate) fn excerpt(text: &str) -> String {
 /// Collects a bounded number of messages.
 #[derive(Default)]
 pub(crate) struct Report {
-    /// The file that is being read.
     pub(crate) file: String,
     messages: Vec<Message>,
     counts: [usize; 3],

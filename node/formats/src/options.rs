@@ -36,7 +36,6 @@ pub struct Options {
     pub credentials: Option<Credentials>,
 }
 
-/// How flattening treats arrays.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Arrays {
@@ -49,7 +48,6 @@ pub enum Arrays {
     Index,
 }
 
-/// Which value to keep when a name is repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Duplicates {
@@ -87,13 +85,10 @@ pub enum Quotes {
     Strip,
 }
 
-/// How to treat values that look like credentials.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum Credentials {
-    /// Import them.
     Allow,
-    /// Omit their keys.
     Skip,
 }
 
@@ -127,7 +122,6 @@ fn parse_choice<T: FromStr + VariantNames>(value: &str) -> Result<T, String> {
     value.parse().map_err(wrong)
 }
 
-/// Checks a separator for flattening.
 pub fn separator(text: &str) -> Result<String, String> {
     if !(1..=8).contains(&text.len()) || text.contains('/') {
         return Err("must have 1 to 8 bytes and no /; try . or : or __".to_owned());

@@ -16,7 +16,6 @@ use crate::resolve::{check_order, deduplicate, merge};
 use crate::syntax::{self, check_syntax};
 use crate::tree::{Members, Node, Value};
 
-/// A file to import.
 #[derive(Clone, Copy, Debug)]
 pub struct Source<'a> {
     /// The file's name or path, used to detect the format and in messages.
@@ -77,7 +76,6 @@ pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report)
     Ok((format, Flattening { separator, arrays }.flatten(members, report)))
 }
 
-/// Returns the whole file, unparsed, as one member.
 fn read_raw(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<Members, Message> {
     let name = options.key.as_ref().map(ConfigKey::as_str).or(source.key);
     let name = name.or_else(|| Some(base_name(source.name)).filter(|name| !matches!(*name, "" | "-")));

@@ -97,7 +97,6 @@ fn first_unsorted(node: &Node, matters: &dyn Fn(&str) -> bool) -> Option<usize> 
         .or_else(|| members.iter().find_map(|(_, member)| first_unsorted(member, matters)))
 }
 
-/// Converts the parsed node of one key to a `ConfigValue`.
 pub(crate) struct Resolver<'a> {
     pub(crate) key: &'a str,
     /// If true, messages must not quote the value.

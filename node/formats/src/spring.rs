@@ -37,13 +37,12 @@ pub struct Layer {
     pub keys: Vec<Key>,
 }
 
-/// A live key of a [`Layer`].
 #[derive(Clone, Debug)]
 pub struct Key {
     pub name: ConfigKey,
-    /// The value, already decrypted.
+    /// Already decrypted.
     pub value: ConfigValue,
-    /// If true, descendants cannot override the key.
+    /// Descendants cannot override a final key.
     pub is_final: bool,
     /// Whether the caller could also read the key through an effective view.
     pub is_visible: bool,
@@ -67,16 +66,14 @@ pub enum SpringError {
     Malformed {
         /// The full path of the key that holds the file.
         path: String,
-        /// Line number, starting at 1.
+        /// Starts at 1.
         line: usize,
     },
-    /// The response would be too large.
     #[error("the application has too many properties for one answer; move other keys out of its namespaces")]
     TooLarge,
 }
 
 impl SpringError {
-    /// Converts the error to an HTTP problem.
     pub fn problem(&self) -> Problem {
         let problem = |kind| Problem::new(kind, self.to_string());
         match self {

@@ -13,11 +13,10 @@ use crate::format::Format;
 use crate::limits;
 use crate::lines::LineIndex;
 
-/// Where and why a text does not parse.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
 pub struct SyntaxError {
-    /// Line number, starting at 1.
+    /// Starts at 1.
     pub line: usize,
     /// The parser's message, which may quote a few characters of the text.
     pub message: String,
@@ -47,7 +46,7 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
     }
 }
 
-/// Parses `text`, and rejects duplicate mapping keys, as YAML requires.
+/// Also rejects duplicate mapping keys, as YAML requires.
 fn check_yaml(text: &str) -> Result<(), SyntaxError> {
     // One entry per open collection. For a mapping: its keys so far, and whether a key comes next.
     let mut open: Vec<Option<(BTreeSet<String>, bool)>> = Vec::new();
@@ -75,7 +74,7 @@ fn check_yaml(text: &str) -> Result<(), SyntaxError> {
     Ok(())
 }
 
-/// Parses JSON with comments and trailing commas. Returns `None` if there are only comments.
+/// Allows comments and trailing commas. `None` if there are only comments.
 pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, SyntaxError> {
     check_json_size(text)?;
     let options = ParseOptions {

@@ -9,7 +9,6 @@ use crate::resolve::{Resolver, check_order, deduplicate};
 use crate::syntax::SyntaxError;
 use crate::tree::{Node, Value};
 
-/// Why a text cannot be used as one JSON value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JsonError {
     Syntax(SyntaxError),

@@ -20,7 +20,6 @@ pub type Entry<'e> = (&'e ConfigKey, &'e ConfigValue);
 /// Why a format cannot render a key. No message contains any part of the value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RenderError {
-    /// Two keys would get the same name.
     #[error("the keys {first} and {second} would both be named {name}")]
     SameName {
         /// The key that gets the name.
@@ -52,7 +51,6 @@ pub enum RenderError {
 }
 
 impl RenderError {
-    /// Returns the key that is omitted.
     pub fn key(&self) -> &ConfigKey {
         match self {
             Self::SameName { second: key, .. }
@@ -75,9 +73,7 @@ impl RenderError {
 /// The output of a format, and the entries that it could not render.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RenderOutput<T> {
-    /// Contains every entry that the format can render.
     pub output: T,
-    /// One error for each omitted entry.
     pub omitted: Vec<RenderError>,
 }
 
@@ -101,7 +97,6 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// Returns the file or variable name for `key`.
     pub fn name(self, key: &ConfigKey) -> Result<String, RenderError> {
         match self {
             Self::Files => files::name(key),
@@ -109,7 +104,6 @@ impl Layout {
         }
     }
 
-    /// Checks that `value` can be written.
     pub fn check_value(self, key: &ConfigKey, value: &ConfigValue) -> Result<(), RenderError> {
         match self {
             Self::Files => Ok(()),

@@ -18,7 +18,6 @@ use confman_formats::options::{Credentials, Duplicates, Numbers, Options};
 use confman_formats::{Format, Source, import};
 use confman_schema::{CompiledSchema, NamespaceObject, SchemaSet, SchemaValue};
 
-/// A fuzz target's name and function.
 pub type Target = (&'static str, fn(&[u8]));
 
 pub const ALL: &[Target] = &[

@@ -9,14 +9,12 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::{Config, TestRunner};
 
-/// Number of mutated inputs per target.
 const MUTATED_INPUTS: u32 = 2_000;
 
 fn fuzz_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz")
 }
 
-/// Reads the committed inputs of the target `name`.
 fn corpus(name: &str) -> Vec<Vec<u8>> {
     let directory = fuzz_dir().join("corpus").join(name);
     let files = std::fs::read_dir(&directory).expect("each target has a corpus");
@@ -27,7 +25,6 @@ fn corpus(name: &str) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// One random edit of an input.
 #[derive(Clone, Debug)]
 enum Mutation {
     Overwrite(Index, u8),

@@ -74,7 +74,6 @@ impl Signer {
         Self::new("RS256", id)
     }
 
-    /// Returns the public key as a JWK.
     pub fn jwk(&self) -> Value {
         let (id, encode) = (&self.id, |bytes: &[u8]| URL_SAFE_NO_PAD.encode(bytes));
         match &*self.key {
@@ -94,7 +93,6 @@ impl Signer {
         }
     }
 
-    /// Signs `claims` with a header that names this key and its algorithm.
     pub fn token(&self, claims: &Value) -> String {
         let header = json!({"alg": self.algorithm, "kid": self.id, "typ": "JWT"});
         self.sign(&header.to_string(), &claims.to_string())
@@ -121,15 +119,12 @@ impl Signer {
     }
 }
 
-/// How the mock issuer responds to requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Behavior {
     Serving,
-    /// Closes the connection immediately.
     Disconnect,
     /// Responds with status 200 and a body that is not JSON.
     InvalidJson,
-    /// Accepts the connection and never responds.
     Hang,
     /// Serves a discovery document that names a different issuer.
     WrongIssuer,
@@ -227,7 +222,6 @@ impl Server {
         }
     }
 
-    /// Returns the claims of a valid token.
     pub fn claims(&self) -> Value {
         let now = UNIX_EPOCH.elapsed().expect("it is after 1970").as_secs();
         json!({"iss": self.url(), "aud": "confman", "sub": "ada", "groups": ["team-a"], "iat": now, "exp": now + 600})

@@ -20,7 +20,6 @@ pub enum Leader<Member> {
     Here,
     /// Another member is the leader.
     There(NodeId, Member),
-    /// No leader is known.
     Unknown,
 }
 

@@ -15,5 +15,4 @@ pub mod settings;
 pub mod snapshot;
 pub mod write;
 
-/// The ID of a Raft member.
 pub type NodeId = u64;

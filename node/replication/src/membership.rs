@@ -25,7 +25,6 @@ const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A member's address and replication progress, as the leader sees them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberProgress {
-    /// The address at which peers reach the member.
     pub address: String,
     /// Highest index up to which the member's log is known to match the leader's.
     pub matched: Option<u64>,
@@ -42,22 +41,19 @@ impl MemberProgress {
 /// The Raft membership and each member's progress, as the leader sees them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObservedMembership<LogId> {
-    /// The ID of this node, which is the leader.
+    /// This node, which is the leader.
     pub own: NodeId,
     /// ID of the log entry that last changed the membership.
     pub log_id: Option<LogId>,
     /// The voter sets: one, or two during a joint-consensus change.
     pub configs: Vec<BTreeSet<NodeId>>,
-    /// All members, including learners.
     pub members: BTreeMap<NodeId, MemberProgress>,
-    /// Index of the last entry of the leader's log.
     pub last_log_index: u64,
 }
 
 /// What a node reports about its volume when the leader probes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VolumeInfo {
-    /// The node ID stored on the volume.
     pub id: NodeId,
     /// True if the volume has no log, vote or state.
     pub is_empty: bool,
@@ -65,14 +61,11 @@ pub struct VolumeInfo {
     pub voted_for: Option<NodeId>,
 }
 
-/// The leader's next action on the membership.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MembershipAction {
-    /// No action is needed.
     Rest,
     /// Complete a joint-consensus change that an earlier leader left unfinished.
     FinishJoint {
-        /// The target voter set.
         voters: BTreeSet<NodeId>,
     },
     /// Remove an unresponsive learner whose address now belongs to another member.
@@ -90,23 +83,17 @@ pub enum MembershipAction {
     },
 }
 
-/// The leader's decision on a request to add a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JoinDecision {
     /// Add the node as a learner.
     Add,
-    /// The node is already a voter.
     Voter,
-    /// The node is already a learner.
     Learner,
-    /// The node may not join, for the given reason.
     Refused(String),
 }
 
-/// How to remove a member, depending on its role.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RemovalPlan {
-    /// The node is not a member.
     NotFound,
     /// The node is a learner, which can be removed immediately.
     Learner,
@@ -116,7 +103,6 @@ pub enum RemovalPlan {
     Leader(BTreeSet<NodeId>),
 }
 
-/// What to do about a node found at the address of an unresponsive member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplacementAction {
     /// Do nothing: the node is already a member.
@@ -224,12 +210,11 @@ impl<LogId> ObservedMembership<LogId> {
         }
     }
 
-    /// Returns the current voters; during joint consensus, the union of both sets.
+    /// During joint consensus, the union of both voter sets.
     pub fn voters(&self) -> BTreeSet<NodeId> {
         self.configs.iter().flatten().copied().collect()
     }
 
-    /// Returns the non-voting members.
     pub fn learners(&self) -> impl Iterator<Item = (NodeId, &MemberProgress)> {
         let voters = self.voters();
         let others = self.members.iter().filter(move |(id, _)| !voters.contains(id));

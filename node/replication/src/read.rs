@@ -7,7 +7,6 @@ use openraft::ReadPolicy;
 /// The leader confirms each read index with a round of heartbeats; a lease would depend on clocks.
 pub const POLICY: ReadPolicy = ReadPolicy::ReadIndex;
 
-/// Timeout of one request for the read index.
 pub const INDEX_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns true if a state machine that has applied the log up to `applied` may serve a read at `index`.

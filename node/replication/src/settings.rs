@@ -11,7 +11,6 @@ const SNAPSHOT_TIMEOUT_MS: u64 = 30 * 60 * 1000;
 /// Heartbeat and election timing, in milliseconds. Determines how soon an unresponsive leader is replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RaftTiming {
-    /// Interval between the leader's heartbeats.
     pub heartbeat: u64,
     /// Shortest election timeout, at least twice the heartbeat; the longest is 7/4 of it.
     pub election_timeout: u64,
@@ -26,7 +25,6 @@ impl Default for RaftTiming {
     }
 }
 
-/// An invalid Raft configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
     /// The election timeout is so short that one late heartbeat would trigger an election.
@@ -36,7 +34,6 @@ pub enum SettingsError {
         .0.heartbeat
     )]
     Pace(RaftTiming),
-    /// openraft rejected the configuration.
     #[error(transparent)]
     Config(#[from] ConfigError),
 }

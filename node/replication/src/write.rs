@@ -22,12 +22,9 @@ const FORWARD_MARGIN: Duration = Duration::from_secs(2);
 /// How long a replaced leader is still given to respond. Also the interval of [`ForwardWait::tick`].
 pub const FORWARD_GRACE: Duration = Duration::from_millis(500);
 
-/// The timeouts of one write.
 #[derive(Clone, Copy, Debug)]
 pub struct Timeouts {
-    /// How long to wait for the cluster to have a leader.
     pub leader_wait: Duration,
-    /// How long to wait for the entry to commit.
     pub commit: Duration,
 }
 
@@ -51,12 +48,9 @@ pub enum ProposeError {
     OutcomeUnknown(String),
 }
 
-/// The log position and verdict of a committed command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WriteResult {
-    /// Position of the command's log entry.
     pub position: LogPosition,
-    /// Whether the state machine accepted or rejected the command.
     pub verdict: Result<Outcome, Rejection>,
 }
 
@@ -78,7 +72,6 @@ pub enum WriteAttempt {
 }
 
 impl WriteAttempt {
-    /// Builds the result for an entry that was applied at `position`.
     pub fn applied(position: LogPosition, verdict: Option<Result<Outcome, Rejection>>) -> Self {
         match verdict {
             Some(verdict) => Self::Answered(WriteResult { position, verdict }),
@@ -100,7 +93,6 @@ impl WriteAttempt {
         }
     }
 
-    /// Converts the final attempt into the result that the caller receives.
     pub fn into_result(self) -> Result<WriteResult, ProposeError> {
         match self {
             Self::Answered(result) => Ok(result),
@@ -113,18 +105,15 @@ impl WriteAttempt {
     }
 }
 
-/// What to do after a write attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RetryAction {
     /// Sleep, then retry: the state that the change was validated against has changed.
     Backoff(Duration),
     /// Retry when leadership changes, or after this long.
     AwaitLeader(Duration),
-    /// Stop retrying and return the attempt's result to the caller.
     Finish,
 }
 
-/// The retry policy and backoff state of one write.
 #[derive(Debug)]
 pub struct RetryPolicy {
     timeouts: Timeouts,
@@ -142,7 +131,7 @@ impl RetryPolicy {
         }
     }
 
-    /// Decides whether to retry after `attempt`. `elapsed` is the time since the write started.
+    /// `elapsed` is the time since the write started.
     pub fn next_action(&mut self, attempt: &WriteAttempt, elapsed: Duration) -> RetryAction {
         if let WriteAttempt::Answered(WriteResult { position, verdict }) = attempt
             && matches!(verdict, Err(Rejection::VerdictOutdated))

@@ -29,7 +29,6 @@ pub(super) enum Budget {
     Full,
 }
 
-/// A run exceeded its budget.
 pub(super) struct Exhausted;
 
 impl Budget {

@@ -37,7 +37,6 @@ impl Weighter<Digest, CacheEntry> for SizeWeighter {
 }
 
 impl SchemaCache {
-    /// Default number of compiled schemas that a node caches.
     pub const CAPACITY: usize = 256;
 
     /// Keeps up to `capacity` small schemas, or fewer large ones, preferring those in use.

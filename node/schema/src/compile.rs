@@ -30,7 +30,6 @@ const MAX_LARGE_PATTERN_BYTES: usize = 4 * 1024 * 1024;
 const MAX_PATTERN_BYTES_V2: usize = 64 * 1024;
 const MAX_UNICODE_CLASSES: usize = 512;
 
-/// How tolerant the compiler is.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Syntax {
     /// The behaviour of release 0.1.0. Nearly every schema compiles in this mode.
@@ -46,7 +45,6 @@ pub struct CompiledSchema {
     engine: Engine,
 }
 
-/// The validator and per-key rules compiled from a schema's documents.
 struct Engine {
     validator: Validator<Metered>,
     rule_tables: Vec<KeyRuleTable>,
@@ -102,7 +100,6 @@ impl CompiledSchema {
         self.digest
     }
 
-    /// The schema as JSON.
     pub fn document(&self) -> &Value {
         &self.document
     }
@@ -124,7 +121,6 @@ impl CompiledSchema {
         &self.engine.validator
     }
 
-    /// Returns true if the rules of some key satisfy `predicate`.
     pub(super) fn any_rule(&self, predicate: fn(&KeyRules) -> bool) -> bool {
         self.engine.rule_tables.iter().any(|table| {
             let matching = table.matching.iter().map(|(_, rules)| rules);
@@ -339,7 +335,6 @@ fn compile_pattern(pattern: &str, pointer: &str, syntax: Syntax) -> Result<Valid
     })
 }
 
-/// Builds a rule table for each of `root_subschemas` that gives some key a rule.
 fn build_rule_tables(
     graph: &SchemaGraph<'_>,
     root_subschemas: &BTreeSet<usize>,

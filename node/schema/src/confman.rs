@@ -17,7 +17,6 @@ use super::pointer::join;
 pub(super) const ALLOWED_VALUES: &str = "x-confman-allowed-values";
 /// Marks a key that accepts no new values.
 pub const DEPRECATED: &str = "x-confman-deprecated";
-/// Marks a key whose values are stored encrypted.
 pub const ENCRYPTED: &str = "x-confman-encrypted";
 /// Marks a key that can be set only once.
 pub const IMMUTABLE: &str = "x-confman-immutable";
@@ -94,7 +93,6 @@ fn read_choices(value: &Value) -> Option<BTreeMap<String, String>> {
         .collect()
 }
 
-/// Returns the first `x-confman-*` keyword in `members` that satisfies `predicate`.
 pub(super) fn find(members: &Map<String, Value>, predicate: fn(&str) -> bool) -> Option<&str> {
     members
         .keys()
@@ -129,7 +127,6 @@ impl<'i> Keyword<'i, Metered> for AllowedValues {
     }
 }
 
-/// Keyword factory for [`ALLOWED_VALUES`].
 pub(super) fn allowed_values<'a>(
     _parent: &'a Map<String, Value>,
     value: &'a Value,

@@ -16,7 +16,6 @@ pub(super) const ROOT_URI: &str = "json-schema:///";
 /// Limit on [`base_uri_bytes`] over all documents. The registry stores a full URI for each `$id` and each reference.
 const MAX_BASE_URI_BYTES: usize = 16 * 1024 * 1024;
 
-/// One schema file.
 #[derive(Clone)]
 pub(super) struct Document {
     pub(super) uri: String,
@@ -46,12 +45,11 @@ impl Document {
         }
     }
 
-    /// Returns the draft named by `$schema`, or 2020-12 by default.
+    /// 2020-12 unless `$schema` names another draft.
     pub(super) fn draft(&self) -> Draft {
         Draft::Draft202012.detect(&self.json)
     }
 
-    /// Returns a copy without the top-level `$id`.
     pub(super) fn without_id(&self) -> Self {
         let mut document = self.clone();
         if let Value::Object(members) = &mut document.json {
@@ -103,7 +101,6 @@ impl Retrieve for OfflineRetriever {
     }
 }
 
-/// Builds the reference registry from `documents` and the standard meta-schemas.
 pub(super) fn registry(documents: &[Document]) -> Result<Registry<'_>, SchemaError> {
     let bytes = documents.iter().map(|document| base_uri_bytes(&document.json, 0));
     if bytes.fold(0, usize::saturating_add) > MAX_BASE_URI_BYTES {

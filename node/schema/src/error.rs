@@ -3,7 +3,6 @@
 use confman_core::schema as limits;
 use confman_core::value::ValueError;
 
-/// The location and reason of a schema's rejection.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("schema{}: {defect}", location_suffix(pointer))]
 pub struct SchemaError {
@@ -21,51 +20,41 @@ fn location_suffix(pointer: &str) -> String {
     }
 }
 
-/// What is wrong with a schema.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SchemaErrorKind {
     /// The text is malformed JSON, or has a duplicate member.
     #[error("{0}")]
     Json(ValueError),
-    /// Larger than [`limits::MAX_SCHEMA_BYTES_V2`].
     #[error("the schema has {actual} bytes, the limit is {}", limits::MAX_SCHEMA_BYTES_V2)]
     TooLarge { actual: usize },
-    /// Nested deeper than [`limits::MAX_SCHEMA_DEPTH`].
     #[error("nested deeper than {} levels", limits::MAX_SCHEMA_DEPTH)]
     TooDeep,
-    /// A count exceeds its limit.
     #[error("more than {limit} {what}")]
     TooMany {
         /// What was counted, in the plural.
         what: &'static str,
-        /// How many there may be.
         limit: usize,
     },
     /// `$schema` names no supported draft.
     #[error("$schema must name draft 4, 6, 7, 2019-09 or 2020-12 of json-schema.org, or be left out for 2020-12")]
     Dialect,
-    /// A keyword starts with `x-confman` but is not a supported one.
     #[error("unknown keyword {0:?}; the supported keywords are {KEYWORDS}")]
     UnknownKeyword(String),
     /// The value of a keyword has the wrong type or range.
     #[error("{keyword} must be {wanted}")]
     Shape {
         keyword: String,
-        /// A description of the expected value.
         wanted: &'static str,
     },
     /// An `x-confman-*` keyword is at a location where it could not take effect.
     #[error("{keyword} {why}")]
     Misplaced {
         keyword: String,
-        /// Why the keyword is not allowed at this location.
         why: &'static str,
     },
-    /// The keyword is not supported.
     #[error("{keyword} is not supported: {instead}")]
     Unsupported {
         keyword: String,
-        /// The suggested alternative.
         instead: &'static str,
     },
     /// A reference does not resolve, or points outside the document.
@@ -85,12 +74,10 @@ pub enum SchemaErrorKind {
         pattern: String,
         why: String,
     },
-    /// The schema is invalid under its draft.
     #[error("{0}")]
     Invalid(String),
 }
 
-/// The supported keywords, for error messages.
 const KEYWORDS: &str = "x-confman-allowed-values, x-confman-deprecated, x-confman-encrypted, x-confman-immutable, \
      x-confman-rotation-days, x-confman-secret-ref, x-confman-sensitive";
 
@@ -107,7 +94,6 @@ impl SchemaError {
     }
 }
 
-/// Truncates `text` to 128 characters.
 pub(super) fn truncate_for_error(text: &str) -> String {
     text.chars().take(128).collect()
 }

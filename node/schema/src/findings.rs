@@ -19,16 +19,13 @@ use super::pointer::join;
 /// The keyword reported when validation exceeds its budget.
 pub(super) const TOO_LARGE: &str = "too-large-for-schema";
 
-/// A violation, with a digest that identifies it across changes.
 pub(super) struct Finding {
     /// Equal for the same violation before and after a change.
     pub(super) identity: Digest,
     pub(super) violation: Violation,
 }
 
-/// The result of validating an object against one schema.
 pub(super) enum Findings {
-    /// The object is valid.
     None,
     /// The complete list of violations.
     Listed(Vec<Finding>),
@@ -36,7 +33,6 @@ pub(super) enum Findings {
     BudgetExceeded(Violation),
 }
 
-/// Looks up the combined rules of all schemas for a key.
 type RuleLookup<'r> = &'r dyn Fn(&str) -> KeyRules;
 
 /// Validates `object` with the quick budget, and again with the full one if that is exceeded.
@@ -189,7 +185,6 @@ fn build_violation(
     }
 }
 
-/// Truncates `text` to [`MAX_VIOLATION_TEXT_BYTES`] at a character boundary.
 fn truncate_text(mut text: String) -> String {
     if text.len() > MAX_VIOLATION_TEXT_BYTES {
         let end = '…';

@@ -41,7 +41,7 @@ pub(super) struct Costs {
 }
 
 impl Costs {
-    /// Computes the costs. `leaves_first` lists each subschema before all that apply it.
+    /// `leaves_first` lists each subschema before all that apply it.
     pub(super) fn new(graph: &SchemaGraph<'_>, leaves_first: &[usize]) -> Self {
         // For each subschema and all that it applies to the same value, with references expanded: the number of edges,
         // and the steps of `patternProperties`.
@@ -93,7 +93,6 @@ impl Costs {
         }
     }
 
-    /// Returns the cost of compiling each subschema once.
     pub(super) fn compile_steps(&self) -> u64 {
         self.subschemas
             .values()

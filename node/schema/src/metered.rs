@@ -71,7 +71,6 @@ impl Surcharge {
 /// Marker type that makes `jsonschema` build validators over [`MeteredNode`].
 pub(super) struct Metered;
 
-/// A node of the JSON value being validated.
 pub(super) struct MeteredNode<'a, T: ?Sized = Value> {
     json: &'a T,
     /// Length of the node's JSON pointer, which every error about it stores.
@@ -216,7 +215,6 @@ impl<'a> Object<'a, Metered> for MeteredNode<'a, Map<String, Value>> {
     }
 }
 
-/// Metered iterator over the members of an object.
 pub(super) struct Members<'a>(MeteredNode<'a, ()>, serde_json::map::Iter<'a>);
 
 impl<'a> Iterator for Members<'a> {
@@ -250,7 +248,6 @@ impl<'a> Array<'a, Metered> for MeteredNode<'a, [Value]> {
     }
 }
 
-/// Metered iterator over the items of an array.
 pub(super) struct Items<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, Value>);
 
 impl<'a> Iterator for Items<'a> {

@@ -18,12 +18,10 @@ pub enum ValueForm {
     Sealed,
 }
 
-/// The value of one key, in the form that schemas validate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SchemaValue {
     /// The value as JSON. Bytes become a base64 string, and a secret reference becomes its text.
     pub json: Value,
-    /// Whether `json` is the real value or a placeholder.
     pub form: ValueForm,
 }
 
@@ -49,7 +47,6 @@ impl SchemaValue {
         }
     }
 
-    /// A reference to a secret.
     pub fn reference(text: &str) -> Self {
         Self {
             json: Value::from(text),
@@ -109,7 +106,7 @@ impl NamespaceObject {
         }
     }
 
-    /// Sets `key`, or removes it if `value` is `None`, and returns its previous value.
+    /// `None` removes the key. Returns the previous value.
     pub fn replace(&mut self, key: &ConfigKey, value: Option<SchemaValue>) -> Option<SchemaValue> {
         let members = self.json.as_object_mut()?;
         let previous = members.remove(key.as_str()).zip(self.forms.remove(key.as_str()));
@@ -119,13 +116,13 @@ impl NamespaceObject {
         previous.map(|(json, form)| SchemaValue { json, form })
     }
 
-    /// Returns a copy with `key` set to `value`, or deleted if that is `None`.
+    /// `None` deletes the key.
     #[must_use]
     pub fn with_change(&self, key: &ConfigKey, value: Option<SchemaValue>) -> Self {
         self.with_changes([(key, value)])
     }
 
-    /// Returns a copy with all `changes` applied. `None` deletes a key.
+    /// `None` deletes a key.
     #[must_use]
     pub fn with_changes<'k>(&self, changes: impl IntoIterator<Item = (&'k ConfigKey, Option<SchemaValue>)>) -> Self {
         let mut after = self.clone();
@@ -138,7 +135,6 @@ impl NamespaceObject {
         after
     }
 
-    /// The whole object, for the validator.
     pub(super) fn json(&self) -> &Value {
         &self.json
     }

@@ -36,7 +36,6 @@ pub struct Breakage {
     pub requests: Vec<RequestBreakage>,
 }
 
-/// An open request that could no longer be published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestBreakage {
     pub request: RequestId,
@@ -53,13 +52,11 @@ impl SchemaSet {
         self.schemas.is_empty()
     }
 
-    /// Returns the combined `x-confman-*` rules of all schemas for `key`.
     pub fn key_rules(&self, key: &str) -> KeyRules {
         let rules = self.schemas.iter().map(|schema| schema.key_rules(key));
         rules.fold(KeyRules::default(), KeyRules::and)
     }
 
-    /// Returns true if some key has `x-confman-rotation-days`.
     pub fn has_rotation_rules(&self) -> bool {
         let rotates = |schema: &Arc<CompiledSchema>| schema.any_rule(|rules| rules.rotation_days.is_some());
         self.schemas.iter().any(rotates)
@@ -162,7 +159,7 @@ impl SchemaSet {
             .collect()
     }
 
-    /// Returns every violation in `object`, old or new.
+    /// Every violation, whether old or new.
     pub fn violations(&self, object: &NamespaceObject) -> Vec<Violation> {
         let mut violations: Vec<_> = self
             .secret_ref_violations(object)
@@ -244,7 +241,6 @@ impl SchemaSet {
     }
 }
 
-/// Builds a violation of `keyword` that points at the whole value of `key`.
 pub fn key_violation(key: &str, keyword: &str, message: String) -> Violation {
     Violation {
         pointer: super::pointer::join("", key),

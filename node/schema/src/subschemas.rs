@@ -21,7 +21,6 @@ const MAX_POINTER_BYTES: usize = 16 * 1024 * 1024;
 /// Limit on the total size of the pointers of all keywords and their entries.
 const MAX_VISITED_BYTES: usize = 4 * MAX_POINTER_BYTES;
 
-/// A node of the [`SchemaGraph`].
 pub(super) struct Subschema<'a> {
     /// JSON pointer to the subschema, prefixed with its document's URI if that is not the root document.
     pub(super) pointer: String,
@@ -46,12 +45,11 @@ pub(super) struct Edge<'a> {
 }
 
 impl<'a> Subschema<'a> {
-    /// Iterates over the keywords. A boolean schema has none.
+    /// A boolean schema has no keywords.
     pub(super) fn members(&self) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
         self.json.as_object().into_iter().flatten()
     }
 
-    /// Returns the value of the `pattern` keyword.
     pub(super) fn pattern(&self) -> Option<&'a str> {
         self.json.get("pattern")?.as_str()
     }
@@ -72,7 +70,6 @@ impl<'a> Subschema<'a> {
         edges.map(|edge| edge.target)
     }
 
-    /// True if it has `unevaluatedProperties` or `unevaluatedItems`.
     pub(super) fn has_unevaluated(&self) -> bool {
         self.edges.iter().any(|edge| edge.applies == Applies::Unevaluated)
     }

@@ -31,7 +31,6 @@ fn rejection(text: &str) -> (String, String) {
     }
 }
 
-/// Compiles `schemas`, which must be valid.
 #[expect(clippy::needless_pass_by_value, reason = "tests pass schema literals inline")]
 fn schema_set<const N: usize>(schemas: [Value; N]) -> SchemaSet {
     let compiled = schemas
@@ -48,7 +47,6 @@ fn schema_value(json: &Value) -> SchemaValue {
     SchemaValue::from_value(&ConfigValue::from_json_text(&json.to_string()).expect("the value of the test is one"))
 }
 
-/// Builds a namespace object of plain values.
 fn object(json: &Value) -> NamespaceObject {
     let members = json.as_object().expect("the test gives an object");
     members
@@ -65,7 +63,7 @@ fn locations(violations: &[Violation]) -> Vec<(&str, &str)> {
         .collect()
 }
 
-/// Returns the violations from setting the key `name` to `value`, or from deleting it if that is `None`.
+/// A `value` of `None` deletes the key.
 #[expect(clippy::needless_pass_by_value, reason = "tests pass value literals inline")]
 fn change(schema_set: &SchemaSet, before: &Value, name: &str, value: Option<Value>) -> Vec<Violation> {
     let before = object(before);

@@ -9,7 +9,6 @@ pub(super) enum Applies<'a> {
     Always,
     /// To the same value, under a condition or as an alternative: `anyOf`, `if`, `not`, …
     Sometimes,
-    /// To one property.
     Property(&'a str),
     /// To the properties whose names match: `patternProperties`.
     Matching(&'a str),
@@ -19,7 +18,6 @@ pub(super) enum Applies<'a> {
     Unevaluated,
     /// To the names of properties.
     Names,
-    /// To one item.
     Item(usize),
     /// To items: `items`, `contains`.
     Items,
@@ -35,7 +33,6 @@ impl Applies<'_> {
 /// How a keyword contains its subschemas, and what each one applies to.
 #[derive(Clone, Copy)]
 pub(super) enum Applicator {
-    /// The value is a schema.
     One(Applies<'static>),
     /// An array of schemas, by position.
     List(fn(usize) -> Applies<'static>),

@@ -23,7 +23,6 @@ use commands::{
     REVIEWERS, approve, delete, idempotency_for, open_request, put, random_direct_key, random_reviewed_key,
 };
 
-/// How long a client waits for a member to respond.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(1_500);
 const MAX_ATTEMPTS: u32 = 20;
 
@@ -48,7 +47,6 @@ impl Client {
         }
     }
 
-    /// Performs random writes, publish requests and reads until the task is killed.
     pub async fn run(mut self) {
         loop {
             let delay = self.random.random_range(20..400);
@@ -62,7 +60,7 @@ impl Client {
         }
     }
 
-    /// Writes or deletes a random key without review. Returns `None` if the outcome is unknown.
+    /// `None` if the outcome is unknown.
     pub async fn write_directly(&mut self) -> Option<Verdict> {
         let key_path = random_direct_key(&mut self.random);
         let value = format!("{}-{}", self.number, self.write_count);
@@ -106,7 +104,7 @@ impl Client {
         self.previous_request = Some(request);
     }
 
-    /// Writes `command` with retries. Returns `None` if the client gave up without learning the outcome.
+    /// Retries. `None` if the client gave up without learning the outcome.
     pub async fn write(&mut self, command: Command) -> Option<Verdict> {
         self.write_count += 1;
         let proposal = Proposal {

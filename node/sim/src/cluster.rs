@@ -31,11 +31,9 @@ pub struct Process {
     pub owner: Owner,
     pub id: NodeId,
     pub raft: Raft,
-    /// The state machine's current state.
     pub state: SharedState,
     /// The simulated disk, which survives crashes.
     pub volume: Volume,
-    /// The run's event record.
     pub record: Record,
     /// The offset of the member's wall clock, in milliseconds.
     pub clock_error: Arc<Mutex<i64>>,
@@ -44,12 +42,10 @@ pub struct Process {
 }
 
 impl Process {
-    /// Returns the current Raft metrics.
     pub fn metrics(&self) -> RaftMetrics<TypeConfig> {
         self.raft.metrics().borrow_watched().clone()
     }
 
-    /// Returns when leadership changes, or after `limit`.
     pub(crate) async fn wait_for_leader_change(&self, limit: Duration) {
         await_change::<TypeConfig>(self.raft.server_metrics(), limit).await;
     }
@@ -62,7 +58,6 @@ struct Host {
     volume: Volume,
 }
 
-/// A shared handle to a simulated cluster.
 #[derive(Clone)]
 pub struct Cluster {
     inner: Arc<Mutex<Inner>>,
@@ -107,7 +102,6 @@ impl Cluster {
         (address, id)
     }
 
-    /// Removes the host of member `id`.
     pub fn remove_host(&self, id: NodeId) {
         self.inner.lock().hosts.retain(|_, host| host.id != id);
     }
@@ -119,7 +113,6 @@ impl Cluster {
         hosts.map(|(address, host)| (host.id, address.clone())).collect()
     }
 
-    /// Returns the members of all hosts, as the initial Raft membership.
     pub fn initial_members(&self) -> BTreeMap<NodeId, Member> {
         let hosts = self.hosts().into_iter();
         hosts.map(|(id, address)| (id, Member { address })).collect()
@@ -136,7 +129,7 @@ impl Cluster {
         }
     }
 
-    /// Probes the member at `address`. Returns `None` if no process runs there.
+    /// `None` if no process runs at `address`.
     pub fn probe(&self, address: &str) -> Option<VolumeInfo> {
         let inner = self.inner.lock();
         let host = inner.hosts.get(address)?;
@@ -226,7 +219,6 @@ impl Cluster {
         self.record.count_many("votes lost unsynced", lost.votes as u64);
     }
 
-    /// Pauses or resumes all tasks of `id`.
     pub fn set_paused(&self, id: NodeId, is_paused: bool) {
         let Some(process) = self.process(id) else { return };
         if is_paused {
@@ -242,7 +234,6 @@ impl Cluster {
         self.inner.lock().paused.clone()
     }
 
-    /// Returns the process of `id`, or `None` if it is not running.
     pub fn process(&self, id: NodeId) -> Option<Process> {
         self.inner.lock().processes.get(&id).cloned()
     }
@@ -261,7 +252,6 @@ impl Cluster {
             .map(|metrics| metrics.id)
     }
 
-    /// Runs `change` on the network state.
     pub fn with_links<T>(&self, change: impl FnOnce(&mut Links) -> T) -> T {
         change(&mut self.inner.lock().links)
     }

@@ -15,7 +15,6 @@ use crate::runtime;
 pub use crate::compat::faults::*;
 pub use members::clear_faults;
 
-/// The counter name of each kind of fault.
 pub const FAULT_COUNTERS: [&str; 19] = [
     "fault: partition",
     "fault: one-way cut",
@@ -61,7 +60,6 @@ impl FaultInjector {
         self.cluster.record.add(Event::Fault(detail));
     }
 
-    /// Returns the running members in random order.
     fn shuffled_members(&mut self) -> Vec<NodeId> {
         let mut ids: Vec<_> = self.cluster.processes().iter().map(|process| process.id).collect();
         for last in (1..ids.len()).rev() {

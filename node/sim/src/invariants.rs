@@ -22,7 +22,6 @@ use crate::model::{Entry, Event, NodeId, StoredState};
 
 /// A safety or liveness property of a run.
 pub trait Invariant: Send {
-    /// The name used in violation reports.
     fn name(&self) -> &'static str;
 
     /// Checks the next event.
@@ -42,7 +41,6 @@ pub trait Invariant: Send {
     }
 }
 
-/// The final state of a run.
 pub struct FinalState {
     /// Every entry that any member applied, in log order.
     pub log: Vec<Entry>,
@@ -52,10 +50,8 @@ pub struct FinalState {
     pub members: Vec<(NodeId, StoredState)>,
 }
 
-/// A violation of an invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The name of the invariant.
     pub invariant: &'static str,
     /// The simulated time at which the violation was detected.
     pub at: Duration,

@@ -28,9 +28,8 @@ openraft::declare_raft_types!(
         AsyncRuntime = Runtime,
 );
 
-/// The ID of a member. IDs are never reused.
+/// IDs are never reused.
 pub type NodeId = u64;
-/// The ID of a log entry: its leader's ID and its index.
 pub type LogId = LogIdOf<TypeConfig>;
 pub type Entry = EntryOf<TypeConfig>;
 pub type Vote = VoteOf<TypeConfig>;
@@ -41,7 +40,6 @@ pub type SnapshotMeta = SnapshotMetaOf<TypeConfig>;
 /// A snapshot, held in memory as a copy of the state.
 pub type Snapshot = openraft::alias::SnapshotOf<TypeConfig, Arc<StoredState>>;
 
-/// A member's entry in the Raft membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
     pub address: String,
@@ -53,7 +51,6 @@ impl fmt::Display for Member {
     }
 }
 
-/// The payload of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProposalPayload(pub Arc<Proposal>);
 
@@ -63,19 +60,16 @@ impl fmt::Display for ProposalPayload {
     }
 }
 
-/// Whether the state machine accepted or rejected a command.
 pub type Verdict = Result<Outcome, Rejection>;
 
 /// The result of applying one log entry, returned to its proposer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EntryResult {
-    /// The entry's position in the log.
     pub position: LogPosition,
     /// `None` for an entry without a proposal.
     pub verdict: Option<Verdict>,
 }
 
-/// Returns the term and index of `log_id`.
 pub fn log_position(log_id: &LogId) -> LogPosition {
     LogPosition {
         term: log_id.leader_id.term,

@@ -43,7 +43,6 @@ impl Mutation {
         self.into()
     }
 
-    /// Looks up a mutation by its kebab-case name.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|mutation| mutation.name() == name)
     }

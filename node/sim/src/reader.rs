@@ -74,7 +74,6 @@ async fn request_read_index(cluster: &Cluster, from: NodeId, leader: NodeId) -> 
     cluster.call(route, INDEX_TIMEOUT, handle).await.ok()?
 }
 
-/// Obtains a read index on the leader itself.
 async fn local_read_index(process: &Process) -> Option<u64> {
     if is_enabled(Mutation::LeaderReadsAlone) && process.raft.is_leader() {
         return Some(0);

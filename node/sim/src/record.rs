@@ -14,7 +14,6 @@ use crate::invariants::{FinalState, Invariant, Violation, all_invariants};
 use crate::model::{self, Entry, NodeId};
 use crate::runtime;
 
-/// A shared handle to the record of a run.
 #[derive(Clone)]
 pub struct Record {
     inner: Arc<Mutex<Inner>>,
@@ -32,7 +31,7 @@ struct Inner {
 }
 
 impl Record {
-    /// Creates an empty record. If `prints` is true, every event is printed to stderr.
+    /// With `print_events`, every event goes to stderr.
     pub fn new(print_events: bool) -> Self {
         let inner = Inner {
             invariants: all_invariants(),
@@ -50,12 +49,10 @@ impl Record {
         self.inner.lock().add(at, event);
     }
 
-    /// Increments the counter `name`.
     pub fn count(&self, name: &'static str) {
         self.count_many(name, 1);
     }
 
-    /// Adds `amount` to the counter `name`.
     pub fn count_many(&self, name: &'static str, amount: u64) {
         *self.inner.lock().counts.entry(name).or_default() += amount;
     }
@@ -71,12 +68,10 @@ impl Record {
         self.inner.lock().log.values().any(has_it)
     }
 
-    /// Returns the highest index that any member has applied.
     pub fn last_index(&self) -> u64 {
         self.inner.lock().log.last_key_value().map_or(0, |(index, _)| *index)
     }
 
-    /// Checks the final state against every invariant.
     pub fn check_final_state(&self, final_state: &FinalState) {
         let at = runtime::now().since_start();
         let mut inner = self.inner.lock();
@@ -94,12 +89,10 @@ impl Record {
         self.inner.lock().violations.clone()
     }
 
-    /// Returns all counters by name.
     pub fn counts(&self) -> BTreeMap<&'static str, u64> {
         self.inner.lock().counts.clone()
     }
 
-    /// Returns the injected faults in order.
     pub fn faults(&self) -> Vec<String> {
         self.inner.lock().faults.clone()
     }

@@ -16,34 +16,27 @@ use crate::model::{Event, StoredState};
 use crate::record::Record;
 use crate::runtime::{self, Owner, kill, new_owner, now, sleep, spawn_for, take_panics};
 
-/// Number of concurrent clients.
 const CLIENTS: u64 = 4;
-/// How long a new cluster may take to be ready.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long a cluster may take to recover.
 const RECOVERY_TIMEOUT: Duration = Duration::from_mins(1);
 /// Log entries retained behind a snapshot. Small, so that leaders have to send snapshots.
 const KEEP_ENTRIES: u64 = 5;
 
-/// The parameters of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
     /// Determines every random choice.
     pub seed: u64,
     /// How long faults are injected, in simulated time.
     pub disturbed_for: Duration,
-    /// Whether to print every event to stderr.
+    /// Print every event to stderr.
     pub prints: bool,
 }
 
-/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Report {
     pub seed: u64,
     pub violations: Vec<Violation>,
-    /// The injected faults, in order.
     pub faults: Vec<String>,
-    /// The run's counters, by name.
     pub counts: BTreeMap<&'static str, u64>,
     /// A hash of all events, equal for identical runs.
     pub trace: u64,
@@ -65,7 +58,6 @@ impl fmt::Display for Report {
     }
 }
 
-/// Runs one simulation with random faults.
 pub fn run(options: Options) -> Report {
     let record = Record::new(options.prints);
     let recorded = record.clone();
@@ -121,7 +113,7 @@ async fn simulate(record: Record, disturbed_for: Duration) {
     check_final_state(&cluster);
 }
 
-/// Starts a cluster of `count` members and creates its namespaces. Returns false on timeout.
+/// Also creates the namespaces. Returns false on timeout.
 async fn bootstrap(cluster: &Cluster, count: u32) -> bool {
     let addresses: Vec<String> = (0..count).map(|_| cluster.add_host().0).collect();
     for address in &addresses {
@@ -234,7 +226,6 @@ fn convergence_problem(cluster: &Cluster) -> Option<String> {
     None
 }
 
-/// Collects the final state of all members and checks it against the invariants.
 fn check_final_state(cluster: &Cluster) {
     let log = cluster.record.log();
     let mut replay = StoredState::default();

@@ -69,7 +69,6 @@ impl openraft::Instant for Instant {
     }
 }
 
-/// Returns the current simulated time.
 pub fn now() -> Instant {
     Instant(executor::now())
 }
@@ -97,7 +96,6 @@ pub fn spawn<T: Send + 'static>(future: impl Future<Output = T> + Send + 'static
     spawn_for(executor::current_owner(), future)
 }
 
-/// A future that completes at a point in simulated time.
 #[derive(Debug)]
 pub struct Sleep {
     until: Instant,
@@ -129,12 +127,10 @@ impl Future for Sleep {
     }
 }
 
-/// The error returned when a timeout expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not in time")]
 pub struct Elapsed;
 
-/// A future with a deadline in simulated time.
 pub struct Timeout<T> {
     future: Pin<Box<T>>,
     limit: Sleep,

@@ -23,13 +23,11 @@ use crate::volume::Volume;
 /// On average, the state is persisted once per this many applied batches.
 const BATCHES_PER_FLUSH: u32 = 8;
 
-/// One member's Raft instance.
 pub type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
 /// The in-memory state of a running member, shared with its readers.
 pub type SharedState = Arc<Mutex<model::StoredState>>;
 
-/// The simulated `RaftStateMachine`.
 pub struct StateMachine {
     member: NodeId,
     visible: SharedState,
@@ -50,7 +48,6 @@ impl StateMachine {
         }
     }
 
-    /// Returns the shared in-memory state.
     pub fn shared_state(&self) -> SharedState {
         Arc::clone(&self.visible)
     }

@@ -29,9 +29,7 @@ const SLOW_SYNC_MICROS: RangeInclusive<u64> = 100_000..=900_000;
 /// The unsynced writes that a crash discarded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LostWrites {
-    /// Entries that were appended and not synced.
     pub entries: usize,
-    /// Votes that were not synced.
     pub votes: usize,
 }
 
@@ -82,7 +80,6 @@ impl Volume {
         }
     }
 
-    /// Switches between slow and normal syncs.
     pub fn set_slow(&self, is_slow: bool) {
         self.contents.lock().is_slow = is_slow;
     }
@@ -92,7 +89,6 @@ impl Volume {
         self.contents.lock().is_damaged = true;
     }
 
-    /// Returns true if the volume has a corrupted entry.
     pub fn is_damaged(&self) -> bool {
         self.contents.lock().is_damaged
     }
@@ -111,7 +107,6 @@ impl Volume {
         }
     }
 
-    /// Clears the corruption.
     pub fn repair(&self) {
         self.contents.lock().is_damaged = false;
     }
@@ -180,7 +175,6 @@ impl Volume {
         }
     }
 
-    /// Queues `write` for the next sync.
     fn enqueue(&self, write: Write) {
         let mut contents = self.contents.lock();
         contents.queue.push_back(write);
@@ -224,7 +218,6 @@ impl Volume {
 }
 
 impl Write {
-    /// Notifies the waiter that the write is durable.
     fn complete(self) {
         match self {
             Self::Append(_, flushed) => flushed.io_completed(Ok(())),

@@ -28,7 +28,6 @@ pub(crate) const TIMEOUTS: Timeouts = Timeouts {
 /// Wall-clock time at the start of a run, in milliseconds since the Unix epoch.
 const START_UNIX_MILLIS: i64 = 1_700_000_000_000;
 
-/// The result of one client request to write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriteOutcome {
     /// The entry was committed and applied.

@@ -10,7 +10,6 @@ use confman_core::namespace::{ConfigNamespace, inheritance_chain};
 use super::caller::AuthenticatedCaller;
 pub use crate::compat::auth_access::*;
 
-/// All config namespaces by path, as cached by the store.
 pub type Namespaces = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 
 /// Returns `true` if both the caller's role at `path` (own or inherited) and their credential's scope allow `action`.

@@ -17,12 +17,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::caller::AuthenticatedCaller;
 
-/// How often the directory is checked for changes.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// Larger files are not read; a digest takes 71 bytes.
 const MAX_FILE_BYTES: u64 = 256;
 
-/// Why an API key was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
     /// Not of the form `confman_ENV_RANDOM`.
@@ -36,7 +34,6 @@ pub enum KeyError {
     Ended(#[from] InactiveKeyError),
 }
 
-/// Maps each key's digest to the caller that it authenticates.
 type KeyTable = BTreeMap<Digest, Arc<AuthenticatedCaller>>;
 
 /// The API keys currently loaded from files. Cheap to clone.
@@ -66,7 +63,6 @@ impl ApiKeys {
         require_equal(stored, digest).ok().map(|()| Arc::clone(caller))
     }
 
-    /// Returns `true` if a key with this name is loaded.
     pub fn has(&self, name: &str) -> bool {
         let table = self.table.load();
         table.values().any(|caller| caller.login.principal.name == name)
@@ -175,7 +171,6 @@ fn fingerprint(dir: &Path) -> std::io::Result<Fingerprint> {
     Ok(files)
 }
 
-/// Returns the digest under which the key `text` is stored.
 pub fn digest_of(text: &str) -> Digest {
     Digest::of(text.as_bytes())
 }

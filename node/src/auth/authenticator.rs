@@ -33,13 +33,10 @@ use super::throttle::{LoginAttempt, Throttle, Throttled};
 use crate::egress::EgressProxy;
 use crate::time::now;
 
-/// How often to check for changed identity settings and for issuer keys that need a refresh.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Why authentication failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginError {
-    /// The request has no credential.
     #[error("this route needs an API key, a bearer token or a client certificate")]
     Missing,
     #[error(transparent)]
@@ -82,9 +79,7 @@ struct ActiveConfig {
 
 /// An API key, by where it is defined.
 enum StoredKey {
-    /// In the mounted key directory.
     File(Arc<AuthenticatedCaller>),
-    /// In the replicated state.
     Replicated(Arc<ApiKeyRecord>),
 }
 
@@ -124,7 +119,6 @@ impl Authenticator {
         self.file_keys.count()
     }
 
-    /// Returns `true` if a key with this name was loaded from a file.
     pub fn has_file_key(&self, name: &str) -> bool {
         self.file_keys.has(name)
     }
@@ -134,7 +128,7 @@ impl Authenticator {
         self.last_used.get(key_name)
     }
 
-    /// Returns the anonymous caller, or an error if anonymous reads are disabled.
+    /// Fails if anonymous reads are disabled.
     pub fn anonymous(&self) -> Result<Arc<AuthenticatedCaller>, LoginError> {
         let allowed = self.current_config().identity.anonymous_reads;
         allowed.then(|| Arc::clone(&self.anonymous)).ok_or(LoginError::Missing)
@@ -289,7 +283,6 @@ impl Authenticator {
         changed
     }
 
-    /// Refreshes issuer keys in the background until `stop` is cancelled.
     pub async fn run(self: Arc<Self>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(REFRESH_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);

@@ -26,9 +26,7 @@ const MAX_QUEUED_CHECKS: usize = 1_024;
 #[error("too many tokens from your address are waiting to be verified; try again")]
 pub struct QueueFull;
 
-/// The CPU budget for failed logins.
 pub(super) struct FailureBudget {
-    /// When the budget becomes available again.
     exhausted_until: Mutex<Option<Instant>>,
     queue: Shares<IpAddr>,
     /// Held by the head of the queue; tokio's mutex is first in, first out.
@@ -88,7 +86,6 @@ impl FailureBudget {
         *until = Some((from + cost.min(MAX_COST) * CORE_SHARE_DIVISOR).min(now + BURST_WINDOW));
     }
 
-    /// Marks the budget as used up for `delay`.
     #[cfg(test)]
     pub(super) fn exhaust(&self, delay: Duration) {
         *self.exhausted_until.lock() = Some(Instant::now() + delay);

@@ -40,7 +40,6 @@ impl AuthenticatedCaller {
         }
     }
 
-    /// Creates the read-only caller for requests without a credential.
     pub fn anonymous() -> Self {
         let mut caller = Self::unlimited(Actor::new(Principal {
             kind: PrincipalKind::User,

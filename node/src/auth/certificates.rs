@@ -28,10 +28,8 @@ const CLUSTER_URI_PREFIX: &str = "spiffe://confman.io/";
 /// A certificate chain as the client sent it, leaf first.
 pub type CertificateChain = Arc<[CertificateDer<'static>]>;
 
-/// Why a client certificate was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClientCertificateError {
-    /// No client CA is configured.
     #[error("client certificates are not accepted here")]
     NotConfigured,
     /// Signed by another CA, outside its validity period, or not for client authentication.
@@ -63,7 +61,6 @@ impl ClientCa {
         self.verifier.store(verifier);
     }
 
-    /// Verifies `chain` and returns the user named by its leaf certificate.
     pub fn authenticate(
         &self,
         chain: &CertificateChain,

@@ -14,7 +14,6 @@ const SKEW_SECONDS: f64 = 60.0;
 /// A token with more audiences is rejected.
 const MAX_AUDIENCES: usize = 64;
 
-/// Why a token's claims were rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClaimError {
     /// A claim is missing or has the wrong type.
@@ -22,7 +21,6 @@ pub enum ClaimError {
     Shape {
         /// The claim's name, as configured.
         claim: String,
-        /// A description of the expected value.
         expected: &'static str,
     },
     #[error("the token is for another audience")]
@@ -32,7 +30,6 @@ pub enum ClaimError {
     /// `nbf` or `iat` is in the future.
     #[error("the token is not valid yet")]
     NotYet,
-    /// An e-mail address that the issuer has not verified.
     #[error("the e-mail address in the token is not verified")]
     UnverifiedEmail,
     /// The issuer does not say whether it verified the address.
@@ -41,7 +38,6 @@ pub enum ClaimError {
          users cannot edit their address, set requireEmailVerified: false for it"
     )]
     NoEmailVerified,
-    /// The token has more groups than [`limits::GROUPS`].
     #[error("the token names {0} groups; let the issuer send only those that Confman needs")]
     TooManyGroups(usize),
 }
@@ -204,7 +200,6 @@ fn groups(claims: &Map<String, Value>, issuer: &Issuer) -> Result<BTreeSet<Princ
     names.into_iter().map(group).collect()
 }
 
-/// Returns `true` if `text` is a valid user or group name.
 pub(super) fn is_valid_name(text: &str) -> bool {
     (1..=Principal::MAX_NAME_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
 }

@@ -36,7 +36,6 @@ impl fmt::Debug for Credential {
 }
 
 impl Credential {
-    /// The token, if this is a Kubernetes login.
     pub fn login_token(&self) -> Option<&str> {
         match self {
             Self::Bearer(text) if LoginToken::is_login_token(text) => Some(text),

@@ -19,7 +19,6 @@ use crate::egress::{EgressProxy, NODE_USER_AGENT};
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 
-/// Why a document could not be fetched.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum FetchError {
     /// Not an https URL with a host.
@@ -31,7 +30,6 @@ pub(super) enum FetchError {
     /// DNS, connection, TLS or HTTP failure.
     #[error("{url} cannot be reached: {reason}")]
     Unreachable { url: String, reason: String },
-    /// A status other than 200.
     #[error("{url} answered {status}")]
     Status { url: String, status: StatusCode },
     #[error("{url} did not answer within {} s", TIMEOUT.as_secs())]
@@ -41,7 +39,7 @@ pub(super) enum FetchError {
     InvalidResponse { url: String, reason: String },
 }
 
-/// Builds a TLS configuration that trusts `ca_pem`, or the system roots if it is `None`.
+/// Trusts only `ca_pem`, or the system roots if it is `None`.
 pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchError> {
     let mut roots = RootCertStore::empty();
     let failed = |error: &dyn std::fmt::Display| FetchError::Ca(error.to_string());
@@ -63,7 +61,7 @@ pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchErro
     Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
-/// Fetches `url` as text. Without `proxy`, `HTTPS_PROXY` and `NO_PROXY_VAR` apply, except to loopback addresses.
+/// Without `proxy`, `HTTPS_PROXY` and `NO_PROXY` apply, except to loopback addresses.
 pub(super) async fn get(url: &str, tls: &ClientConfig, proxy: Option<&EgressProxy>) -> Result<String, FetchError> {
     let parsed = Url::parse(url).ok().filter(|parsed| parsed.scheme() == "https");
     let parsed = parsed.ok_or_else(|| FetchError::Url(url.to_owned()))?;

@@ -19,7 +19,6 @@ use super::jws::{JwsError, KeySet, Token};
 use super::verified::VerifiedTokens;
 use crate::egress::EgressProxy;
 
-/// Timing of key fetching and caching.
 #[derive(Clone, Copy)]
 struct RefreshPolicy {
     /// Keys are fetched again when they are this old.
@@ -39,7 +38,6 @@ const DEFAULT_POLICY: RefreshPolicy = RefreshPolicy {
     wait_timeout: Duration::from_secs(3),
 };
 
-/// Why a bearer token was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     /// Invalid format, algorithm, key or signature.
@@ -55,7 +53,6 @@ pub enum TokenError {
     KeysUnavailable { realm: String },
 }
 
-/// The trusted token issuers and their cached keys.
 #[derive(Default)]
 pub struct Issuers {
     list: Vec<Arc<TrustedIssuer>>,
@@ -122,7 +119,7 @@ impl Issuers {
         }
     }
 
-    /// Refreshes stale keys. Call this periodically.
+    /// Call this periodically.
     pub async fn refresh_due(&self) {
         // Skip issuers with inline keys until a token has triggered their first fetch.
         let fetching = self

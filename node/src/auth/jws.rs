@@ -21,10 +21,8 @@ const MAX_KEY_ID_BYTES: usize = 256;
 /// RSA moduli of 2048 to 8192 bits; `jsonwebtoken` alone would accept 1024.
 const RSA_MODULUS_BYTES: RangeInclusive<usize> = 256..=1024;
 
-/// Why a token was rejected before its claims were checked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JwsError {
-    /// Longer than [`limits::TOKEN`].
     #[error("the token is longer than {}", limits::TOKEN.text())]
     TooLong,
     /// Not three base64url parts, or the header or payload is not a JSON object with unique members.
@@ -59,7 +57,6 @@ struct Header {
 }
 
 impl<'t> Token<'t> {
-    /// Parses the compact form without verifying the signature.
     pub fn parse(text: &'t str) -> Result<Self, JwsError> {
         if text.len() > limits::TOKEN.value {
             return Err(JwsError::TooLong);
@@ -88,7 +85,7 @@ impl<'t> Token<'t> {
         })
     }
 
-    /// Returns a claim without verifying the signature. Do not trust the result.
+    /// Do not trust the result: the signature is not checked.
     pub fn unverified(&self, claim: &str) -> Option<&Value> {
         self.claims.get(claim)
     }
@@ -150,7 +147,6 @@ fn decode_json_object(part: &str) -> Result<Map<String, Value>, JwsError> {
     }
 }
 
-/// An issuer's signature verification keys.
 #[derive(Debug, Default)]
 pub struct KeySet {
     keys: Vec<PublicKey>,

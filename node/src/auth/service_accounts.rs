@@ -18,14 +18,12 @@ pub use crate::compat::auth_service_accounts::*;
 
 /// File containing the exact `iss` of the tokens.
 const ISSUER_FILE: &str = "issuer";
-/// File containing the issuer's public keys.
 const JWKS_FILE: &str = "jwks";
 /// The required `aud` of a token.
 const AUDIENCE: &str = "confman";
 /// A mounted `ConfigMap` takes about a minute to update, so polling faster gains nothing.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Why the mounted issuer could not be loaded.
 #[derive(Debug, thiserror::Error)]
 enum LoadError {
     #[error("it cannot be read")]
@@ -152,7 +150,7 @@ fn log_load_error(error: &str) {
     );
 }
 
-/// Reads the issuer from `dir`. Returns `None` if the directory is empty or missing.
+/// `None` if the directory is empty or missing.
 fn read(dir: &Path) -> Result<Option<Issuer>, LoadError> {
     let entry = |name| match std::fs::read_to_string(dir.join(name)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -200,7 +198,6 @@ pub(super) mod tests {
         r#"{"keys": [{"kty": "OKP", "crv": "Ed25519", "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
     const URL: &str = "https://kubernetes.default.svc.cluster.local";
 
-    /// Loads an issuer from a directory with these contents.
     pub(in crate::auth) fn mounted(url: &str, jwks: &str) -> Issuer {
         let dir = tempfile::tempdir().expect("a temporary folder");
         write(dir.path(), url, jwks);

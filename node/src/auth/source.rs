@@ -22,24 +22,23 @@ pub use crate::compat::auth_source::*;
 pub trait AuthSource: Send + Sync {
     /// Returns the current identity settings. The `Arc` stays pointer-equal until they change.
     fn identity(&self) -> Arc<Identity>;
-    /// Returns the key with this hash, even if it has expired or was revoked.
+    /// Includes expired and revoked keys.
     fn api_key(&self, hash: &Digest) -> Option<Arc<ApiKeyRecord>>;
     /// Returns the issuer whose inline keys may be extended by OIDC discovery. Never one from the cluster's identity
     /// settings, because admins pinned those keys.
     fn discoverable_issuer(&self) -> Option<Arc<Issuer>> {
         None
     }
-    /// Returns the cluster ID, or `None` before bootstrap.
+    /// `None` before bootstrap.
     fn cluster_id(&self) -> Option<ClusterId> {
         None
     }
-    /// Returns the stamp key with this ID, even if it has expired.
+    /// Includes expired keys.
     fn stamp_key(&self, _key_id: &str) -> Option<StampKey> {
         None
     }
 }
 
-/// An `AuthSource` that reads this node's applied state.
 pub struct StateAuthSource {
     state: StateReader,
     service_accounts: ServiceAccountIssuer,
@@ -127,7 +126,6 @@ fn is_same_allocation<T>(one: Option<&Arc<T>>, other: Option<&Arc<T>>) -> bool {
     one.map(Arc::as_ptr) == other.map(Arc::as_ptr)
 }
 
-/// An `AuthSource` with fixed contents.
 #[cfg(test)]
 #[derive(Clone, Default)]
 pub struct FixedAuthSource {

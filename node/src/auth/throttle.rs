@@ -57,7 +57,6 @@ impl LoginAttempt {
     }
 }
 
-/// Tracks recent login failures and successes.
 pub struct Throttle {
     state: Mutex<ThrottleState>,
     /// `false` while no failure is recorded, which lets `check` skip the lock.

@@ -27,7 +27,7 @@ impl Default for VerifiedTokens {
 }
 
 impl VerifiedTokens {
-    /// Returns the cached login, or `None` if the token or the cache entry has expired.
+    /// `None` if the token or the cache entry has expired.
     pub(super) fn get(&self, token: &Digest, now: Timestamp) -> Option<VerifiedLogin> {
         let (verified_login, verified_at) = self.0.get(token)?;
         (now < verified_login.expires_at && verified_at.elapsed() < CACHE_TTL).then_some(verified_login)

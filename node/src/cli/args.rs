@@ -450,7 +450,6 @@ pub struct HealthcheckArgs {
     pub ready: bool,
 }
 
-/// The default of `--login-failures`: [`confman_api::limits::LOGIN_FAILURES`] as a `u32`.
 pub fn default_login_failures() -> u32 {
     u32::try_from(limits::LOGIN_FAILURES.value).unwrap_or(u32::MAX)
 }

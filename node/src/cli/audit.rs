@@ -15,14 +15,12 @@ pub use super::args::Anchor;
 use super::args::{AuditArgs, AuditCommand};
 pub use crate::compat::cli_audit::*;
 
-/// Summary of an export that passed verification.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedExport {
     /// Number of events, hidden ones included.
     pub events: u64,
     /// Number of events whose contents the export hides.
     pub hidden: u64,
-    /// Hash of the last event.
     pub hash: Digest,
     /// Whether the export has its final line with the event count. Without it, truncation cannot be detected.
     pub has_end: bool,
@@ -37,7 +35,6 @@ pub enum VerifyError {
         #[source]
         source: io::Error,
     },
-    /// The line is longer than any valid export line.
     #[error("line {line} is longer than {}", limits::AUDIT_LINE.text())]
     TooLong { line: u64 },
     /// The line cannot be parsed, or is truncated.
@@ -46,10 +43,8 @@ pub enum VerifyError {
     /// A begin line that is not first, or any line after the end line.
     #[error("line {line} is out of place: {detail}")]
     Misplaced { line: u64, detail: &'static str },
-    /// The hash chain is broken.
     #[error("line {line}: {error}")]
     Chain { line: u64, error: ChainError },
-    /// The end line's count of hidden events is wrong.
     #[error("line {line} says that {expected} events are hidden, {given} are")]
     HiddenCount {
         line: u64,
@@ -71,7 +66,6 @@ pub enum VerifyError {
     },
 }
 
-/// Runs `audit`.
 pub fn run(args: &AuditArgs) -> anyhow::Result<()> {
     match &args.command {
         AuditCommand::Verify { file, head } => {
@@ -133,7 +127,7 @@ pub fn verify(mut input: impl BufRead, anchor: Option<Anchor>) -> Result<Verifie
     verifier.finish()
 }
 
-/// Reads the next line without its newline. Returns `false` at the end of the input.
+/// Strips the newline. Returns `false` at the end of the input.
 fn read_line(input: &mut impl BufRead, line: &mut Vec<u8>, number: u64) -> Result<bool, VerifyError> {
     line.clear();
     let limit = limits::AUDIT_LINE.value;
@@ -149,7 +143,6 @@ fn read_line(input: &mut impl BufRead, line: &mut Vec<u8>, number: u64) -> Resul
     Ok(!line.is_empty())
 }
 
-/// The state of a verification in progress.
 struct ExportVerifier {
     lines: u64,
     chain: Chain,

@@ -41,7 +41,6 @@ use crate::tasks::watch::WatchLimits;
 use crate::tasks::webhooks;
 use crate::telemetry::spans;
 
-/// Name of dev mode's only API key.
 const KEY_NAME: &str = "dev";
 /// A single node elects itself immediately; the margin is for busy machines.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
@@ -141,14 +140,14 @@ pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options
     Ok(node)
 }
 
-/// Returns the cluster ID stored in `dir`, generating one on first use.
+/// Generates the ID on first use.
 fn cluster_id(dir: &Path) -> anyhow::Result<ClusterId> {
     let text = read_or_create(dir, "cluster-id", || Ok(uuid::Uuid::new_v4().to_string().into_bytes()))?;
     let text = String::from_utf8(text).context("the file cluster-id is damaged")?;
     ClusterId::parse(text.trim()).context("the file cluster-id is damaged")
 }
 
-/// Returns the path of the encryption key file in `dir`, generating a key on first use.
+/// The path of the encryption key file. Generates a key on first use.
 fn sealing_keys(dir: &Path) -> anyhow::Result<PathBuf> {
     let name = "sealing-keys";
     read_or_create(dir, name, || {

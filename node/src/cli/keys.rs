@@ -16,7 +16,6 @@ use crate::auth::api_keys::{digest_of, generate};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Runs `keys`.
 pub fn run(args: &KeysArgs) -> anyhow::Result<()> {
     let mut out = std::io::stdout();
     match &args.command {
@@ -84,7 +83,6 @@ async fn list(server: &ServerArgs, out: &mut impl Write) -> anyhow::Result<()> {
     }
 }
 
-/// Formats a key's name, scope and expiry or revocation as a tab-separated line.
 fn format_key(key: &ApiKeyView) -> String {
     let namespace = key.scope.namespace.as_ref().map_or("/".to_owned(), ToString::to_string);
     let rights = if key.scope.read_only { "read" } else { "all" };

@@ -73,7 +73,6 @@ async fn verify(source: &Destination, backup: &BackupView, dir: tempfile::TempDi
     Ok(verify_chain(&store.reader)??)
 }
 
-/// Restores a backup into an empty volume.
 pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.new.log.log_format)?;
     if let Some(reason) = skip_reason(&args) {

@@ -125,7 +125,6 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
     }
 }
 
-/// Runs `node` to completion on a new multi-threaded runtime.
 pub fn block_on(node: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let result = runtime.block_on(node);
@@ -134,7 +133,6 @@ pub fn block_on(node: impl Future<Output = anyhow::Result<()>>) -> anyhow::Resul
     result
 }
 
-/// Prints the error, if any, and maps the result to an exit code.
 pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
     let Err(error) = result else {
         return ExitCode::SUCCESS;

@@ -46,7 +46,6 @@ const NO_ROUTE: &str = "none";
 /// The method label in metrics for requests whose method could be arbitrary text.
 const ANY_METHOD: &str = "any";
 
-/// Builds the router for all routes of `port`.
 pub fn router(app: SharedApp, port: Port) -> Router {
     let mut router = Router::new();
     for route in ROUTES.iter().filter(|route| route.port == port) {
@@ -143,7 +142,6 @@ async fn wrong_method(State(app): State<SharedApp>, request: Request<Body>) -> R
     )
 }
 
-/// Builds the response for a request that matches no route.
 fn reject_unrouted(app: &App, kind: ProblemType, detail: &str, request: &Request<Body>) -> Response<Body> {
     let observer = RequestObserver::begin(ANY_METHOD, NO_ROUTE, request.headers());
     let mut response = problem_response(app, Problem::new(kind, detail), request.uri().path(), &observer);
@@ -220,7 +218,6 @@ fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<Request
     RequestSlot::begin_within(quota, limiter, address).map(Some)
 }
 
-/// Calls the handler of the matched route.
 async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     match ctx.route.id {
         RouteId::ListRoot | RouteId::ReadConfig => config::read(app, ctx).await,

@@ -11,7 +11,7 @@ use crate::auth::certificates::CertificateChain;
 pub struct RemoteAddress(pub IpAddr);
 
 impl RemoteAddress {
-    /// Returns the request's client address, or `0.0.0.0` if none was recorded.
+    /// `0.0.0.0` if no address was recorded.
     pub fn of(head: &Parts) -> IpAddr {
         let address = head.extensions.get::<Self>().map(|Self(address)| *address);
         address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))

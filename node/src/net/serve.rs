@@ -71,7 +71,6 @@ impl FlowControlWindows {
     };
 }
 
-/// A bound socket with its router and settings.
 pub struct Listener {
     /// The port's name in logs and metrics.
     pub name: &'static str,
@@ -83,7 +82,6 @@ pub struct Listener {
     pub metrics: Metrics,
     pub limits: ConnectionLimits,
     pub proxies: TrustedProxies,
-    /// How much unread HTTP/2 data is buffered.
     pub windows: FlowControlWindows,
 }
 
@@ -93,7 +91,6 @@ struct ClientInfo {
     remote: RemoteAddress,
     proxies: TrustedProxies,
     connection: Connection,
-    /// The certificate chain from the TLS handshake, if the client sent one.
     certificates: Option<PeerCertificates>,
     /// Does not apply to clients that presented a certificate.
     idle_timeout: Duration,
@@ -181,7 +178,7 @@ fn connection_builder(stall_timeout: Duration, windows: FlowControlWindows) -> B
     builder
 }
 
-/// Returns the chain that the client presented in the handshake, leaf first.
+/// Leaf first.
 fn peer_certificates(connection: &rustls::ServerConnection) -> Option<PeerCertificates> {
     let certificates = connection.peer_certificates()?;
     let chain: CertificateChain = certificates
@@ -209,7 +206,6 @@ async fn handle_connection(
     }
 }
 
-/// The inputs of a connection's TLS handshake.
 struct TlsHandshake {
     port: &'static str,
     acceptor: TlsAcceptor,

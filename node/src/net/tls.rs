@@ -29,7 +29,6 @@ pub use self::reload::{NodeCertificate, PublicCertificate, Reloadable};
 use crate::auth::certificates::{ClientCa, OptionalClientCertVerifier};
 pub use crate::compat::net_tls::*;
 
-/// Why TLS could not be set up.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file is missing or is not PEM of the expected kind.
@@ -38,10 +37,8 @@ pub enum TlsError {
         path: PathBuf,
         source: rustls::pki_types::pem::Error,
     },
-    /// A file contains no certificate.
     #[error("there is no certificate in {}", .path.display())]
     Empty { path: PathBuf },
-    /// rustls rejected the certificate or key.
     #[error("cannot use the certificates")]
     Rustls(#[from] rustls::Error),
     /// rustls rejected the CA.
@@ -55,7 +52,6 @@ pub enum TlsError {
     },
 }
 
-/// The role that a cluster certificate grants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CertificateRole {
     Node,
@@ -74,7 +70,6 @@ impl CertificateRole {
     }
 }
 
-/// This node's CA roots, certificate and key.
 struct NodeTls {
     cluster_id: ClusterId,
     provider: Arc<CryptoProvider>,
@@ -164,7 +159,7 @@ fn public_server(material: &TlsMaterial, client_ca: Arc<ClientCa>) -> Result<Arc
     Ok(Arc::new(config))
 }
 
-/// Returns the metric label for a failed handshake.
+/// A metric label.
 #[expect(clippy::wildcard_enum_match_arm, reason = "rustls adds reasons from time to time")]
 pub fn handshake_failure_reason(error: &io::Error) -> &'static str {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
@@ -181,7 +176,7 @@ pub fn handshake_failure_reason(error: &io::Error) -> &'static str {
     }
 }
 
-/// Returns `true` if the certificate is valid for `host`, a DNS name or IP address.
+/// `host` is a DNS name or an IP address.
 pub fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
     let Ok(name) = ServerName::try_from(host) else {
         return false;
@@ -190,7 +185,6 @@ pub fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
     parsed.is_ok_and(|parsed| rustls::client::verify_server_name(&parsed, &name).is_ok())
 }
 
-/// True if the certificate has `uri` among its subject alternative names.
 fn has_uri_san(certificate: &CertificateDer<'_>, uri: &str) -> bool {
     let Ok((_, parsed)) = X509Certificate::from_der(certificate) else {
         return false;
@@ -218,7 +212,6 @@ fn require_uri(certificate: &CertificateDer<'_>, uri: &str) -> Result<(), rustls
     Err(rustls::Error::InvalidCertificate(error))
 }
 
-/// Verifies that a server is a node of this cluster.
 #[derive(Debug)]
 struct NodeServerVerifier {
     web_pki: Arc<WebPkiServerVerifier>,
@@ -264,7 +257,6 @@ impl ServerCertVerifier for NodeServerVerifier {
     }
 }
 
-/// Verifies that a client has the expected role in this cluster.
 #[derive(Debug)]
 struct RoleClientVerifier {
     web_pki: Arc<dyn ClientCertVerifier>,

@@ -64,7 +64,7 @@ pub(super) struct Components {
 }
 
 impl Components {
-    /// Wires the components together, and spawns the tasks that they depend on.
+    /// Also spawns the tasks that the components depend on.
     pub(super) fn new(
         options: &NodeOptions,
         volume: StoreHandles,

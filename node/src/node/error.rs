@@ -16,7 +16,6 @@ pub enum StartError {
     Volume(#[source] std::io::Error),
     #[error("cannot open the store")]
     Open(#[from] OpenError),
-    /// The volume belongs to another cluster.
     #[error("the volume belongs to cluster {found}, this node was made for {expected}")]
     OtherCluster { found: ClusterId, expected: ClusterId },
     #[error("cannot read the state")]

@@ -16,26 +16,20 @@ use crate::raft::RaftTiming;
 use crate::tasks::backup::Destination;
 use crate::tasks::watch::WatchLimits;
 
-/// Where the API keys come from.
 #[derive(Clone, Debug)]
 pub enum ApiKeySource {
     /// A directory, usually a mounted Secret.
     Folder(PathBuf),
-    /// A fixed list of `(name, text)` pairs.
     Fixed(Vec<(String, String)>),
 }
 
-/// The configuration of a node, built by `run` and `dev` from their arguments.
 #[derive(Clone, Debug)]
 pub struct NodeOptions {
     pub data_dir: PathBuf,
-    /// Listen address of the public API.
     pub http_address: SocketAddr,
-    /// Listen address of the operator's API; `None` disables it.
+    /// The operator's API; `None` disables it.
     pub internal_address: Option<SocketAddr>,
-    /// Listen address for Raft peers.
     pub peer_address: SocketAddr,
-    /// Listen address for Prometheus metrics.
     pub metrics_address: SocketAddr,
     /// The `host:port` at which peers reach this node. Defaults to the bound peer address.
     pub advertised: Option<String>,
@@ -59,11 +53,9 @@ pub struct NodeOptions {
     pub trusted_proxies: TrustedProxies,
     /// Connection limits of the public port.
     pub connection_limits: ConnectionLimits,
-    /// Limits on streams and long polls.
     pub watch_limits: WatchLimits,
     /// File with the single-use bootstrap token.
     pub bootstrap_token_file: Option<PathBuf>,
-    /// The cluster that this node belongs to.
     pub cluster_id: ClusterId,
     /// Log growth in bytes that triggers the next snapshot.
     pub snapshot_log_bytes: u64,
@@ -73,7 +65,6 @@ pub struct NodeOptions {
     pub pace: RaftTiming,
     /// Free space on the volume below which writes are rejected.
     pub disk_reserve_bytes: u64,
-    /// Interval between replica consistency checks.
     pub compare_interval: Duration,
     /// How long all members must run a new release before the cluster version is raised. Until then, they can be
     /// downgraded.
@@ -82,11 +73,9 @@ pub struct NodeOptions {
     pub backup_destination: Option<Destination>,
     /// Interval between backups; zero means on demand only.
     pub backup_interval: Duration,
-    /// Number of backups to retain.
     pub backup_keep: usize,
     pub webhooks: crate::tasks::webhooks::Options,
     /// Bounds bodies and rendered views; `store` should come from it too.
     pub memory: MemoryBudget,
-    /// Cache and buffer sizes of the store.
     pub store: confman_store::Options,
 }

@@ -15,7 +15,7 @@ pub(super) struct Sockets {
     pub(super) metrics: TcpListener,
 }
 
-/// Binds every port. Port 0 picks a free one.
+/// Port 0 picks a free one.
 pub(super) async fn bind(options: &NodeOptions) -> Result<(Sockets, Addresses), StartError> {
     let (http, http_address) = bind_one("http", options.http_address).await?;
     let internal = match options.internal_address {

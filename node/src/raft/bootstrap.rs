@@ -53,10 +53,8 @@ struct Inner {
     init_lock: Mutex<()>,
 }
 
-/// This node's bootstrap settings.
 #[derive(Clone, Debug)]
 pub struct BootstrapOptions {
-    /// The cluster that this node was started for.
     pub cluster_id: ClusterId,
     /// The `host:port` at which peers reach this node.
     pub advertised: String,
@@ -64,7 +62,6 @@ pub struct BootstrapOptions {
     pub token_file: Option<PathBuf>,
 }
 
-/// The node components that `Bootstrap` uses.
 pub struct BootstrapParts {
     pub raft: Raft,
     pub peers: Peers,

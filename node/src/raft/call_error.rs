@@ -6,7 +6,6 @@ use openraft::AnyError;
 use openraft::errors::{NetworkError, RPCError, StreamingError, Unreachable};
 use tonic::{Code, Status};
 
-/// Why an RPC to a peer failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PeerCallError {
     /// There is no connection: nothing was sent.

@@ -33,13 +33,10 @@ pub struct Connector {
 /// The connections to one peer. Each connects on first use, and reconnects when it breaks.
 #[derive(Clone)]
 pub struct PeerChannels {
-    /// Log replication.
     pub append: Channel,
     /// Heartbeats, votes, read indexes and leadership transfers.
     pub control: Channel,
-    /// Snapshot transfers.
     pub snapshot: Channel,
-    /// Forwarded writes.
     pub forward: Channel,
 }
 
@@ -49,7 +46,7 @@ impl Connector {
         Self { tls }
     }
 
-    /// Creates all channels to the peer at `address` (`host:port`).
+    /// `address` is `host:port`.
     pub fn channels(&self, address: &str) -> Result<PeerChannels, tonic::transport::Error> {
         Ok(PeerChannels {
             append: self.channel(address)?,
@@ -59,7 +56,6 @@ impl Connector {
         })
     }
 
-    /// Creates a single channel to `address`.
     pub fn channel(&self, address: &str) -> Result<Channel, tonic::transport::Error> {
         let endpoint = Endpoint::from_shared(format!("http://{address}"))?
             .initial_stream_window_size(STREAM_WINDOW)

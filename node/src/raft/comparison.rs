@@ -20,15 +20,11 @@ use super::wire::MemberReport;
 pub use crate::compat::raft_comparison::*;
 use crate::telemetry::metrics::Metrics;
 
-/// The components that the consistency check uses.
 pub struct ConsistencyChecker {
     /// Holds each member's log position from the last check.
     pub state: StateReader,
-    /// Collects the members' hashes.
     pub reporter: Reporter,
-    /// Writes the result to the log.
     pub proposer: Proposer,
-    /// Counts divergence that no majority can resolve.
     pub metrics: Metrics,
 }
 
@@ -119,7 +115,6 @@ fn has_diverged(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
         .any(|(index, version, _)| !seen.insert((index, version)))
 }
 
-/// Returns the checkpoint that a majority of voters recorded, if any.
 fn majority_checkpoint(own: &MemberReport, others: &[Option<MemberReport>]) -> Option<Checkpoint> {
     let voters = others.len() + 1;
     let ((index, version, hash), _) = tally(own, others)

@@ -67,7 +67,7 @@ impl DiskSpace {
         self.inner.is_low.load(Ordering::Relaxed)
     }
 
-    /// Free bytes at the last measurement.
+    /// As of the last measurement.
     pub fn free_bytes(&self) -> u64 {
         self.inner.free.load(Ordering::Relaxed)
     }
@@ -96,7 +96,6 @@ impl DiskSpace {
         successors(others, self.inner.reserve)
     }
 
-    /// Measures the volume periodically, until `stop` is cancelled.
     pub async fn watch(self, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);

@@ -27,7 +27,6 @@ pub(crate) fn timeouts() -> Timeouts {
     }
 }
 
-/// A write that is queued for forwarding.
 struct QueuedWrite {
     write: ForwardedWrite,
     responder: oneshot::Sender<WriteAttempt>,

@@ -21,11 +21,9 @@ use crate::shares::Shares;
 use crate::telemetry::spans::Span;
 use crate::telemetry::trace;
 
-/// Number of frames that may wait for the connection.
 const FRAME_QUEUE_LEN: usize = 16;
 const MAX_RESULTS_PER_FRAME: usize = 256;
 
-/// The components that the leader needs to handle forwarded writes.
 #[derive(Clone)]
 pub(crate) struct ForwardHandler {
     pub(crate) proposer: Proposer,

@@ -120,7 +120,6 @@ pub async fn when_snapshot_is_unreadable(raft: Raft, unreadable: Arc<Notify>, st
     }
 }
 
-/// Waits up to `timeout` for another node to become leader.
 async fn wait_for_other_leader(raft: &Raft, timeout: Duration) -> Option<NodeId> {
     let own = *raft.node_id();
     let wait = raft.wait(Some(timeout));

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Raft;
 
-/// Returns the leader known to this node, which may be itself.
+/// The leader known to this node, which may be this node itself.
 pub fn leader(raft: &Raft) -> Option<(NodeId, Member)> {
     let metrics = raft.server_metrics();
     let metrics = metrics.borrow_watched();
@@ -16,7 +16,6 @@ pub fn leader(raft: &Raft) -> Option<(NodeId, Member)> {
     Some((id, metrics.membership_config.get_node(&id)?.clone()))
 }
 
-/// Returns `true` if `id` is in this node's view of the membership.
 pub fn is_member(raft: &Raft, id: NodeId) -> bool {
     let metrics = raft.server_metrics();
     metrics.borrow_watched().membership_config.get_node(&id).is_some()

@@ -45,12 +45,10 @@ pub struct LogLossError {
 pub struct VoteGate(Arc<AtomicBool>);
 
 impl VoteGate {
-    /// Allows this node to vote from now on.
     pub fn open(&self) {
         self.0.store(true, Ordering::Release);
     }
 
-    /// Returns `true` if this node may vote.
     pub fn is_open(&self) -> bool {
         self.0.load(Ordering::Acquire)
     }
@@ -61,7 +59,6 @@ impl VoteGate {
 pub struct PersistedRaftState {
     /// Index of the last log entry, or 0.
     last_index: u64,
-    /// Term of the last vote.
     term: u64,
     /// The newest membership in the log or the state.
     membership: Membership,

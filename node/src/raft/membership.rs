@@ -250,7 +250,7 @@ impl MembershipManager {
         Ok(HelloResponse { empty, ..found })
     }
 
-    /// Returns the current membership, or `None` if this node does not lead.
+    /// `None` if this node does not lead.
     fn view(&self) -> Option<MembershipSnapshot> {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
         plan::observe(&metrics, |member| member.address.clone())

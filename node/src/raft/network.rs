@@ -187,7 +187,6 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
 /// Tracks the requests and responses of one append stream. A stream belongs to a single leader and term.
 struct AppendProgress {
     health: Arc<PeerHealth>,
-    /// Number of appends without a response yet.
     outstanding: AtomicUsize,
     /// The highest commit index sent to the peer.
     committed: AtomicU64,

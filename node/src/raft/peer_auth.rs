@@ -60,7 +60,6 @@ impl PeerAuthInterceptor {
         }
     }
 
-    /// Returns the host in the address of member `id`.
     fn host_of(&self, id: NodeId) -> Option<String> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();

@@ -23,7 +23,6 @@ pub use crate::compat::raft_peers::*;
 /// Timeout of one `Hello` RPC. The operator's next request retries it.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A gRPC client on one connection to one peer.
 pub type PeerRpcClient = PeerClient<InterceptedService<Channel, CallHeaders>>;
 
 /// The connection pool for all peers. Cheap to clone.
@@ -44,19 +43,16 @@ struct PeerEntry {
 /// The gRPC clients for one member, one per connection.
 #[derive(Clone)]
 pub struct MemberClients {
-    /// Log replication.
     pub append: PeerRpcClient,
     /// Heartbeats, votes, read indexes and leadership transfers.
     pub control: PeerRpcClient,
-    /// Snapshot transfers.
     pub snapshot: PeerRpcClient,
-    /// Forwarded writes.
     pub forward: PeerRpcClient,
     pub health: Arc<PeerHealth>,
 }
 
 impl Peers {
-    /// Creates an empty pool. Connections are opened on first use.
+    /// Connections are opened on first use.
     pub fn new(local_node: LocalPeer, connector: Connector) -> Self {
         Self {
             local_node,
@@ -66,7 +62,6 @@ impl Peers {
         }
     }
 
-    /// This node's cluster and node IDs, which it sends with every RPC.
     pub fn local_node(&self) -> &LocalPeer {
         &self.local_node
     }
@@ -80,7 +75,7 @@ impl Peers {
         Arc::clone(&self.unreadable_snapshot)
     }
 
-    /// Returns the clients for `member`, or `None` if its address is invalid.
+    /// `None` if the member's address is invalid.
     pub fn member(&self, id: NodeId, member: &Member) -> Option<MemberClients> {
         let PeerEntry { channels, health } = self.entry(id, member)?;
         let headers = CallHeaders::new(&self.local_node, id);

@@ -47,9 +47,7 @@ use crate::validate::Validator;
 pub struct WriteOrigin {
     /// The caller's credential. The leader authenticates it again if the write is forwarded.
     pub credential: Credential,
-    /// The request's trace ID.
     pub trace_id: Option<String>,
-    /// Identifies retries of the same request.
     pub idempotency: Option<Idempotency>,
 }
 
@@ -132,7 +130,6 @@ impl Proposer {
         }
     }
 
-    /// Number of writes that are waiting to be committed.
     pub(crate) fn in_flight(&self) -> u64 {
         limits::WRITES
             .value

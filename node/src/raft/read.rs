@@ -23,7 +23,6 @@ use crate::raft::freshness::Freshness;
 use crate::raft::peers::Peers;
 use crate::raft::wire::Frame;
 
-/// Why a read cannot meet the requested consistency.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// No leader confirmed a read index in time.
@@ -189,7 +188,6 @@ impl Reader {
         receiver.await.ok()?
     }
 
-    /// Waits until `index` is applied on this node.
     async fn wait_until_applied(&self, index: u64) -> Result<(), ReadError> {
         let reached = |position: &Option<confman_core::ids::LogPosition>| {
             can_serve(position.map(|position| position.index), index)

@@ -35,13 +35,10 @@ use crate::auth::authenticator::Authenticator;
 use crate::shares::Shares;
 use confman_store::types::NodeId;
 
-/// The peer gRPC service, with the node components that it uses.
 #[derive(Clone)]
 pub struct PeerService {
     pub raft: Raft,
-    /// Provides the applied index.
     pub reader: StateReader,
-    /// Where received snapshots are written.
     pub inbox: SnapshotInbox,
     pub proposer: Proposer,
     /// Authenticates the credentials of forwarded writes.
@@ -180,7 +177,6 @@ impl PeerService {
         &self.ballot
     }
 
-    /// Receives a snapshot and installs it.
     async fn install_snapshot(&self, mut frames: Streaming<Frame>) -> Result<Response<Frame>, Status> {
         let vote = wire::decode_vote(next_body(&mut frames).await?).map_err(undecodable)?;
         if let Some(higher) = self.higher_vote(&vote) {

@@ -11,20 +11,17 @@ use tokio_util::sync::CancellationToken;
 
 use super::Raft;
 
-/// How often the log's size is checked.
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Number of snapshot intervals of log retained for lagging followers.
 const RETAINED_INTERVALS: usize = 4;
 
-/// When to take snapshots.
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotOptions {
     /// Log growth in bytes that triggers the next snapshot.
     pub log_bytes: u64,
 }
 
-/// Triggers snapshots until `stop`.
 pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: CancellationToken) {
     let mut ticks = tokio::time::interval(INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);

@@ -70,7 +70,6 @@ fn own_role(state: ServerState) -> MemberRole {
     }
 }
 
-/// Returns the role of member `id` according to this node's `metrics`.
 pub(super) fn role_of(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> MemberRole {
     let votes = metrics.membership_config.voter_ids().any(|voter| voter == id);
     match (id == metrics.id, metrics.current_leader == Some(id), votes) {

@@ -30,12 +30,10 @@ impl Frame {
         Self { body }
     }
 
-    /// Encodes `message` into a frame.
     pub fn from_message(message: &impl prost::Message) -> Self {
         Self::new(message.encode_to_vec().into())
     }
 
-    /// Decodes the body as an `M`.
     pub fn read<M: prost::Message + Default>(self) -> Result<M, Status> {
         M::decode(self.body).map_err(|error| Status::invalid_argument(format!("cannot decode the message: {error}")))
     }
@@ -49,7 +47,6 @@ impl HelloResponse {
 }
 
 impl MemberReport {
-    /// The member's wall-clock time, if reported.
     pub fn time(&self) -> Option<Timestamp> {
         (self.time != 0).then(|| Timestamp::from_millis(self.time))
     }

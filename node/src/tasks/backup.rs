@@ -28,16 +28,12 @@ pub use crate::compat::tasks_backup::*;
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
-/// How often to check whether a backup is due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// Delay before retrying a failed scheduled backup.
+/// For scheduled backups.
 const RETRY_DELAY: Duration = Duration::from_mins(5);
-/// Name of the log file within a backup.
 const LOG_FILE: &str = "log";
-/// Name of the snapshot directory within a backup.
 const SNAPSHOT_DIR: &str = "snapshot";
 
-/// Backup destination, schedule and retention.
 #[derive(Clone, Debug)]
 pub struct BackupOptions {
     /// `None` disables backups.
@@ -50,7 +46,6 @@ pub struct BackupOptions {
     pub scratch: PathBuf,
 }
 
-/// An error taking or listing backups.
 #[derive(Debug, thiserror::Error)]
 pub enum TakeBackupError {
     #[error("this node was started without --backup-url, so it has no backup destination")]
@@ -202,7 +197,7 @@ impl Backups {
         }
     }
 
-    /// Takes a backup if one is due. Returns the time until the next one.
+    /// Returns the time until the next backup is due.
     async fn take_if_due(&self) -> Result<Duration, TakeBackupError> {
         let interval = self.inner.options.interval;
         let newest = self.list().await.inspect_err(|error| self.record_failure(error))?.pop();

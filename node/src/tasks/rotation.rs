@@ -28,13 +28,11 @@ use crate::validate::{compile_with_references, own_schema_text};
 
 /// Rotation periods are measured in days, so noticing an overdue value up to an hour late is acceptable.
 const SCAN_INTERVAL: Duration = Duration::from_hours(1);
-/// Values read per page during a scan.
 const PAGE_SIZE: usize = 1000;
 /// A small cache suffices: namespaces are scanned in path order, and neighbours share schemas.
 const SCHEMA_CACHE_SIZE: usize = 32;
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
-/// A live version that is overdue for rotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct OverdueVersion {
     version: u64,
@@ -239,7 +237,7 @@ impl Rotation {
     }
 }
 
-/// Returns when `version` becomes due for rotation, or `None` if its schemas set no rotation period.
+/// `None` if the schemas of `version` set no rotation period.
 fn rotation_deadline(version: &Version, schema_set: &SchemaSet) -> Option<Timestamp> {
     let days = schema_set.key_rules(version.key.as_str()).rotation_days?;
     let age = i64::from(days) * MS_PER_DAY;

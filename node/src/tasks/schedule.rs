@@ -36,7 +36,6 @@ struct WaitingRequest {
     namespace: NamespacePath,
     publish_at: Option<Timestamp>,
     submitted_at: Option<Timestamp>,
-    /// The request was submitted for manual publishing.
     is_manual: bool,
     /// False for governance requests, which are exempt from their own namespace's freeze.
     changes_values: bool,
@@ -56,7 +55,6 @@ impl WaitingRequest {
     }
 }
 
-/// Cache of the approved requests that are waiting to be published.
 #[derive(Default)]
 struct Schedule(BTreeMap<RequestId, WaitingRequest>);
 
@@ -119,7 +117,6 @@ impl Schedule {
     }
 }
 
-/// Whether `request` changes the values of a protected namespace that is frozen.
 fn changes_frozen_values(
     view: &SnapshotView<'_>,
     request: &PublishRequest,

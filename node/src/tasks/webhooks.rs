@@ -47,12 +47,10 @@ const SCAN_DELAY_FACTOR: u32 = 10;
 /// Maximum wait between scans when nothing happens, since backoffs expire and retries become due without a write.
 const IDLE_SCAN_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Webhook delivery settings.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     /// Directory of the targets' secret files. Without it, every delivery fails.
     pub secrets_folder: Option<PathBuf>,
-    /// Restricts the addresses that webhooks may connect to.
     pub addresses: AddressRules,
     /// PEM file of the CAs trusted for receivers. `None` uses the system roots.
     pub ca_file: Option<PathBuf>,
@@ -244,7 +242,7 @@ impl WebhookDispatcher {
     }
 }
 
-/// Reports a finished attempt to the scheduler. A panic counts as a failure.
+/// A panic counts as a failure.
 fn record_finished_attempt(
     finished: Result<(Id, bool), JoinError>,
     targets: &mut HashMap<Id, Target>,

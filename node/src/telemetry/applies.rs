@@ -14,7 +14,7 @@ use super::metrics::{Metrics, command_name};
 use super::spans::Span;
 pub use crate::compat::telemetry_applies::*;
 
-/// Size of the ring buffer, equal to the maximum number of writes waiting to commit.
+/// Equal to the maximum number of writes waiting to commit.
 const CAPACITY: usize = 4096;
 
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +54,6 @@ impl ApplyTimings {
         }
     }
 
-    /// Records one step of applying entries. Called by the store's apply observer.
     pub fn observe(&self, step: ApplyStep<'_>) {
         let now = Instant::now();
         match step {

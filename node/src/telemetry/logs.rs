@@ -104,7 +104,6 @@ where
     }
 }
 
-/// Collects an event's fields into a JSON map.
 struct FieldVisitor(Map<String, Value>);
 
 impl FieldVisitor {

@@ -24,7 +24,6 @@ use self::register::RegistryBuilder;
 pub use self::writes::command_name;
 pub use crate::compat::telemetry_metrics::*;
 
-/// Content type of the `/metrics` response.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 type Raft = openraft::Raft<TypeConfig, StateMachine>;
@@ -105,7 +104,6 @@ impl Metrics {
         &self.inner.rows
     }
 
-    /// Renders the metrics reference as a Markdown table.
     pub fn table(&self) -> String {
         register::markdown(&self.inner.rows)
     }

@@ -18,22 +18,18 @@ use tonic::transport::ClientTlsConfig;
 const ENDPOINT_ENV_VARS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
 const PROTOCOL_ENV_VARS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL"];
 const SERVICE_NAME: &str = "confman-node";
-/// Maximum wait for the remaining spans to be exported at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 static TRACER: OnceLock<SdkTracer> = OnceLock::new();
 
-/// An error setting up span export.
 #[derive(Debug, thiserror::Error)]
 pub enum SpansError {
     /// An OTLP protocol other than gRPC is configured.
     #[error("{variable} is {value:?}; only grpc is supported")]
     Protocol {
-        /// Name of the environment variable.
         variable: &'static str,
         value: String,
     },
-    /// The exporter rejected its configuration.
     #[error("the exporter cannot be set up")]
     Exporter(#[from] opentelemetry_otlp::ExporterBuildError),
 }
@@ -77,7 +73,7 @@ pub fn start(instance: &str) -> Result<Exporter, SpansError> {
     Ok(Exporter(Some(provider)))
 }
 
-/// Returns the OTLP endpoint, or `None` if tracing is off.
+/// `None` if tracing is off.
 fn endpoint() -> Option<String> {
     let disabled = env_var("OTEL_SDK_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true"))
         || env_var("OTEL_TRACES_EXPORTER").is_some_and(|value| value == "none");
@@ -102,11 +98,11 @@ impl Exporter {
 /// The identifiers propagated in a `traceparent` header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TraceIds {
-    /// The trace ID; never zero.
+    /// Never zero.
     pub trace: u128,
-    /// The span ID; never zero.
+    /// Never zero.
     pub span: u64,
-    /// Trace flags; bit 0 means sampled.
+    /// Bit 0 means sampled.
     pub flags: u8,
 }
 
@@ -135,7 +131,6 @@ impl Span {
         Self::begin(builder.with_attributes(attributes), &parent)
     }
 
-    /// Starts a child span.
     #[must_use]
     pub fn child(&self, name: &'static str, kind: SpanKind) -> Self {
         match &self.0 {
@@ -144,7 +139,6 @@ impl Span {
         }
     }
 
-    /// Records a child span that has already finished, lasting from `from` to `to`.
     pub fn record_child(
         &self,
         name: &'static str,
@@ -185,14 +179,13 @@ impl Span {
         })
     }
 
-    /// Sets a span attribute.
     pub fn set(&self, key: &'static str, value: impl Into<Value>) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new(key, value));
         }
     }
 
-    /// Marks the span as failed. `error_type` is a fixed string, so that it cannot contain a config value.
+    /// `error_type` is a fixed string, so that it cannot contain a config value.
     pub fn fail(&self, error_type: &'static str) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new("error.type", error_type));
@@ -201,7 +194,6 @@ impl Span {
     }
 }
 
-/// Converts a recent `Instant` to wall-clock time.
 fn to_system_time(instant: Instant) -> SystemTime {
     let now = SystemTime::now();
     now.checked_sub(instant.elapsed()).unwrap_or(now)

@@ -17,7 +17,6 @@ tokio::task_local! {
     static CURRENT: Trace;
 }
 
-/// The trace ID, correlation ID and span of one request.
 #[derive(Clone)]
 pub struct Trace {
     /// The `traceparent` header value, `00-TRACE-SPAN-FLAGS`, with this node's span ID.
@@ -55,22 +54,21 @@ impl Trace {
         }
     }
 
-    /// Returns the current task's trace, or `None` outside a request.
+    /// `None` outside a request.
     pub fn current() -> Option<Self> {
         CURRENT.try_with(Self::clone).ok()
     }
 
-    /// Returns the current request's span, or a no-op span outside a request.
+    /// A no-op span outside a request.
     pub fn current_span() -> Span {
         CURRENT.try_with(|trace| trace.span.clone()).unwrap_or_default()
     }
 
-    /// Runs `work` with this as the current trace.
     pub async fn scope<T>(self, work: impl Future<Output = T>) -> T {
         CURRENT.scope(self, work).await
     }
 
-    /// The trace ID, as 32 hex digits.
+    /// 32 hex digits.
     pub fn id(&self) -> &str {
         &self.traceparent[3..35]
     }
@@ -85,7 +83,6 @@ impl Trace {
         &self.span
     }
 
-    /// Adds `traceparent` and `X-Correlation-Id` to the response headers.
     pub fn add_response_headers(&self, headers: &mut HeaderMap) {
         if let Ok(value) = HeaderValue::from_str(self.correlation_id()) {
             headers.insert(CORRELATION_ID, value);
@@ -96,12 +93,11 @@ impl Trace {
     }
 }
 
-/// Formats `ids` as a `traceparent` value: `00-TRACE-SPAN-FLAGS`.
 pub fn traceparent(ids: TraceIds) -> String {
     format!("00-{:032x}-{:016x}-{:02x}", ids.trace, ids.span, ids.flags)
 }
 
-/// Parses a `traceparent` value. Returns `None` if it is malformed, since the standard says to ignore it.
+/// Returns `None` for a malformed `traceparent`, which the standard says to ignore.
 pub fn parse(text: &str) -> Option<TraceIds> {
     let mut parts = text.split('-');
     let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);

@@ -15,7 +15,6 @@ use crate::auth::access::lineage;
 /// The cache is cleared when it reaches this size.
 const MAX_CACHED_NAMESPACES: usize = 1_024;
 
-/// The schemas that apply to one namespace.
 pub(super) struct ActiveSchemas {
     pub(super) schema_set: SchemaSet,
     /// The revision of each namespace that contributes a schema.
@@ -47,7 +46,6 @@ impl Validator {
         })
     }
 
-    /// Returns the schemas that apply to `namespace`, from the cache if possible.
     pub(super) fn active_schemas(
         &self,
         view: &SnapshotView<'_>,

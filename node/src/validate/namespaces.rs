@@ -24,7 +24,6 @@ use crate::auth::access::{layers, lineage};
 /// The live values and open requests that a proposed schema would invalidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SchemaImpact {
-    /// Violations of the live values.
     pub live: Vec<Violation>,
     /// Open requests that could no longer be published, each with its first key and its violations.
     pub requests: Vec<(RequestId, ConfigKey, Vec<Violation>)>,
@@ -142,7 +141,6 @@ impl Validator {
         Ok(())
     }
 
-    /// Returns every schema that currently applies to `namespace`.
     pub fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
         self.state.read(|view| self.schemas_in(view, namespace))
     }

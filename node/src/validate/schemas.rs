@@ -58,7 +58,6 @@ impl Validator {
     }
 }
 
-/// Returns the text of the schema that `command` carries, if any.
 #[expect(clippy::wildcard_enum_match_arm, reason = "few commands carry a schema")]
 fn schema_text(command: &Command) -> Option<&str> {
     match command {

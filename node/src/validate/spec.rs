@@ -17,7 +17,6 @@ use super::violations::Purpose;
 use super::{MAX_INLINE_KEYS, ValidationError, Validator, may_read};
 
 impl Validator {
-    /// Returns the verdict on a request that is being submitted.
     pub(super) fn validate_submission(
         &self,
         view: &SnapshotView<'_>,
@@ -35,7 +34,6 @@ impl Validator {
         self.validate_write(view, namespace, &Edit::Values(values.collect()), actor)
     }
 
-    /// Returns the verdict on publishing request `id` now.
     pub(super) fn validate_request(
         &self,
         view: &SnapshotView<'_>,
@@ -78,7 +76,7 @@ impl Validator {
     }
 }
 
-/// Returns the reviewer if the review came over HTTP, or `None` for a stamped review.
+/// `None` for a stamped review.
 pub(super) const fn http_reviewer(review: &Review) -> Option<&Actor> {
     match review {
         Review::Authenticated(review) => Some(&review.actor),

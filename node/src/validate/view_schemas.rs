@@ -82,7 +82,6 @@ impl<'e> ViewSchemas<'e> {
         views.filter_map(|(view, set)| Some((*view, self.sets.get(*set)?, *set)))
     }
 
-    /// Returns the rules that the edited namespace's schemas set for `key`.
     pub(super) fn own_rules(&self, key: &ConfigKey) -> KeyRules {
         let own = self.sets.first().map(|own| own.key_rules(key.as_str()));
         own.unwrap_or_default()

@@ -27,7 +27,6 @@ use crate::auth::access::lineage;
 /// Maximum namespaces or outputs that a message names; the rest are counted.
 const MAX_NAMED: usize = 3;
 
-/// A key and its new value.
 struct WrittenValue<'a> {
     key: &'a ConfigKey,
     /// Decrypted, if this node has the encryption key.
@@ -222,7 +221,6 @@ fn invalid_syntax(put: &WrittenValue<'_>) -> Option<Warning> {
     Some(Warning::new(Warning::INVALID_SYNTAX, put.key, message))
 }
 
-/// An effective value whose type is compared.
 #[derive(Clone, Copy)]
 struct ComparedValue<'a> {
     value: &'a ConfigValue,

@@ -7,17 +7,13 @@ use confman_core::apply::Transition;
 use confman_core::ids::LogPosition;
 use confman_core::proposal::Command;
 
-/// An event reported to the [`ApplyObserver`].
 #[derive(Clone, Copy, Debug)]
 pub enum ApplyStep<'a> {
     /// The rules have evaluated one command. Its changes are not written yet.
     Decided {
-        /// Position of the command's log entry.
         position: LogPosition,
         command: &'a Command,
-        /// The verdict and the resulting changes.
         applied: &'a Transition,
-        /// When the evaluation started.
         started: Instant,
     },
     /// All commands evaluated since the previous batch are written and visible. No proposer has been notified yet.
@@ -30,7 +26,6 @@ pub enum ApplyStep<'a> {
 /// A callback that runs on the applying thread, so it must be quick and must not block.
 pub type ApplyObserver = Box<dyn Fn(ApplyStep<'_>) + Send + Sync>;
 
-/// Holds the observer, which can be set once.
 #[derive(Default)]
 pub(crate) struct ObserverSlot(OnceLock<ApplyObserver>);
 

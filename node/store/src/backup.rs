@@ -15,7 +15,7 @@ use crate::model::{Entry, LogId};
 use crate::snapshot::{SnapshotDir, SnapshotError, build};
 use crate::state::SharedState;
 
-/// Size limit for one entry in the file; larger than any valid proposal.
+/// Larger than any valid proposal.
 const MAX_ENTRY_BYTES: u32 = 64 << 20;
 
 /// Produces backups from an open store. Cheap to clone.
@@ -33,22 +33,17 @@ pub struct BackupContents {
     pub last: LogId,
 }
 
-/// An error while creating or reading a backup.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// No entry has been applied yet.
     #[error("the state of this node is empty")]
     Empty,
-    /// The snapshot could not be built or read.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
-    /// The log cannot be read.
     #[error("failed to read the log")]
     Log(#[source] io::Error),
-    /// A file cannot be read or written.
     #[error("failed to access the file of log entries")]
     File(#[source] io::Error),
-    /// An entry cannot be decoded.
     #[error("failed to decode the log entry after index {after}")]
     Entry {
         /// Index of the preceding entry, or 0 for the first.

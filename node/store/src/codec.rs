@@ -51,7 +51,6 @@ pub use rows::Revision;
 pub const FORMAT: u8 = 1;
 /// Highest cluster version that this binary understands.
 pub const SUPPORTED_CLUSTER_VERSION: u16 = if cfg!(feature = "next-version") { 4 } else { 3 };
-/// Size of the envelope header.
 pub const HEADER_BYTES: usize = 9;
 
 /// The type tag in a record's envelope. Numbers are never reused.
@@ -60,69 +59,46 @@ pub const HEADER_BYTES: usize = 9;
 pub enum Kind {
     /// A [`confman_core::proposal::Proposal`], in a log entry or being forwarded to the leader.
     Proposal = 1,
-    /// One entry of the Raft log.
     LogEntry = 2,
-    /// This node's Raft vote.
     Vote = 3,
     /// A log ID, such as the last purged or last committed one.
     LogId = 4,
     /// The state's last applied log ID and membership.
     Applied = 5,
-    /// [`confman_core::cluster::ClusterRecord`].
     ClusterRecord = 16,
-    /// [`confman_core::cluster::StampKey`].
     StampKey = 17,
     /// The request that used a nonce.
     NonceUse = 18,
-    /// [`confman_core::namespace::ConfigNamespace`].
     ConfigNamespace = 19,
     /// The config namespace path that a `ConfigNamespace` object claims.
     ClaimedPath = 20,
-    /// [`confman_core::entry::ConfigEntry`].
     ConfigEntry = 21,
     /// The live version of a key, or its number.
     LiveRow = 22,
-    /// [`confman_core::entry::Version`].
     Version = 23,
-    /// [`confman_core::publish_request::PublishRequest`].
     PublishRequest = 24,
-    /// [`confman_core::audit::AuditEvent`].
     AuditEvent = 25,
-    /// [`confman_core::audit::AuditHead`].
     AuditHead = 26,
     /// The request that published a given spec of a Kubernetes object.
     AppliedSpec = 27,
-    /// [`confman_core::entry::Draft`].
     Draft = 28,
-    /// [`confman_core::state::StoredSchema`].
     StoredSchema = 29,
-    /// [`confman_core::api_key::ApiKeyRecord`].
     ApiKeyRecord = 30,
-    /// A monotonically increasing revision number.
     Revision = 31,
-    /// [`confman_core::webhook::Delivery`].
     Delivery = 40,
-    /// [`confman_core::webhook::TargetHealth`].
     TargetHealth = 41,
-    /// [`confman_core::idempotency::IdempotencyRecord`].
     IdempotencyRecord = 42,
-    /// The manifest that lists a snapshot's files.
     SnapshotManifest = 32,
-    /// Identity of a node.
     Identity = 33,
     /// The durability floor: a lower bound on the entries and vote that this node has acknowledged.
     Floor = 34,
-    /// Peer message: a request to append entries.
     AppendRequest = 64,
     /// Peer message: the response to one append on a stream.
     AppendResult = 65,
-    /// Peer message: a vote request.
     VoteRequest = 66,
-    /// Peer message: a vote response.
     VoteResponse = 67,
     /// Peer message: a request to take over leadership.
     TransferRequest = 68,
-    /// Peer message: a chunk of a snapshot file.
     SnapshotChunk = 69,
     /// Peer message: the result of a forwarded proposal.
     Answer = 70,
@@ -130,13 +106,11 @@ pub enum Kind {
     AppendResponse = 71,
 }
 
-/// An error while decoding a record. Fatal to the node if the record came from its own disk or log.
+/// Fatal to the node if the record came from its own disk or log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
-    /// The record is shorter than the envelope header.
     #[error("a record of {actual} bytes is shorter than its envelope of {HEADER_BYTES} bytes; it is damaged")]
     Truncated { actual: usize },
-    /// The envelope has a format that this binary does not support.
     #[error(
         "the record has envelope format {found}, this binary supports format {FORMAT}; run the Confman version that \
          wrote it, or a newer one"
@@ -145,7 +119,6 @@ pub enum CodecError {
     /// Checksum mismatch.
     #[error("the checksum of the {expected:?} record does not match; its bytes are damaged")]
     Damaged {
-        /// The kind of record that was being read.
         expected: Kind,
     },
     /// The record is not of the expected kind: a newer binary wrote it, or it is stored under the wrong key.
@@ -154,7 +127,6 @@ pub enum CodecError {
     )]
     UnknownKind {
         found: u16,
-        /// The kind of record that was being read.
         expected: Kind,
     },
     /// The record needs a newer cluster version than this binary supports.
@@ -164,7 +136,6 @@ pub enum CodecError {
     )]
     NewerClusterVersion {
         kind: Kind,
-        /// The cluster version that the record needs.
         needed: u16,
     },
     /// A variant or command number that this binary does not know.
@@ -172,14 +143,12 @@ pub enum CodecError {
     UnknownVariant {
         /// The name of the enum that was being read.
         what: &'static str,
-        /// The unknown number.
         found: u32,
     },
     /// The checksum matches, but the body is not a valid message of this kind.
     #[error("the body of the {kind:?} record is not a valid message: {detail}")]
     Malformed {
         kind: Kind,
-        /// The decoder's error message.
         detail: String,
     },
     /// A required field is missing, or a field's value is invalid.
@@ -189,7 +158,6 @@ pub enum CodecError {
 
 /// A type that can be stored on disk or sent to peers in the envelope.
 pub trait Record: Sized {
-    /// The type tag written to the envelope.
     const KIND: Kind;
     /// The protobuf message that represents the record.
     type Body: Message + Default;
@@ -202,7 +170,6 @@ pub trait Record: Sized {
     }
 }
 
-/// Encodes `record` with its envelope.
 pub fn encode<R: Record>(record: &R) -> Vec<u8> {
     let body = record.to_body();
     let mut bytes = Vec::with_capacity(HEADER_BYTES + body.encoded_len());
@@ -216,14 +183,14 @@ pub fn encode<R: Record>(record: &R) -> Vec<u8> {
     bytes
 }
 
-/// Decodes a record. Its byte fields share the buffer of `bytes` instead of copying it.
+/// Byte fields share the buffer of `bytes` instead of copying it.
 pub fn decode<R: Record>(mut bytes: Bytes) -> Result<R, CodecError> {
     check_envelope(R::KIND, &bytes)?;
     bytes.advance(HEADER_BYTES);
     decode_body(bytes)
 }
 
-/// Decodes a record, copying its byte fields.
+/// Copies the byte fields.
 pub fn decode_slice<R: Record>(bytes: &[u8]) -> Result<R, CodecError> {
     check_envelope(R::KIND, bytes)?;
     decode_body(&bytes[HEADER_BYTES..])

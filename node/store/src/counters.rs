@@ -14,11 +14,10 @@ pub(crate) struct Counters {
     pub(crate) tail_bytes: AtomicU64,
     /// Total bytes of log entries. Only grows while the process runs; a purge does not reduce it.
     pub(crate) log_bytes: AtomicU64,
-    /// `log_bytes` when the newest snapshot was made.
     pub(crate) log_bytes_at_snapshot: AtomicU64,
     /// Highest log index that is synced to disk.
     pub(crate) durable_index: AtomicU64,
-    /// When the log's current disk write started, or `None` if none is in progress.
+    /// `None` if no log write is in progress.
     pub(crate) write_started_at: Mutex<Option<Instant>>,
 }
 
@@ -43,7 +42,6 @@ impl Counters {
         self.log_bytes.load(Ordering::Relaxed)
     }
 
-    /// Records that a snapshot was built or installed when the log had `log_bytes`.
     pub(crate) fn record_snapshot(&self, log_bytes: u64) {
         self.log_bytes_at_snapshot.store(log_bytes, Ordering::Relaxed);
     }

@@ -6,7 +6,6 @@ use std::path::Path;
 
 use crate::crash_point;
 
-/// Fsyncs a directory, which makes its entries durable.
 pub(crate) fn sync_dir(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
@@ -45,7 +44,6 @@ pub(crate) fn rename_and_sync(from: &Path, to: &Path) -> io::Result<()> {
     }
 }
 
-/// Reads the file at `path`, or returns `None` if it does not exist.
 pub(crate) fn read_if_exists(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),

@@ -33,12 +33,10 @@ impl FaultHandle {
         }
     }
 
-    /// Returns the fault, if one has occurred.
     pub fn current(&self) -> Option<StorageFault> {
         self.sender.borrow().clone()
     }
 
-    /// Waits until a fault occurs.
     pub async fn wait(&self) -> StorageFault {
         let mut receiver = self.sender.subscribe();
         loop {
@@ -66,7 +64,7 @@ impl FaultHandle {
         first
     }
 
-    /// Fails if a fault has occurred. Called before every write.
+    /// Called before every write.
     pub(crate) fn check(&self) -> Result<(), StorageFault> {
         match self.current() {
             Some(fault) => Err(fault),

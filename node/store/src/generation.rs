@@ -24,10 +24,8 @@ use crate::keys::{self, Family};
 use crate::options::Options;
 use crate::record_headers::{self, DamagedHeader};
 
-/// An error while reading a row of the state.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// RocksDB failed.
     #[error(
         "failed to read the state; if it is damaged, empty the data directory, so that this node joins as a new member"
     )]
@@ -37,7 +35,6 @@ pub enum ReadError {
         "the state cannot be read because the node may not open more files; nothing is damaged: raise its limit of open files (`ulimit -n`)"
     )]
     TooManyFiles(#[source] rocksdb::Error),
-    /// A row cannot be decoded.
     #[error(
         "failed to decode a row of the state with prefix {prefix:#04x}; if it is damaged, empty the data directory, so that this node joins as a new member"
     )]
@@ -78,10 +75,8 @@ impl ReadError {
     }
 }
 
-/// An error while opening the state database.
 #[derive(Debug, thiserror::Error)]
 pub enum GenerationError {
-    /// RocksDB failed to open the database.
     #[error("failed to open the state in {}", folder.display())]
     Open {
         folder: PathBuf,
@@ -94,13 +89,11 @@ pub enum GenerationError {
     /// The format marker of a new database could not be written.
     #[error("failed to write the format of the state")]
     Write(#[source] rocksdb::Error),
-    /// The database has a format that this binary does not support.
     #[error(
         "the state has format {found}, this binary supports format {}; run the Confman version that wrote it",
         keys::FORMAT
     )]
     Format { found: u32 },
-    /// A row could not be read.
     #[error(transparent)]
     Read(#[from] ReadError),
 }
@@ -125,7 +118,6 @@ impl Drop for GenerationDir {
 /// Pending row changes by key. `None` deletes the row.
 pub(crate) type RowChanges = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
-/// An open state database.
 pub(crate) struct Generation {
     // Field order matters: the database must close before its directory is deleted.
     database: DB,
@@ -146,7 +138,7 @@ const BATCH_ROW_OVERHEAD_BYTES: usize = 16;
 pub(crate) const LARGE_VALUE_BYTES: usize = 4 << 10;
 
 impl Generation {
-    /// Opens the state in `dir`, or creates an empty one.
+    /// Creates an empty state if `dir` has none.
     pub(crate) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<Self, GenerationError> {
         record_headers::check(dir)?;
         let database =
@@ -215,7 +207,6 @@ impl Generation {
         &self.live_values
     }
 
-    /// Reads the row that records the last applied entry.
     pub(crate) fn applied(&self) -> Result<AppliedRow, ReadError> {
         Ok(self.record(Family::State, keys::APPLIED)?.unwrap_or_default())
     }
@@ -272,7 +263,6 @@ impl Generation {
         Ok(())
     }
 
-    /// Returns the first `limit` keys that start with `prefix`.
     pub(crate) fn keys(
         &self,
         family: Family,
@@ -316,8 +306,7 @@ impl Generation {
     }
 }
 
-/// Returns whether the row cache covers `family`. History and audit rows are rarely read back, and would only evict
-/// others.
+/// History and audit rows are rarely read back, and would only evict others.
 fn is_cached_family(family: Family) -> bool {
     match family {
         Family::State => true,

@@ -13,16 +13,12 @@ use crate::durable;
 use crate::model::Identity;
 
 const FILE: &str = "identity";
-/// Name of the lock file.
 pub(crate) const LOCK: &str = "LOCK";
 
-/// An error while locking the data directory, or reading or writing the identity file.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
-    /// Another process holds the lock on the data directory.
     #[error("another process uses {}; two nodes on one data directory would destroy it", folder.display())]
     Locked { folder: PathBuf },
-    /// The file cannot be read or written.
     #[error("failed to access {}", path.display())]
     Access {
         path: PathBuf,
@@ -46,20 +42,16 @@ pub enum IdentityError {
         path.display()
     )]
     Missing { path: PathBuf },
-    /// The system's random number generator failed.
     #[error("failed to generate a random node id: {0}")]
     Random(getrandom::Error),
-    /// The node belongs to another cluster.
     #[error("this node belongs to cluster {own} and cannot join {other}; empty its data directory first")]
     OtherCluster {
-        /// The cluster that this node belongs to.
         own: ClusterId,
-        /// The cluster that it was asked to join.
         other: ClusterId,
     },
 }
 
-/// An exclusive lock on the data directory, held until it is dropped.
+/// Exclusive; held until dropped.
 #[derive(Debug)]
 pub(crate) struct DataDirLock {
     file: File,
@@ -76,7 +68,7 @@ impl Drop for DataDirLock {
 }
 
 impl DataDirLock {
-    /// Acquires the lock without waiting. The kernel releases it when the process exits, even after a crash.
+    /// Does not wait. The kernel releases the lock when the process exits, even after a crash.
     pub(crate) fn acquire(dir: &Path) -> Result<Self, IdentityError> {
         let path = dir.join(LOCK);
         let access = |source| IdentityError::Access {

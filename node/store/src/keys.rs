@@ -78,33 +78,24 @@ pub const LOG: &str = "log";
 /// Column family of the log's metadata: vote, purged ID, committed ID and format.
 pub const META: &str = "meta";
 pub const VOTE: &[u8] = b"vote";
-/// Key of the last purged log id.
 pub const PURGED: &[u8] = b"purged";
-/// Key of the last log id known to be committed.
 pub const COMMITTED: &[u8] = b"committed";
-/// Key of the format of the log database.
 pub const LOG_FORMAT: &[u8] = b"format";
 
-/// Key of the format of the state database.
 pub const STATE_FORMAT: &[u8] = &[0x01];
 /// Key of the last applied log id and the membership.
 pub const APPLIED: &[u8] = &[0x02];
-/// Key of the cluster record.
 pub const CLUSTER: &[u8] = &[0x03];
-/// Key of the head of the audit chain.
 pub const AUDIT_HEAD: &[u8] = &[0x04];
 pub const STAMP_KEYS: u8 = 0x10;
 pub const NONCES: u8 = 0x11;
 pub const NAMESPACES: u8 = 0x12;
 /// Prefix of the paths claimed by `ConfigNamespace` objects.
 pub const CLAIMS: u8 = 0x13;
-/// Prefix of the `ConfigEntry` rows.
 pub const ENTRIES: u8 = 0x14;
 pub const LIVE: u8 = 0x15;
 pub const REQUESTS: u8 = 0x16;
-/// Prefix of the index of requests by state.
 pub const REQUESTS_BY_STATE: u8 = 0x17;
-/// Prefix of the index of requests by namespace subtree.
 pub const REQUESTS_OF_SUBTREE: u8 = 0x18;
 /// Prefix of the rows that record which request published an object's spec.
 pub const APPLIED_SPECS: u8 = 0x19;
@@ -116,23 +107,17 @@ pub const SCHEMAS: u8 = 0x1d;
 /// Prefix of each schema's latest revision number.
 pub const LAST_SCHEMAS: u8 = 0x1e;
 pub const API_KEYS: u8 = 0x1f;
-/// Prefix of the unfinished webhook deliveries.
 pub const DELIVERIES: u8 = 0x40;
-/// Prefix of the health records of webhook targets.
 pub const TARGET_HEALTH: u8 = 0x41;
 pub const IDEMPOTENCY: u8 = 0x42;
 /// Prefix of the index of idempotency keys by expiry time.
 pub const IDEMPOTENCY_BY_END: u8 = 0x43;
-/// Prefix of the index of API keys by token digest.
 pub const API_KEYS_BY_HASH: u8 = 0x44;
-/// Prefix of the index of open requests by namespace subtree.
 pub const OPEN_REQUESTS_OF_SUBTREE: u8 = 0x45;
 pub const VERSIONS: u8 = 0x20;
 pub const AUDIT_EVENTS: u8 = 0x30;
-/// Prefix of the index of audit events by namespace subtree.
 pub const AUDIT_OF_SUBTREE: u8 = 0x31;
 
-/// A column family of the state database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Family {
     /// Small rows that are read by key.
@@ -146,7 +131,7 @@ pub enum Family {
 impl Family {
     pub const ALL: [Self; 3] = [Self::State, Self::History, Self::Audit];
 
-    /// Returns the column family that stores `key`. No two families share a prefix.
+    /// No two families share a prefix.
     pub fn for_key(key: &[u8]) -> Self {
         match key.first() {
             Some(&VERSIONS) => Self::History,
@@ -155,7 +140,6 @@ impl Family {
         }
     }
 
-    /// Returns the column family's name in RocksDB.
     pub const fn name(self) -> &'static str {
         match self {
             Self::State => "state",
@@ -169,7 +153,6 @@ pub fn log_entry(index: u64) -> [u8; 8] {
     index.to_be_bytes()
 }
 
-/// Parses the index from a log entry's key. Returns `None` if the key is malformed.
 pub fn log_index(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.try_into().ok()?))
 }
@@ -239,7 +222,6 @@ pub fn schema(reference: &SchemaReference) -> Vec<u8> {
         .build()
 }
 
-/// Key of the latest revision number of the schema at `path`.
 pub fn last_schema(path: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(LAST_SCHEMAS).text(path.as_str()).build()
 }
@@ -253,7 +235,6 @@ pub fn api_keys_by_hash(hash: Digest) -> Vec<u8> {
     KeyBuilder::new(API_KEYS_BY_HASH).digest(hash).build()
 }
 
-/// Key of the index row that maps a token digest to the API key `name`.
 pub fn api_key_by_hash(hash: Digest, name: &str) -> Vec<u8> {
     KeyBuilder(api_keys_by_hash(hash)).text(name).build()
 }
@@ -262,7 +243,6 @@ pub fn delivery(id: &str) -> Vec<u8> {
     KeyBuilder::new(DELIVERIES).text(id).build()
 }
 
-/// Key of a webhook target's health record.
 pub fn target_health(namespace: &NamespacePath, target: &str) -> Vec<u8> {
     KeyBuilder::new(TARGET_HEALTH)
         .segment(namespace.as_str())
@@ -274,7 +254,6 @@ pub fn idempotency(key: Digest) -> Vec<u8> {
     KeyBuilder::new(IDEMPOTENCY).digest(key).build()
 }
 
-/// Key of the index row that orders an idempotency key by its expiry time.
 pub fn idempotency_by_end(ends_at: Timestamp, key: Digest) -> Vec<u8> {
     // Timestamps are never negative, so they sort correctly as unsigned numbers.
     let millis = u64::try_from(ends_at.as_millis()).unwrap_or(0);
@@ -284,7 +263,6 @@ pub fn idempotency_by_end(ends_at: Timestamp, key: Digest) -> Vec<u8> {
         .build()
 }
 
-/// Parses the expiry time and idempotency key from a key built by [`idempotency_by_end`].
 pub fn parse_idempotency_by_end(row: &[u8]) -> Option<(Timestamp, Digest)> {
     let (rest, digest) = row.split_last_chunk::<32>()?;
     let (_, millis) = rest.split_last_chunk::<8>()?;
@@ -321,7 +299,6 @@ pub fn requests_by_state(state: RequestState) -> Vec<u8> {
     KeyBuilder::new(REQUESTS_BY_STATE).byte(state).build()
 }
 
-/// Key of the index row that lists request `id` under `state`.
 pub fn request_by_state(state: RequestState, id: &RequestId) -> Vec<u8> {
     KeyBuilder(requests_by_state(state)).text(id.as_str()).build()
 }
@@ -349,13 +326,11 @@ pub fn open_requests(namespace: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(OPEN_REQUESTS).segment(namespace.as_str()).build()
 }
 
-/// Parses the request ID from a key under [`OPEN_REQUESTS`].
 pub fn id_of_open_request(key: &[u8]) -> Option<RequestId> {
     let id = key.rsplit(|byte| *byte == 0).next()?;
     RequestId::parse(std::str::from_utf8(id).ok()?).ok()
 }
 
-/// Key of the index row that lists request `id` as open.
 pub fn open_request(namespace: &NamespacePath, id: &RequestId) -> Vec<u8> {
     KeyBuilder(open_requests(namespace)).text(id.as_str()).build()
 }
@@ -369,7 +344,6 @@ pub fn audit_of_subtree(path: &NamespacePath) -> Vec<u8> {
     KeyBuilder::new(AUDIT_OF_SUBTREE).segment(path.as_str()).build()
 }
 
-/// Key of the index row that lists an audit event in the subtree at `path`.
 pub fn audit_in_subtree(path: &NamespacePath, index: u64, seq: u32) -> Vec<u8> {
     KeyBuilder(audit_of_subtree(path))
         .number_u64(index)
@@ -396,7 +370,6 @@ pub fn end_of_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
-/// Builds a key from a prefix byte followed by strings, separators and big-endian numbers.
 struct KeyBuilder(Vec<u8>);
 
 impl KeyBuilder {

@@ -70,7 +70,6 @@ impl Drop for Inner {
     }
 }
 
-/// The arguments of [`LogStore::open`].
 pub(crate) struct LogOpenArgs<'a> {
     pub(crate) dir: &'a Path,
     pub(crate) options: &'a Options,
@@ -89,10 +88,8 @@ pub(crate) struct OpenedLog {
     pub(crate) last: Option<LogId>,
 }
 
-/// An error while opening the log.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenLogError {
-    /// The log database cannot be opened or read.
     #[error(transparent)]
     Log(#[from] LogError),
     /// The log lacks entries or a vote that this node has acknowledged.
@@ -101,10 +98,8 @@ pub enum OpenLogError {
          empty the data directory, so that this node joins as a new member"
     )]
     BehindFloor {
-        /// A description of what is missing.
         complaint: String,
     },
-    /// The flusher thread could not be spawned.
     #[error("failed to start the thread that writes the log")]
     Thread(#[source] io::Error),
 }
@@ -222,8 +217,8 @@ impl LogStore {
         self.enqueue(LogWrite::TruncateAfter(last_log_id))
     }
 
-    /// Removes the entries up to `upto` from the cache, and queues their removal from disk. The state must already
-    /// contain them. `upto` may be past the end of the log.
+    /// The state must already contain the entries up to `upto`, which may be past the end of the log. Removes them from
+    /// the cache and queues their removal from disk.
     pub(crate) fn enqueue_purge(&self, upto: LogId) -> io::Result<()> {
         let _order = self.inner.append_sequence.lock();
         self.inner.tail.write().purge(upto);

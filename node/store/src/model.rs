@@ -17,7 +17,7 @@ openraft::declare_raft_types!(
         Node = Member,
 );
 
-/// The ID of a member. It is random, stored on the member's volume, and never reused.
+/// Random, stored on the member's volume, and never reused.
 pub type NodeId = u64;
 /// Identifies a leadership by its term and node ID.
 pub type LeaderId = LeaderIdOf<TypeConfig>;
@@ -28,28 +28,20 @@ pub type LogId = LogIdOf<TypeConfig>;
 pub type Entry = EntryOf<TypeConfig>;
 /// Payload of a log entry: blank, a proposal, or a membership.
 pub type Payload = openraft::EntryPayload<EncodedProposal, NodeId, Member>;
-/// A node's Raft vote.
 pub type Vote = VoteOf<TypeConfig>;
-/// Voters and learners with their addresses.
 pub type Membership = openraft::Membership<NodeId, Member>;
-/// A membership and the ID of the entry that set it.
 pub type StoredMembership = StoredMembershipOf<TypeConfig>;
-/// A snapshot's last log ID and membership.
 pub type SnapshotMeta = SnapshotMetaOf<TypeConfig>;
-/// The leader's request to append entries.
 pub type AppendRequest = openraft::raft::AppendEntriesRequest<TypeConfig>;
 /// The response to a single [`AppendRequest`].
 pub type AppendResponse = openraft::raft::AppendEntriesResponse<TypeConfig>;
 /// The response to one [`AppendRequest`] on a stream.
 pub type AppendResult = openraft::raft::StreamAppendResult<TypeConfig>;
-/// A candidate's request for a vote.
 pub type VoteRequest = openraft::raft::VoteRequest<TypeConfig>;
-/// The response to a [`VoteRequest`].
 pub type VoteResponse = openraft::raft::VoteResponse<TypeConfig>;
 /// The leader's request that a member take over leadership.
 pub type TransferRequest = openraft::raft::TransferLeaderRequest<TypeConfig>;
 
-/// A member's entry in the Raft membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
     /// The `host:port` at which peers reach the member.
@@ -98,16 +90,13 @@ impl fmt::Debug for EncodedProposal {
 /// The state machine's decision on a command: accepted with an outcome, or rejected with a reason.
 pub type Verdict = Result<Outcome, Rejection>;
 
-/// The result of applying one log entry, returned to its proposer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EntryResult {
-    /// The entry's position in the log.
     pub position: LogPosition,
     /// `None` for a blank or membership entry, which has no proposal.
     pub verdict: Option<Verdict>,
 }
 
-/// Converts `log_id` to the term and index that the rules, the audit log and readers use.
 pub fn log_position(log_id: &LogId) -> LogPosition {
     LogPosition {
         term: log_id.leader_id.term,
@@ -122,36 +111,29 @@ pub struct Identity {
     pub node_id: u64,
     /// The number of times that the data directory has been opened.
     pub incarnation: u64,
-    /// The cluster this node belongs to, once known.
+    /// `None` until the cluster is known.
     pub cluster_id: Option<ClusterId>,
 }
 
-/// One file of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotFile {
-    /// The file name, without a directory.
+    /// Without a directory.
     pub name: String,
-    /// The size in bytes.
     pub length: u64,
-    /// CRC-32C of the content.
     pub crc32c: u32,
 }
 
-/// Describes a snapshot: its position in the log and its files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotManifest {
-    /// Last log id and membership.
     pub meta: SnapshotMeta,
-    /// The files, in the order in which they are sent.
+    /// In the order in which they are sent.
     pub files: Vec<SnapshotFile>,
 }
 
-/// A chunk of one snapshot file, as sent to a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotChunk {
     /// Zero-based index of the file in the manifest.
     pub file: u32,
-    /// Byte offset of the chunk in the file.
     pub offset: u64,
     pub bytes: Bytes,
 }

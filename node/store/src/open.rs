@@ -29,10 +29,9 @@ use crate::view::StateReader;
 /// The subdirectory in which a recovery or restore builds the new data.
 pub(crate) const STAGING_DIR: &str = "recovered";
 
-/// An error while opening a data directory. Each message says how to fix it.
+/// Each message says how to fix the error.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// A directory cannot be created.
     #[error("failed to create {}", folder.display())]
     Folder {
         folder: PathBuf,
@@ -42,10 +41,8 @@ pub enum OpenError {
     /// The volume has no free space for the files created at startup.
     #[error("the volume of {} is full; expand it, and delete nothing in that directory: this node then resumes", folder.display())]
     Full { folder: PathBuf },
-    /// The lock cannot be taken, or the identity file is unusable.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The durability floor file is missing or unreadable.
     #[error(
         "failed to read {}, which records what this node has acknowledged; if a newer Confman version wrote it, run \
          that one; if it is damaged, restore it, or empty the data directory, so that this node joins as a new member",
@@ -56,10 +53,8 @@ pub enum OpenError {
         #[source]
         source: io::Error,
     },
-    /// The log cannot be opened.
     #[error("failed to open the log of this node")]
     Log(#[from] OpenLogError),
-    /// The state or its snapshot cannot be opened.
     #[error(
         "failed to open the state of this node; if its files are damaged, empty the data directory, so that it joins as a new \
          member"
@@ -79,7 +74,6 @@ pub enum OpenError {
     StateBehindLog {
         /// The state's last applied log ID.
         applied: String,
-        /// The last purged log ID.
         purged: LogId,
     },
 }
@@ -87,19 +81,12 @@ pub enum OpenError {
 /// The handles to an open data directory. All but the log and the state machine are cheap to clone. The directory is
 /// unlocked once all of them are dropped.
 pub struct Store {
-    /// The log, for openraft.
     pub log: LogStore,
-    /// The state machine, for openraft.
     pub state_machine: StateMachine,
-    /// Reads the state.
     pub reader: StateReader,
-    /// This node's ID and cluster ID.
     pub identity: IdentityFile,
-    /// Produces backups.
     pub backup: BackupSource,
-    /// Receives snapshots from the leader.
     pub inbox: SnapshotInbox,
-    /// Counters and sizes for metrics.
     pub stats: StoreStats,
     /// Signals a fatal storage error, after which the process must exit.
     pub fault: FaultHandle,
@@ -188,7 +175,7 @@ fn create_dir(dir: &Path) -> Result<(), OpenError> {
     })
 }
 
-/// Opens or creates the floor file. It is created before the identity, so it must exist if the identity does.
+/// The floor file is created before the identity, so it must exist if the identity does.
 fn open_floor(dir: &Path) -> Result<FloorFile, OpenError> {
     let floor = if IdentityFile::exists(dir) {
         FloorFile::open(dir)

@@ -34,9 +34,9 @@
 /// The store's memory limits and batch sizes. The defaults keep an idle node under 100 MiB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
-    /// Size of the cache of the newest log entries, in bytes. Entries not yet on disk may exceed it. Default 32 MiB.
+    /// Entries not yet on disk may exceed it. Default 32 MiB.
     pub tail_cache_bytes: usize,
-    /// RocksDB block cache shared by both databases, in bytes. Default 32 MiB.
+    /// Shared by both databases. Default 32 MiB.
     pub block_cache_bytes: usize,
     /// Size of one of the log's two write buffers, in bytes. Default 16 MiB.
     pub log_write_buffer_bytes: usize,
@@ -65,8 +65,8 @@ impl Default for Options {
     }
 }
 
-/// Returns the options that both databases share. Files are synced incrementally, so that an fsync never waits behind a
-/// whole file, and RocksDB's info log stays small.
+/// Files are synced incrementally, so that an fsync never waits behind a whole file, and RocksDB's info log stays
+/// small.
 pub(crate) fn common_db_options() -> rocksdb::Options {
     let mut options = rocksdb::Options::default();
     options.create_if_missing(true);

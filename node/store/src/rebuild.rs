@@ -20,16 +20,13 @@ use crate::options::Options;
 use crate::snapshot::{SnapshotDir, SnapshotError, build, install};
 use crate::state_machine::{Replay, ReplayError};
 
-/// The parameters of the cluster that a rebuild creates.
 #[derive(Clone, Debug)]
 pub struct NewCluster {
-    /// The new cluster's ID, which must differ from the lost cluster's.
+    /// Must differ from the lost cluster's.
     pub cluster_id: ClusterId,
     /// The `host:port` at which peers reach the first member.
     pub address: String,
-    /// Whether the source is a surviving volume or a backup.
     pub cause: RecoveryCause,
-    /// The time of the recovery.
     pub time: Timestamp,
     /// Index of the last entry to keep, or `None` to keep all.
     pub keep_until: Option<u64>,
@@ -37,7 +34,6 @@ pub struct NewCluster {
     pub stamp_keys: Vec<StampKey>,
 }
 
-/// The result of a successful rebuild.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RebuildSummary {
     /// The ID of the new cluster's first member.
@@ -46,17 +42,13 @@ pub struct RebuildSummary {
     pub kept_index: u64,
     /// The log index at which the new cluster continues.
     pub at_index: u64,
-    /// The ID of the lost cluster.
     pub lost: ClusterId,
 }
 
-/// An error while rebuilding a data directory.
 #[derive(Debug, thiserror::Error)]
 pub enum RebuildError {
-    /// The target directory is not empty.
     #[error("{} is not empty; a rebuild needs an empty directory", folder.display())]
     NotEmpty { folder: PathBuf },
-    /// A file system operation failed.
     #[error("failed to {step} {}", path.display())]
     File {
         /// The operation, such as `read` or `move`.
@@ -65,28 +57,21 @@ pub enum RebuildError {
         #[source]
         source: io::Error,
     },
-    /// A data directory cannot be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
-    /// The identity cannot be written.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The snapshot cannot be installed or built.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
-    /// The log entries cannot be read.
     #[error(transparent)]
     Entries(#[from] BackupError),
-    /// An entry cannot be applied.
     #[error(transparent)]
     Replay(#[from] ReplayError),
-    /// The log of the new member cannot be written.
     #[error("failed to write the log")]
     Log(#[source] io::Error),
     /// The requested index is outside the available log.
     #[error("log index {wanted} cannot be restored: the available log begins at {first} and ends at {last}")]
     OutOfReach {
-        /// The requested last index.
         wanted: u64,
         /// The lowest index that can be restored.
         first: u64,
@@ -104,7 +89,6 @@ pub enum RebuildError {
         /// The staging directory that holds it.
         folder: PathBuf,
     },
-    /// The volume belongs to another cluster.
     #[error("the volume belongs to cluster {found}, not to {expected}")]
     OtherCluster {
         /// The cluster ID on the volume, or `none` if it never joined one.

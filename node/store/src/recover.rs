@@ -24,7 +24,7 @@ use crate::rebuild::{NewCluster, RebuildError, RebuildSummary, check_empty, rebu
 use crate::snapshot::{SnapshotDir, build};
 use crate::{crash_point, durable};
 
-/// Marker file, written once the staged data is complete.
+/// Written once the staged data is complete.
 const COMPLETE_MARKER: &str = "complete";
 const STAGED_DATA_DIR: &str = "data";
 const DOWNLOAD_DIR: &str = "backup";
@@ -159,7 +159,6 @@ impl Restore {
         }))
     }
 
-    /// Returns the directory that the backup's files should be downloaded to.
     pub fn download_dir(&self) -> PathBuf {
         self.dir.join(STAGING_DIR).join(DOWNLOAD_DIR)
     }
@@ -182,7 +181,7 @@ impl Restore {
     }
 }
 
-/// Returns the content of the completion marker, which a resumed run compares with its own arguments.
+/// A resumed run compares the completion marker's content with its own arguments.
 fn marker_text(lost: &ClusterId, new: &NewCluster) -> String {
     format!("cluster {} at {} from cluster {lost}", new.cluster_id, new.address)
 }

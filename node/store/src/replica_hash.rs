@@ -34,7 +34,6 @@ impl Default for ReplicaHash {
     }
 }
 
-/// This replica's checkpoint differs from the majority's.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "this replica has diverged from the majority of the members: its hash of the entries up to index {index} is \

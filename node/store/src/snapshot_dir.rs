@@ -12,16 +12,12 @@ use crate::generation::{GenerationError, ReadError};
 use crate::model::{LogId, SnapshotChunk, SnapshotFile, SnapshotManifest, TypeConfig};
 use crate::{crash_point, durable};
 
-/// File name of a snapshot's manifest.
 pub const MANIFEST: &str = "manifest";
-/// Name of the subdirectory that holds a snapshot's files.
 pub const FILES: &str = "files";
 const MAX_FILES: usize = 100_000;
 
-/// An error while building, sending, receiving or installing a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
-    /// A file system operation failed.
     #[error("failed to {step} {}", path.display())]
     File {
         /// The operation, such as `read` or `rename`.
@@ -30,16 +26,12 @@ pub enum SnapshotError {
         #[source]
         source: io::Error,
     },
-    /// RocksDB could not make a checkpoint.
     #[error("failed to make a checkpoint of the state")]
     Checkpoint(#[source] rocksdb::Error),
-    /// The state in the snapshot cannot be opened.
     #[error("failed to open the state of a snapshot")]
     Open(#[from] GenerationError),
-    /// The state in the snapshot cannot be read.
     #[error("failed to read the state of a snapshot")]
     Read(#[from] ReadError),
-    /// The manifest cannot be decoded.
     #[error("failed to decode the manifest of a snapshot")]
     Manifest(#[from] CodecError),
     /// The manifest's file list is invalid.
@@ -48,9 +40,7 @@ pub enum SnapshotError {
     /// A chunk arrived out of order, or extends past the end of its file.
     #[error("a piece of file {file} at {offset} came where file {expected_file} at {expected_offset} was expected")]
     OutOfOrder {
-        /// File index of the received chunk.
         file: u32,
-        /// Offset of the received chunk.
         offset: u64,
         expected_file: u32,
         expected_offset: u64,
@@ -58,7 +48,6 @@ pub enum SnapshotError {
     /// A file's checksum or length does not match the manifest.
     #[error("the checksum of {name} does not match its manifest")]
     Damaged { name: String },
-    /// The transfer ended early.
     #[error("the snapshot ended early, in file {file}")]
     Incomplete {
         /// Index of the first incomplete file.
@@ -133,7 +122,6 @@ pub(crate) fn is_state_file(name: &str) -> bool {
         })
 }
 
-/// openraft's snapshot type: metadata and a [`SnapshotDir`].
 pub type Snapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotDir>;
 
 /// The files received by an interrupted transfer. Dropping it deletes its directory.
@@ -151,7 +139,6 @@ pub struct SnapshotDir(Arc<Inner>);
 struct Inner {
     dir: PathBuf,
     manifest: SnapshotManifest,
-    /// Whether to delete the directory when the last handle is dropped.
     delete_on_drop: AtomicBool,
 }
 
@@ -228,13 +215,12 @@ impl SnapshotDir {
         self.0.dir.join(FILES)
     }
 
-    /// Schedules the directory for deletion when the last handle is dropped.
     pub(crate) fn mark_for_deletion(&self) {
         self.0.delete_on_drop.store(true, Ordering::Relaxed);
     }
 }
 
-/// Returns the directory name, `INDEX-TERM-NODE`, of a snapshot that ends at `last`.
+/// `INDEX-TERM-NODE`.
 pub(crate) fn dir_name(last: Option<&LogId>) -> String {
     let (index, term, node) = last.map_or((0, 0, 0), |last| {
         (last.index, last.leader_id.term, last.leader_id.node_id)

@@ -28,7 +28,7 @@ use crate::model::log_position;
 use crate::options::Options;
 use crate::snapshot_dir::{PartialSnapshot, SnapshotDir};
 
-/// All config namespaces by path. Kept in memory, because every request needs some of them.
+/// Kept in memory, because every request needs some of them.
 pub type NamespaceMap = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 
 /// The state that readers see: the database, with the in-memory data and applied position that belong to it.
@@ -43,7 +43,6 @@ pub(crate) struct VisibleState {
 }
 
 impl VisibleState {
-    /// Loads the namespaces, cluster record and applied position from `generation`.
     pub(crate) fn load(generation: Arc<Generation>) -> Result<Self, ReadError> {
         let applied = generation.applied()?;
         let mut namespaces = NamespaceMap::new();
@@ -69,7 +68,6 @@ impl VisibleState {
         })
     }
 
-    /// Position of the last applied entry.
     pub(crate) fn position(&self) -> Option<LogPosition> {
         self.applied.last_applied.as_ref().map(log_position)
     }
@@ -96,7 +94,6 @@ pub(crate) struct SharedState {
     _lock: Arc<DataDirLock>,
 }
 
-/// The arguments of [`SharedState::new`].
 pub(crate) struct StateOpenArgs {
     pub(crate) state_dir: PathBuf,
     pub(crate) snapshots_dir: PathBuf,
@@ -145,7 +142,6 @@ impl SharedState {
         })
     }
 
-    /// Returns the state that readers currently see.
     pub(crate) fn visible(&self) -> Arc<VisibleState> {
         self.visible.load_full()
     }

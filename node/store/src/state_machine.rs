@@ -38,13 +38,12 @@ use crate::snapshot_dir::{Snapshot, SnapshotDir};
 use crate::state::{SharedState, VisibleState};
 use crate::view::rows::View;
 
-/// Maximum entries per batch. Bounds how long the first entry waits for its result, and how long apply blocks its
-/// thread.
+/// Bounds how long the first entry waits for its result, and how long apply blocks its thread.
 const MAX_BATCH_ENTRIES: usize = 256;
 /// A batch is written once its changes reach this size.
 const MAX_BATCH_BYTES: usize = 4 << 20;
 
-/// An error while applying a committed entry. Always fatal, because skipping the entry would make this replica diverge.
+/// Always fatal, because skipping a committed entry would make this replica diverge.
 #[derive(Debug, thiserror::Error)]
 enum ApplyError {
     #[error("failed to decode the proposal at index {index}")]
@@ -82,7 +81,7 @@ impl ApplyBatch {
         }
     }
 
-    /// Creates a batch for an offline recovery, which skips the divergence check.
+    /// Skips the divergence check.
     fn for_recovery(base: Arc<VisibleState>) -> Self {
         Self {
             is_recovery: true,

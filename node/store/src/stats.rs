@@ -13,7 +13,6 @@ use crate::apply_observer::ApplyObserver;
 use crate::counters::Counters;
 use crate::state::SharedState;
 
-/// The RocksDB property for the total size of blob files, which hold large values.
 const TOTAL_BLOB_FILE_SIZE: &CStr = c"rocksdb.total-blob-file-size";
 
 /// A handle to the store's counters and sizes. Cheap to clone.
@@ -26,7 +25,7 @@ pub struct StoreStats {
 }
 
 impl StoreStats {
-    /// Registers a callback that is notified as entries are applied. Only the first registration takes effect.
+    /// Only the first registration takes effect.
     pub fn observe_applies(&self, observer: ApplyObserver) {
         self.state.observer.set(observer);
     }
@@ -45,7 +44,6 @@ impl StoreStats {
             .saturating_sub(at_snapshot)
     }
 
-    /// Number of batches that the log has written and synced.
     pub fn synced_batches(&self) -> u64 {
         self.counters.synced_batches.load(Ordering::Relaxed)
     }
@@ -55,7 +53,7 @@ impl StoreStats {
         self.log_options.get_ticker_count(Ticker::WalFileSynced)
     }
 
-    /// Number of entries appended to the log, whether or not they are durable yet.
+    /// Includes entries that are not durable yet.
     pub fn appended_entries(&self) -> u64 {
         self.counters.appended_entries.load(Ordering::Relaxed)
     }
@@ -65,7 +63,6 @@ impl StoreStats {
         self.counters.flushed_entries.load(Ordering::Relaxed)
     }
 
-    /// Bytes of entries waiting to be synced.
     pub fn queued_bytes(&self) -> u64 {
         self.counters.queued_bytes.load(Ordering::Relaxed)
     }
@@ -81,7 +78,6 @@ impl StoreStats {
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
-    /// Bytes of entries in the tail cache.
     pub fn tail_cache_bytes(&self) -> u64 {
         self.counters.tail_bytes.load(Ordering::Relaxed)
     }
@@ -111,7 +107,7 @@ fn unshared_memory(database: &DB) -> u64 {
         + sum_property(database, properties::ESTIMATE_TABLE_READERS_MEM)
 }
 
-/// Sums an integer RocksDB property over all column families. An unavailable property counts as 0.
+/// Sums over all column families. An unavailable property counts as 0.
 pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
     let families = [crate::keys::LOG, crate::keys::META]
         .into_iter()

@@ -14,7 +14,6 @@ use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig};
 use crate::view::rows::View;
 use crate::{Options, Store};
 
-/// Opens the store in `dir` with default options.
 pub(crate) fn open(dir: &Path) -> Store {
     crate::open(dir, &Options::default()).expect("the folder opens")
 }
@@ -58,7 +57,6 @@ pub(crate) fn write(store: &Store, index: u64, changes: Vec<Change>) {
     shared.set_visible(view.commit(applied).expect("the state can be written"));
 }
 
-/// Returns every row of the state.
 pub(crate) fn dump(store: &Store) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
     let state = store.stats.state.visible();
     let mut found = Vec::new();

@@ -132,7 +132,6 @@ impl<'r> SnapshotRows<'r> {
 }
 
 impl SnapshotView<'_> {
-    /// Returns all namespaces in this view.
     pub fn namespaces(&self) -> &Arc<NamespaceMap> {
         &self.0.state.namespaces
     }
@@ -153,7 +152,6 @@ impl StateReader {
         self.shared.visible().position()
     }
 
-    /// Subscribes to changes of [`Self::applied`].
     pub fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
         self.shared.watch_position()
     }
@@ -223,17 +221,17 @@ impl StateReader {
         Ok(found)
     }
 
-    /// Returns the cluster record, or `None` before bootstrap. The `Arc` stays the same until the record changes.
+    /// `None` before bootstrap. The `Arc` stays the same until the record changes.
     pub fn cluster(&self) -> Option<Arc<ClusterRecord>> {
         self.shared.visible().cluster.clone()
     }
 
-    /// Returns the cluster version. Commands and formats of later versions may not be written yet.
+    /// Commands and formats of later versions may not be written yet.
     pub fn cluster_version(&self) -> u16 {
         self.cluster().map_or(FIRST_VERSION, |cluster| cluster.version)
     }
 
-    /// Returns true if node `id` was removed from the cluster, and so may never rejoin.
+    /// A removed node may never rejoin.
     pub fn was_removed(&self, id: NodeId) -> bool {
         self.shared.visible().applied.removed.contains(&id)
     }
@@ -243,12 +241,12 @@ impl StateReader {
         self.shared.visible().applied.kept.get(&id).copied().unwrap_or(0)
     }
 
-    /// Returns all namespaces, without reading the disk.
+    /// Does not read the disk.
     pub fn namespaces(&self) -> Arc<NamespaceMap> {
         Arc::clone(&self.shared.visible().namespaces)
     }
 
-    /// Returns the namespace at `path`, without reading the disk.
+    /// Does not read the disk.
     pub fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
         self.shared.visible().namespaces.get(path).cloned()
     }

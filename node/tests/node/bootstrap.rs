@@ -18,7 +18,6 @@ fn problem(error: ClientError) -> Problem {
     }
 }
 
-/// Asserts that bootstrapping with `body` fails with a problem of type `kind` that names `field`.
 async fn assert_rejected(node_client: &OperatorClient, body: &InitialiseRequest, kind: ProblemType, field: &str) {
     let rejected = problem(node_client.initialise(body).await.expect_err("it is refused"));
     assert_eq!((rejected.kind(), rejected.field.as_deref()), (Some(kind), Some(field)));

@@ -48,7 +48,6 @@ async fn create_vault(cluster: &Cluster, path: &str, workflow: Value) {
     cluster.api(0).post("/namespaces", body).await.assert_status(201);
 }
 
-/// Whether any file under `dir` contains `bytes`.
 fn is_on_disk(dir: &Path, bytes: &[u8]) -> bool {
     let entries = std::fs::read_dir(dir).expect("the folder can be read");
     entries.map(|entry| entry.expect("an entry").path()).any(|path| {

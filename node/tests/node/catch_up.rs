@@ -102,7 +102,6 @@ async fn write_on_follower_sees_preceding_write_on_leader() {
     }
 }
 
-/// Waits until `node` has purged its log beyond `index`.
 async fn wait_purged(cluster: &Cluster, node: u8, index: u64) {
     wait_metric(cluster, node, "confman_raft_purged_index", |purged| purged > index).await;
 }

@@ -13,7 +13,6 @@ use serde_json::{Value, json};
 use crate::certificates::{TestCa, tls_client};
 use crate::cluster::{Cluster, Settings};
 
-/// Issues a client certificate and key for the user `name` in `group`.
 fn user_certificate(issuer: &TestCa, name: &str, group: &str) -> Leaf {
     let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
     params.distinguished_name.push(DnType::CommonName, name);
@@ -22,7 +21,6 @@ fn user_certificate(issuer: &TestCa, name: &str, group: &str) -> Leaf {
     issuer.sign(&params)
 }
 
-/// A cluster that serves its public port over TLS.
 struct TlsCluster {
     cluster: Cluster,
     _dir: tempfile::TempDir,
@@ -54,7 +52,6 @@ impl TlsCluster {
         }
     }
 
-    /// Builds a client that presents the certificate `login`, if any.
     fn client(&self, login: Option<&Leaf>) -> Client {
         let tls = tls_client(Some(&self.authority), login);
         // Client certificates are checked in the handshake, so use a new connection for each request.

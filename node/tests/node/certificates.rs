@@ -25,7 +25,6 @@ impl TestCa {
         self.0.certificate().to_owned()
     }
 
-    /// Issues a certificate for `holder` in `cluster`, valid for `address` and `localhost`.
     pub(crate) fn issue(&self, holder: CertificateRole, cluster: &ClusterId, address: IpAddr) -> Leaf {
         self.sign(&parameters(holder, cluster, address))
     }
@@ -45,7 +44,6 @@ pub(crate) fn parameters(holder: CertificateRole, cluster: &ClusterId, address: 
     leaf_parameters(holder.uri(cluster), &address.to_string()).expect("valid names")
 }
 
-/// Builds a client configuration that trusts `authority` and presents `identity`, if given.
 pub(crate) fn tls_client(authority: Option<&TestCa>, identity: Option<&Leaf>) -> ClientConfig {
     let mut roots = RootCertStore::empty();
     if let Some(authority) = authority {

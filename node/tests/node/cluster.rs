@@ -31,10 +31,8 @@ pub(crate) const BOOTSTRAP_TOKEN: &str = "one-use-token";
 const ENCRYPTION_KEYS: &str = "first:c2l4dGVlbiBieXRlcyBhbmQgc2l4dGVlbiBtb3JlLi4=\n";
 pub(crate) const INTERNAL_PORT: u16 = DEFAULT_PORTS[1];
 pub(crate) const PEER_PORT: u16 = DEFAULT_PORTS[2];
-/// Path of the `confman-node` binary under test.
 pub(crate) const NODE_BINARY: &str = env!("CARGO_BIN_EXE_confman-node");
 
-/// Configuration of a test cluster.
 #[derive(Clone)]
 pub(crate) struct Settings {
     pub(crate) nodes: u8,
@@ -65,12 +63,10 @@ impl Settings {
         }
     }
 
-    /// Reserves addresses for nodes that join later.
     pub(crate) fn with_spares(self, spares: u8) -> Self {
         Self { spares, ..self }
     }
 
-    /// Sets an environment variable on every node.
     pub(crate) fn with_env(mut self, variable: &'static str, value: impl Into<String>) -> Self {
         self.environment.push((variable, value.into()));
         self
@@ -166,7 +162,7 @@ impl Cluster {
         self
     }
 
-    /// Sends the bootstrap request, retrying until it succeeds, as the operator does.
+    /// Retries until it succeeds, as the operator does.
     pub(crate) async fn bootstrap(&self, body: &InitialiseRequest) -> CommandResponse<Outcome> {
         let node_client = self.operator_client(0);
         eventually("the cluster is bootstrapped", async || {
@@ -218,7 +214,6 @@ impl Cluster {
         self.dir.path().join(name)
     }
 
-    /// Returns the log output of node `index` so far.
     pub(crate) fn log(&self, index: u8) -> String {
         std::fs::read_to_string(self.path(&format!("log-{index}"))).expect("the log can be read")
     }
@@ -251,7 +246,7 @@ impl Cluster {
         self.addresses(index).internal_url()
     }
 
-    /// Starts node `index`, reusing its volume if it has one.
+    /// Reuses the node's volume if it has one.
     pub(crate) fn start_node(&mut self, index: u8) {
         let tls = self.path(&format!("tls-{index}"));
         if !tls.exists() {
@@ -263,7 +258,6 @@ impl Cluster {
         self.processes[usize::from(index)] = Some(Process::spawn(command, &log));
     }
 
-    /// Starts node `index` and waits until it is ready.
     pub(crate) async fn start_ready(&mut self, index: u8) {
         self.start_node(index);
         self.wait_ready(index).await;
@@ -328,13 +322,12 @@ impl Cluster {
         self.processes[usize::from(index)] = None;
     }
 
-    /// Kills node `index` and deletes its volume.
+    /// Kills the node and deletes its volume.
     pub(crate) fn lose_volume(&mut self, index: u8) {
         self.kill(index);
         std::fs::remove_dir_all(self.data_dir(index)).expect("the folder was there");
     }
 
-    /// Returns an operator client for one node.
     pub(crate) fn operator_client(&self, index: u8) -> OperatorClient {
         self.operator_client_for(vec![self.internal_url(index)])
     }
@@ -378,7 +371,6 @@ impl Cluster {
         .await
     }
 
-    /// Returns the index of a running node other than the leader.
     pub(crate) async fn follower(&self) -> u8 {
         let leader = self.leader().await;
         let mut nodes = self.running_nodes();
@@ -398,7 +390,6 @@ impl Cluster {
         .await;
     }
 
-    /// Waits until node `index` has applied at least `log_index`.
     pub(crate) async fn wait_applied(&self, index: u8, log_index: u64) {
         eventually(&format!("node {index} has applied {log_index}"), async || {
             let applied = self
@@ -411,14 +402,12 @@ impl Cluster {
         .await;
     }
 
-    /// Waits until every running node has applied at least `log_index`.
     pub(crate) async fn wait_all_applied(&self, log_index: u64) {
         for index in self.running_nodes() {
             self.wait_applied(index, log_index).await;
         }
     }
 
-    /// Waits until node `index` has logged `text`.
     pub(crate) async fn wait_logged(&self, index: u8, text: &str) {
         eventually(&format!("node {index} logs {text}"), async || {
             let log = self.log(index);

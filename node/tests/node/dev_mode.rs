@@ -11,7 +11,6 @@ use serde_json::json;
 use crate::cluster::NODE_BINARY;
 use crate::http::{HttpRequest, HttpResponse, get};
 
-/// The details parsed from the startup banner of `confman-node dev`.
 pub(crate) struct DevBanner {
     pub(crate) url: String,
     pub(crate) key: String,

@@ -98,13 +98,11 @@ async fn assert_stops_promptly(cluster: &mut Cluster, node: u8) {
     );
 }
 
-/// Asserts that reading the key `colour` from `node` at `consistency` returns the given colour.
 async fn assert_colour(cluster: &Cluster, node: u8, consistency: &str, colour: &str) {
     let read = read_value(cluster, node, "colour", consistency).await;
     assert_eq!(read, Some(format!("\"{colour}\"")), "node {node}, {consistency}");
 }
 
-/// Builds the manifest of a snapshot with one file of `length` bytes.
 fn snapshot_manifest(length: u64) -> SnapshotManifest {
     SnapshotManifest {
         meta: SnapshotMeta {

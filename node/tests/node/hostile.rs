@@ -322,7 +322,6 @@ fn send(address: &str, bytes: &[u8]) -> String {
     String::from_utf8_lossy(&response).into_owned()
 }
 
-/// Returns the resident set size of node 0.
 fn resident_bytes(cluster: &mut Cluster) -> u64 {
     let kibibytes = cluster.process(0).memory().now_kib;
     assert!(kibibytes > 0, "the node runs");

@@ -15,7 +15,6 @@ use serde::Serialize;
 
 use crate::certificates::tls_client;
 
-/// A fully buffered HTTP response.
 #[derive(Debug)]
 pub(crate) struct HttpResponse {
     pub(crate) status: u16,
@@ -28,7 +27,6 @@ impl HttpResponse {
         serde_json::from_str(&self.text).expect("the answer is JSON")
     }
 
-    /// Returns the field `member` of each item in a page.
     pub(crate) fn item_fields(&self, member: &str) -> Vec<serde_json::Value> {
         let page = self.json();
         let items = page["items"].as_array().expect("items").iter();
@@ -51,7 +49,6 @@ impl HttpResponse {
         assert_eq!(self.problem().kind(), Some(kind), "{}", self.text);
     }
 
-    /// Asserts that the response is a problem that names `field`.
     #[track_caller]
     pub(crate) fn assert_field(&self, field: &str) {
         assert_eq!(self.problem().field.as_deref(), Some(field), "{}", self.text);
@@ -179,7 +176,6 @@ impl HttpRequest {
         .await
     }
 
-    /// Sends the request, returning transport errors as text.
     pub(crate) async fn send(self) -> Result<HttpResponse, String> {
         let mut request = client().request(self.method, &self.url);
         for (name, value) in self.headers {
@@ -202,12 +198,11 @@ fn client() -> reqwest::Client {
     builder.build().expect("a client can be built")
 }
 
-/// Returns a client without a timeout, for streaming responses.
+/// Has no timeout.
 pub(crate) fn streaming_client() -> reqwest::Client {
     builder().build().expect("a client can be built")
 }
 
-/// Returns an HTTP/2 client, which multiplexes requests on one connection.
 pub(crate) fn http2_client() -> reqwest::Client {
     let builder = builder().http2_prior_knowledge();
     builder.build().expect("a client can be built")
@@ -222,7 +217,6 @@ pub(crate) async fn get(url: &str, key: Option<&str>) -> Result<HttpResponse, St
     HttpRequest::new(Method::GET, url, key).send().await
 }
 
-/// Builds a `confman_api` client for the nodes at `urls`.
 pub(crate) fn typed_client(urls: &[String], key: &str, timeout: Duration) -> Client {
     let options = ClientOptions {
         endpoints: urls.to_vec(),

@@ -39,7 +39,7 @@ impl HungDisk {
     }
 }
 
-/// Writes `key` and returns the response and its latency.
+/// Also returns the latency.
 async fn put(cluster: &Cluster, node: u8, key: &str, value: &str) -> (HttpResponse, Duration) {
     let started = Instant::now();
     let response = try_write(cluster, node, key, value).await;

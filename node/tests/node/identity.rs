@@ -42,7 +42,6 @@ impl TokenIssuer {
         }
     }
 
-    /// Returns a client for node 0 that authenticates as `subject`.
     pub(crate) fn api(&self, cluster: &Cluster, subject: &str) -> ApiClient {
         self.api_for_node(cluster, 0, subject)
     }

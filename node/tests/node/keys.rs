@@ -20,7 +20,7 @@ async fn setup() -> DevNode {
 }
 
 impl DevNode {
-    /// Issues an API key and returns its secret.
+    /// Returns the key's secret.
     async fn issue(&self, name: &str, scope: Value, expires_at: Option<Timestamp>) -> String {
         let body = json!({"name": name, "environment": "test", "scope": scope, "expiresAt": expires_at});
         let issued = self.api.post("/keys", body).await;

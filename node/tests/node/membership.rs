@@ -36,7 +36,6 @@ async fn member_id(cluster: &Cluster, via: u8, node: u8) -> String {
     member_at(&status, &cluster.peer_address(node)).node_id.clone()
 }
 
-/// Starts `node` and sends add-member requests to node `via` until it is a voter.
 pub(crate) async fn join(cluster: &mut Cluster, via: u8, node: u8) {
     cluster.start_node(node);
     let body = json!({"add": cluster.peer_address(node)});

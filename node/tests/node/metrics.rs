@@ -13,14 +13,12 @@ use crate::cluster::{Cluster, Settings};
 use crate::http::{HttpResponse, get};
 use crate::workflow::APPS;
 
-/// Scrapes node `index` and returns the value of the metric `name`.
 pub(crate) async fn metric(cluster: &Cluster, index: u8, name: &str) -> Result<u64, String> {
     let text = scrape(cluster, index).await?.text;
     let value = sample_value(&text, name).ok_or(format!("no {name}"))?;
     value.parse().map_err(|error| format!("{name} {value}: {error}"))
 }
 
-/// Waits until the metric's value satisfies `predicate`.
 pub(crate) async fn wait_metric(cluster: &Cluster, index: u8, name: &str, predicate: impl Fn(u64) -> bool) {
     eventually(&format!("{name} is as wanted"), async || {
         let value = metric(cluster, index, name).await?;
@@ -127,7 +125,6 @@ async fn long_poll_wait_is_excluded_from_latency() {
     assert!(latency.is_some_and(|latency| latency < 1.0), "{latency:?} in {text}");
 }
 
-/// One sample line of the `/metrics` response.
 struct Sample<'a> {
     name: &'a str,
     labels: BTreeMap<&'a str, &'a str>,

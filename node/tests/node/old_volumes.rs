@@ -31,7 +31,6 @@ async fn copy_volume_then_write(cluster: &mut Cluster, node: u8) -> u64 {
     index
 }
 
-/// Restarts the killed `node` with the old copy of its volume.
 fn start_with_copy(cluster: &mut Cluster, node: u8) {
     let volume = cluster.data_dir(node);
     std::fs::remove_dir_all(&volume).expect("the folder was there");
@@ -39,7 +38,6 @@ fn start_with_copy(cluster: &mut Cluster, node: u8) {
     cluster.start_node(node);
 }
 
-/// Asserts that `node` exits because its volume is an old copy.
 async fn assert_old_volume_rejected(cluster: &mut Cluster, node: u8) {
     let status = cluster.process(node).wait_exit().await;
     assert!(!status.success());

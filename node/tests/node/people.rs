@@ -17,7 +17,6 @@ use ed25519_dalek::SigningKey;
 const KEY_ID: &str = "stamp-1";
 const KUBERNETES_NAMESPACE: &str = "confman";
 
-/// Signs stamps on behalf of test users.
 pub(crate) struct Stamper {
     cluster_id: ClusterId,
     key: SigningKey,
@@ -33,7 +32,6 @@ impl Stamper {
         }
     }
 
-    /// Returns the public key in the form that the cluster registers.
     pub(crate) fn key(&self, not_after: Timestamp) -> StampKey {
         StampKey {
             key_id: KEY_ID.to_owned(),
@@ -46,7 +44,6 @@ impl Stamper {
         Signed::sign(statement, KEY_ID, &self.key)
     }
 
-    /// Builds a login stamp for `username`, issued at `time`.
     pub(crate) fn login(&self, username: &str, public_key: [u8; 32], time: Timestamp) -> Signed<LoginStatement> {
         self.sign(LoginStatement {
             cluster_id: self.cluster_id.clone(),
@@ -77,7 +74,6 @@ impl Stamper {
         self.declare_governed(name, path, governance)
     }
 
-    /// Like `declare`, but with full governance settings.
     pub(crate) fn declare_governed(&self, name: &str, path: &str, governance: Governance) -> DeclareNamespace {
         let path = NamespacePath::parse(path).expect("a valid path");
         let stamp = self.sign(GovernanceStatement {
@@ -135,7 +131,6 @@ impl Stamper {
         }
     }
 
-    /// Builds a review of `request` by `username`.
     pub(crate) fn review(&self, request: &PublishRequest, username: &str, decision: Decision) -> ReviewRequest {
         let review = self.sign(ReviewStatement {
             cluster_id: self.cluster_id.clone(),

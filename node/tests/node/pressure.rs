@@ -11,7 +11,6 @@ use futures::FutureExt as _;
 use crate::http::HttpResponse;
 use crate::writing::DevNode;
 
-/// Asserts that `response` is a prompt 503 with `Retry-After`.
 pub(crate) fn assert_overloaded(response: &HttpResponse, elapsed: Duration) {
     assert!(elapsed < limits::LEADER_WAIT.duration(), "{elapsed:?}");
     response.assert_problem(ProblemType::Overloaded);

@@ -39,7 +39,6 @@ impl Proxy {
         }
     }
 
-    /// Returns the environment that makes a node use this proxy.
     pub(crate) fn environment(&self) -> Vec<(&'static str, String)> {
         vec![
             ("CONFMAN_EGRESS_PROXY", format!("http://{}", self.address)),

@@ -274,7 +274,6 @@ async fn init_container_restores_once_on_first_node_only() {
     }
 }
 
-/// Returns the first SST file in the snapshot directory `files`.
 fn first_sst_file(files: &Path) -> PathBuf {
     let files = std::fs::read_dir(files).expect("the files are there");
     let mut files = files.map(|entry| entry.expect("an entry").path());
@@ -282,7 +281,7 @@ fn first_sst_file(files: &Path) -> PathBuf {
     table.expect("a table")
 }
 
-/// Corrupts the file at `path` and returns its original contents.
+/// Returns the original contents.
 fn corrupt_file(path: &Path) -> Vec<u8> {
     let intact = std::fs::read(path).expect("the file is there");
     let mut damaged = intact.clone();

@@ -35,7 +35,7 @@ pub(crate) struct Release {
 }
 
 impl Release {
-    /// Lists the releases, oldest first.
+    /// Oldest first.
     fn all() -> impl Iterator<Item = Self> {
         include_str!("../../../e2e/testdata/releases.txt").lines().map(|line| {
             let words: Vec<_> = line.split(' ').collect();
@@ -46,7 +46,6 @@ impl Release {
         })
     }
 
-    /// Path of the release's archive, which [`record`] writes.
     fn archive(self) -> String {
         format!("{TESTDATA}/{}/data.tar.gz", self.version)
     }
@@ -66,7 +65,6 @@ fn run(command: &mut Command) {
     assert!(output.status.success(), "{command:?}: {}", output_text(&output));
 }
 
-/// Sends the write whose idempotency key is part of the recording.
 async fn idempotent_write(cluster: &Cluster) -> HttpResponse {
     let url = format!("http://{}/api/v1/config/open/once", cluster.http_address(0));
     let call = HttpRequest::new(Method::PUT, url, Some(&cluster.reader_key)).header("idempotency-key", "recorded-once");

@@ -80,7 +80,6 @@ async fn send(cluster: &Cluster, route: &Route, key: Option<&str>) -> HttpRespon
     response
 }
 
-/// Returns a request body for `route`.
 #[expect(
     clippy::wildcard_enum_match_arm,
     reason = "the wildcard is the default for unlisted routes"
@@ -114,7 +113,6 @@ fn status_without_role(route: &Route) -> u16 {
     }
 }
 
-/// The expected status for a viewer of the namespace.
 fn status_for_viewer(route: &Route) -> u16 {
     match route.id {
         RouteId::WriteConfig

@@ -18,7 +18,7 @@ pub(crate) fn free_address() -> SocketAddr {
     port.local_addr().expect("an address")
 }
 
-/// A running S3 server, stopped on drop.
+/// Stopped on drop.
 pub(crate) struct S3Server {
     pub(crate) address: String,
     _process: Process,
@@ -52,7 +52,6 @@ impl S3Server {
         server
     }
 
-    /// Returns the environment that makes a node store backups at `url` on this server.
     pub(crate) fn environment(&self, url: &str) -> Vec<(&'static str, String)> {
         vec![
             ("CONFMAN_BACKUP_URL", url.to_owned()),

@@ -17,7 +17,6 @@ use crate::dev_mode::{dev_command, start_dev};
 use crate::http::HttpRequest;
 use crate::workflow::APPS;
 
-/// An OTLP collector that stores every span it receives.
 #[derive(Clone, Default)]
 struct SpanCollector {
     spans: Arc<Mutex<Vec<Span>>>,
@@ -38,7 +37,7 @@ impl TraceService for SpanCollector {
 }
 
 impl SpanCollector {
-    /// Starts the collector and returns it with its endpoint URL.
+    /// Also returns the endpoint URL.
     async fn start() -> (Self, String) {
         let collector = Self::default();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a free port");

@@ -18,7 +18,6 @@ pub(crate) async fn start_with_compare_interval(seconds: &str) -> Cluster {
     start_admin_cluster(settings.with_env("CONFMAN_COMPARE_INTERVAL_SECONDS", seconds)).await
 }
 
-/// Bootstraps the running nodes, making the reader key a root admin.
 pub(crate) async fn bootstrap_with_admin_key(cluster: Cluster) -> Cluster {
     let reader = Principal::api_key("reader");
     cluster.ready(|body| body.root_admins.push(reader)).await

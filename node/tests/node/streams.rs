@@ -9,7 +9,6 @@ use tokio::time::timeout;
 
 use crate::cluster::Cluster;
 
-/// A server-sent event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Event {
     pub(crate) id: Option<String>,
@@ -23,14 +22,12 @@ impl Event {
     }
 }
 
-/// An open watch stream.
 pub(crate) struct EventStream {
     response: Response,
     text: String,
     pub(crate) heartbeats: usize,
 }
 
-/// The parameters of a watch request.
 #[derive(Clone)]
 pub(crate) struct WatchRequest<'a> {
     pub(crate) node: u8,
@@ -58,7 +55,7 @@ impl<'a> WatchRequest<'a> {
         request.send().await.expect("an answer")
     }
 
-    /// Opens the stream and returns it with its first event.
+    /// Also returns the first event.
     pub(crate) async fn open(&self, cluster: &Cluster) -> (EventStream, Event) {
         let response = self.send(cluster).await;
         assert_eq!(response.status().as_u16(), 200, "{:?}", response.text().await);
@@ -79,7 +76,6 @@ impl EventStream {
         timeout(DEADLINE, self.read_event()).await.expect("an event")
     }
 
-    /// Asserts that the next event closes the stream with `reason`.
     pub(crate) async fn assert_closed(&mut self, reason: &str) {
         let last = self.next().await.expect("a last event");
         assert_eq!((last.name.as_str(), last.data), ("closed", json!({"reason": reason})));
@@ -103,7 +99,7 @@ impl EventStream {
         }
     }
 
-    /// Buffers the next chunk. Returns `false` at the end of the stream.
+    /// Returns `false` at the end of the stream.
     async fn read_chunk(&mut self) -> bool {
         let chunk = timeout(DEADLINE, self.response.chunk())
             .await
@@ -117,7 +113,6 @@ impl EventStream {
         }
     }
 
-    /// Waits for a heartbeat and returns how long that took.
     pub(crate) async fn wait_heartbeat(&mut self) -> Duration {
         let started = std::time::Instant::now();
         while !self.text.contains(":\n\n") {

@@ -13,7 +13,6 @@ fn whoami(cluster: &Cluster, token: &str) -> HttpRequest {
     cluster.api(0).with_token(token).get("/whoami")
 }
 
-/// Starts a cluster that trusts `issuers`.
 async fn cluster_trusting(issuers: &[&Server]) -> Cluster {
     let mut issuers: Vec<_> = issuers.iter().map(|issuer| issuer.settings()).collect();
     for (issuer, realm) in issuers.iter_mut().zip(["corp", "partner"]) {

@@ -29,7 +29,6 @@ use serde_json::value::RawValue;
 use crate::dev_mode::{dev_command, start_dev};
 use crate::http::typed_client;
 
-/// A dev-mode node with a client for each caller.
 struct DevClients {
     dir: tempfile::TempDir,
     process: Process,
@@ -77,7 +76,6 @@ fn one_per_page() -> Paging {
     }
 }
 
-/// Creates a namespace, optionally with its own workflow.
 async fn create(client: &Client, namespace: &NamespacePath, workflow: Option<Workflow>) -> NamespaceWrittenView {
     let governance = Governance {
         workflow,

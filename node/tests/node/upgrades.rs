@@ -24,7 +24,6 @@ const ROLLBACK_WINDOW_ENV_VAR: &str = "CONFMAN_ROLLBACK_WINDOW_SECONDS";
 const NEW_COMMANDS_METRIC: &str = "confman_apply_duration_seconds_count{command=\"next-put-entry\"}";
 const COMPARISONS_METRIC: &str = "confman_apply_duration_seconds_count{command=\"compare-replicas\"}";
 
-/// Restarts the nodes one at a time with `binary`.
 async fn rolling_restart(cluster: &mut Cluster, binary: &Path, rollback_window: &str) {
     cluster.set_binary_and_env(binary, ROLLBACK_WINDOW_ENV_VAR, rollback_window);
     for node in 0..3 {

@@ -13,7 +13,6 @@ pub(crate) struct DevNode {
     pub(crate) dir: tempfile::TempDir,
     pub(crate) node: Node,
     pub(crate) key: String,
-    /// A client that authenticates with `key`.
     pub(crate) api: ApiClient,
 }
 

@@ -30,7 +30,6 @@ pub(crate) fn read_options(command: Command) {
     TYPED_OPTIONS.get_or_init(|| options.unwrap_or_default());
 }
 
-/// Adds value completion to the global options that have it.
 pub(crate) fn add_completion(option: Arg) -> Arg {
     match option.get_id().as_str() {
         "namespace" => option.add(ArgValueCandidates::new(kubernetes_namespaces)),
@@ -80,7 +79,6 @@ pub(crate) fn reviewable() -> Vec<CompletionCandidate> {
     open_requests().into_iter().chain(governed).collect()
 }
 
-/// Returns a candidate for each of `objects` that has a pending governance loosening.
 fn pending_governance<K: Governed>(objects: &[K]) -> impl Iterator<Item = CompletionCandidate> {
     objects.iter().filter_map(|object| {
         let pending = object.governance_state().pending?;

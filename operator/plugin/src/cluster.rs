@@ -64,7 +64,7 @@ impl Connection {
         }
     }
 
-    /// Lists clusters in all Kubernetes namespaces. Empty if the caller may not list cluster-wide.
+    /// Empty if the caller may not list cluster-wide.
     pub(crate) async fn list_all_clusters(&self) -> Vec<ConfmanCluster> {
         let all = Api::<ConfmanCluster>::all(self.client.clone());
         all.list(&ListParams::default())
@@ -97,7 +97,6 @@ fn exactly_one(mut found: Vec<ConfmanCluster>, namespace: &str) -> Result<Confma
     }
 }
 
-/// Returns advice on which `--confman` option to add, given the candidate clusters.
 fn selection_hint(clusters: &[ConfmanCluster]) -> String {
     if clusters.is_empty() {
         return "Name one that you know of with --confman NAMESPACE/NAME, or choose another Kubernetes namespace with -n".to_owned();

@@ -24,7 +24,6 @@ pub(crate) fn words_to_complete(words: impl IntoIterator<Item = OsString>) -> Op
     (program == COMPLETION_BINARY).then_some(words)
 }
 
-/// Prints the candidates for the last word.
 pub(crate) fn complete(words: Vec<OsString>) -> Result<(), Failure> {
     candidates::read_options(Args::command());
     output::write(&render_candidates(words)?)

@@ -111,7 +111,6 @@ impl Object for confman_crds::ConfigSet {}
 impl Object for ConfmanCluster {}
 impl Object for PublishRequest {}
 
-/// A Kubernetes client for the caller, with the selected namespace and the global options.
 #[derive(Clone)]
 pub(crate) struct Connection {
     pub(crate) client: Client,
@@ -152,17 +151,14 @@ impl Connection {
         })
     }
 
-    /// Prints `data` as JSON or YAML, or else the result of `text`, according to `--output`.
     pub(crate) fn print(&self, data: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), Failure> {
         self.options.output.print(data, text)
     }
 
-    /// Returns the API for kind `K` in the selected Kubernetes namespace.
     pub(crate) fn api<K: Object>(&self) -> Api<K> {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    /// Lists all objects of kind `K` in the selected Kubernetes namespace.
     pub(crate) async fn list<K: Object>(&self) -> Result<Vec<K>, Failure> {
         let listed = self.api::<K>().list(&ListParams::default()).await;
         let what = format!("list {} in namespace {}", K::plural(&()), self.namespace);
@@ -224,7 +220,6 @@ impl Connection {
         self.get(name).await
     }
 
-    /// Fetches a `ConfigNamespace` or `ConfmanCluster` by name.
     pub(crate) async fn get<K: Object>(&self, name: &str) -> Result<K, Failure> {
         let kind = K::kind(&());
         let found = self.api::<K>().get_opt(name).await;

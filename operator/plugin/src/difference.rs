@@ -88,7 +88,6 @@ impl RequestDiff {
         }
     }
 
-    /// Renders the diff with removals in red and additions in green.
     pub(crate) fn render(&self) -> String {
         let missing = self.truncation_reason.as_ref();
         let missing = missing.map(|why| format!("{WAITING}The rest cannot be shown: {}{WAITING:#}\n", sanitize(why)));
@@ -122,7 +121,6 @@ async fn full_diff(connection: &Connection, object: &PublishRequest) -> Result<R
     })
 }
 
-/// Fetches the nodes' view of the request.
 async fn fetch_request(
     connection: &Connection,
     object: &PublishRequest,
@@ -163,7 +161,6 @@ async fn full_diff_from_nodes(
     }
 }
 
-/// Fetches an earlier version of a key from the nodes.
 async fn fetch_version(
     connection: &Connection,
     namespace: &ConfigNamespace,

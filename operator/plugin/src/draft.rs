@@ -15,7 +15,6 @@ use crate::nodes::NodeConnection;
 use crate::output::print_notice;
 use crate::value::{ChangeArgs, object_and_key};
 
-/// Writes the draft, and returns the request for it.
 pub(crate) async fn request(connection: &Connection, change: &ChangeArgs) -> Result<PublishRequest, Failure> {
     let location = ConfigLocation::find(connection, &change.key).await?;
     let (object, key) = object_and_key(&location)?;
@@ -29,7 +28,6 @@ pub(crate) async fn request(connection: &Connection, change: &ChangeArgs) -> Res
         .build_request(json!({"namespaceRef": {"name": object}, "key": key, "operation": "Put", "draft": draft}))
 }
 
-/// Writes the draft of a key, and returns its digest.
 pub(crate) async fn write(
     nodes: &NodeConnection,
     location: &ConfigLocation,

@@ -7,14 +7,13 @@ use confman_api::causes::with_causes;
 
 use crate::text::sanitize;
 
-/// The category of a failure. Each has its own exit code, for scripts.
+/// Each kind has its own exit code, for scripts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FailureKind {
     /// The reader of standard output has gone. Exits silently with success.
     BrokenPipe,
     /// An operational error; the same command may succeed later.
     Runtime,
-    /// The command line or its input is invalid.
     Usage,
     /// The governance rules or the caller's permissions forbid the action.
     Rejected,
@@ -28,7 +27,6 @@ pub(crate) enum FailureKind {
     DiffFound,
 }
 
-/// The error of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
     pub(crate) kind: FailureKind,

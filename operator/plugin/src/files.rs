@@ -77,7 +77,6 @@ where
     PossibleValuesParser::new(T::VARIANTS.iter().copied()).try_map(|name| name.parse::<T>())
 }
 
-/// A file in memory; see [`Source`].
 struct File {
     name: String,
     bytes: Vec<u8>,
@@ -196,7 +195,7 @@ fn load_file(path: &Path, key: Option<String>) -> Result<File, Failure> {
     Ok(File { name, bytes, key })
 }
 
-/// Reads at most `max_bytes` of a file; `-` is standard input.
+/// `-` is standard input.
 pub(crate) fn read(file: &Path, max_bytes: u64) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     let read = if file == Path::new("-") {

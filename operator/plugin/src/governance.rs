@@ -34,7 +34,7 @@ pub(crate) trait Governed: Object + Serialize {
     /// The cluster that enforces this object's governance.
     fn cluster(&self) -> ClusterRef;
 
-    /// The object's name on the command line, such as `namespace/payments`.
+    /// As on the command line, such as `namespace/payments`.
     fn qualified_name(&self) -> String {
         format!("{}/{}", Self::PREFIX, self.name_any())
     }
@@ -56,7 +56,6 @@ pub(crate) struct GovernanceState<'a> {
     /// The loosening that awaits approval.
     pub(crate) pending: Option<&'a PendingGovernance>,
     pub(crate) reviews: &'a [Review],
-    /// Reviews that the cluster rejected.
     pub(crate) rejected: &'a [RefusedReview],
     pub(crate) conditions: &'a [Condition],
     /// Digest of the governance stamp that the nodes have applied.
@@ -118,9 +117,7 @@ impl Governed for ConfmanCluster {
 /// A governed object, as named on the command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum GovernedRef {
-    /// A `ConfigNamespace`.
     Namespace(String),
-    /// A `ConfmanCluster`.
     Cluster(String),
 }
 
@@ -142,7 +139,6 @@ impl GovernedRef {
     }
 }
 
-/// A pending loosening, as `review` lists it.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PendingLoosening {
@@ -179,7 +175,6 @@ pub(crate) fn pending_loosenings<K: Governed>(
     objects.iter().filter_map(to_item).collect()
 }
 
-/// Renders the loosenings as a table with a hint on how to review them; empty if there are none.
 pub(crate) fn table(loosenings: &[PendingLoosening]) -> String {
     let Some(first) = loosenings.first() else {
         return String::new();
@@ -206,7 +201,6 @@ pub(crate) fn table(loosenings: &[PendingLoosening]) -> String {
     )
 }
 
-/// A pending governance change, prepared for display to a reviewer.
 #[derive(Debug, Default)]
 pub(crate) struct GovernanceDiff {
     /// One line per loosened setting. Taken from the status, and possibly truncated, if the nodes could not be read.
@@ -221,7 +215,6 @@ pub(crate) struct GovernanceDiff {
     approvals: String,
     /// Message of the freeze that delays the change; empty if there is none.
     hold_reason: String,
-    /// The error, if the change could not be fetched from the nodes.
     fetch_error: Option<String>,
     /// Whether some loosened settings may be missing from `loosens`.
     pub(crate) is_truncated: bool,
@@ -280,7 +273,6 @@ impl GovernanceDiff {
         })
     }
 
-    /// Renders the change for a reviewer.
     pub(crate) fn describe(&self, address: &str, path: &str, pending: &PendingGovernance) -> String {
         let text = format_fields([
             ("Governance", address.to_owned()),
@@ -305,14 +297,12 @@ impl GovernanceDiff {
     }
 }
 
-/// The error for an object that has no pending governance change.
 pub(crate) fn nothing_pending_error(address: &str) -> Failure {
     FailureKind::NotFound.with_message(format!(
         "{address} has no pending governance change: its spec is applied, or was rejected.\n`{KUBECTL_CONFMAN} status` says which"
     ))
 }
 
-/// Fetches the publish request behind a pending governance change from the nodes.
 async fn fetch_request<K: Governed>(
     connection: &Connection,
     object: &K,

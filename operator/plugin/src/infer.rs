@@ -23,7 +23,6 @@ pub(crate) struct ValueTypeFlags {
 /// Converts input bytes to a value, and collects warnings along the way.
 pub(crate) struct Inference<'a> {
     pub(crate) flags: ValueTypeFlags,
-    /// Name of the input file, if there is one.
     pub(crate) file: Option<&'a str>,
     pub(crate) warnings: Vec<String>,
 }

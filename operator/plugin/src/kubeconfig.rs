@@ -1,5 +1,5 @@
 //! Turns a context of the kubeconfig into a client configuration. `Config::from_kubeconfig` would do the same, but it applies
-//! its own [proxy rules](crate::proxy) and fails on a `NO_PROXY_VAR` that it cannot parse.
+//! its own [proxy rules](crate::proxy) and fails on a `NO_PROXY` that it cannot parse.
 
 use std::error::Error;
 use std::path::Path;
@@ -31,7 +31,6 @@ pub(crate) fn load(file: Option<&Path>, context: Option<&str>) -> ConfigResult {
     config_for_context(&kubeconfig?, context)
 }
 
-/// The name of the current context in `file`.
 pub(crate) fn current_context(file: Option<&Path>) -> Option<String> {
     let kubeconfig = file.map_or_else(Kubeconfig::read, Kubeconfig::read_from);
     kubeconfig.ok()?.current_context

@@ -8,7 +8,6 @@ use kube::ResourceExt as _;
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 
-/// A config namespace, or a key in one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ConfigLocation {
     pub(crate) namespace: NamespacePath,
@@ -38,7 +37,6 @@ impl ConfigLocation {
         Self::resolve(&namespaces, text.unwrap_or_else(|| topmost_path(&namespaces)))
     }
 
-    /// Resolves `text`, given every `ConfigNamespace` in the Kubernetes namespace.
     pub(crate) fn resolve(namespaces: &[ConfigNamespace], text: &str) -> Result<Self, Failure> {
         if text.starts_with('/') {
             return Self::resolve_path(namespaces, text);
@@ -85,12 +83,11 @@ impl ConfigLocation {
         })
     }
 
-    /// Returns the cluster of the `ConfigNamespace`, if there is one.
     pub(crate) fn cluster(&self) -> Option<&ClusterRef> {
         self.object.as_ref().map(|(_, cluster)| cluster)
     }
 
-    /// Returns the key, or a usage error if only a namespace was given.
+    /// A usage error if only a namespace was given.
     pub(crate) fn key(&self) -> Result<&ConfigKey, Failure> {
         self.key.as_ref().ok_or_else(|| {
             FailureKind::Usage.with_message(format!(
@@ -100,7 +97,7 @@ impl ConfigLocation {
         })
     }
 
-    /// Returns the absolute path, including the key.
+    /// Absolute, including the key.
     pub(crate) fn path(&self) -> String {
         match &self.key {
             Some(key) => self.namespace.join(key),

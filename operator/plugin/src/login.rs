@@ -82,7 +82,6 @@ impl Provider {
         }
     }
 
-    /// Builds the `ConfmanLogin` object for `key`.
     pub(crate) fn build_object(&self, key: &LoginKey) -> ConfmanLogin {
         let public_key = key.public_key();
         let id: String = Digest::of(&public_key).hex().chars().take(20).collect();

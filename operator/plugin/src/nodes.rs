@@ -29,7 +29,6 @@ use crate::proxy::{self, Proxies};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::text::sanitize;
 
-/// The nodes' HTTP API port.
 const NODE_HTTP_PORT: u16 = 8080;
 /// Longer than the 10 s that a node itself waits for a commit.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
@@ -51,7 +50,6 @@ impl NodeConnection {
         Self::for_cluster(connection, &cluster, None).await
     }
 
-    /// Connects to the cluster that stores `location`.
     pub(crate) async fn for_location(connection: &Connection, location: &ConfigLocation) -> Result<Self, Failure> {
         let cluster = connection.cluster(location.cluster()).await?;
         Self::for_cluster(connection, &cluster, Some(location)).await
@@ -141,7 +139,6 @@ impl NodeConnection {
         Ok(self.with_credential(fallback.unwrap_or(Credential::Anonymous), Some(failure)))
     }
 
-    /// Returns the caller's identity as the nodes see it.
     pub(crate) async fn whoami(&self) -> Result<WhoamiView, Failure> {
         let response = self.client.whoami().await;
         response.map_err(|error| self.to_failure("log in to the nodes", &error))
@@ -215,7 +212,6 @@ async fn open_client(connection: &Connection, cluster: &ConfmanCluster) -> Resul
     build_client(options, endpoints)
 }
 
-/// Builds an anonymous client for `endpoints`.
 fn build_client(options: &Options, endpoints: Vec<String>) -> Result<Client, Failure> {
     let ca_pem = options.ca_file.as_ref().map(|file| {
         let unreadable = |error| FailureKind::Usage.with_message(format!("--ca-file {}: {error}", file.display()));
@@ -249,7 +245,6 @@ pub(crate) fn parse_value(json: &str, value_type: ValueType) -> Result<ConfigVal
     value.map_err(|error| FailureKind::Runtime.with_message(format!("the value cannot be read: {error}")))
 }
 
-/// Fetches every page of a list.
 pub(crate) async fn collect_pages<T>(
     mut page: impl AsyncFnMut(Paging) -> Result<Page<T>, ClientError>,
 ) -> Result<Vec<T>, ClientError> {

@@ -58,7 +58,6 @@ fn parse_duration(text: &str) -> Result<Duration, String> {
 /// The result of inspecting a watched object: `Break` with the final result, or `Continue` with a progress message.
 pub(crate) type WaitStep = ControlFlow<Result<String, Failure>, String>;
 
-/// The successful result of waiting on an object.
 #[derive(Debug)]
 pub(crate) struct WaitOutcome<K> {
     /// Sanitized summary for the user.
@@ -130,7 +129,6 @@ pub(crate) async fn with_progress<T>(
     })?
 }
 
-/// Summarizes the state of a request for a progress line.
 pub(crate) fn progress_message(object: &PublishRequest) -> String {
     let name = object.name_any();
     match &object.status {
@@ -187,7 +185,6 @@ pub(crate) fn review_outcome(
     result.map_or_else(|| ControlFlow::Continue(progress_message(object)), ControlFlow::Break)
 }
 
-/// Returns the outcome of a decision that the cluster has recorded.
 fn recorded_outcome(
     object: &PublishRequest,
     status: &PublishRequestStatus,
@@ -207,7 +204,7 @@ fn recorded_outcome(
     }
 }
 
-/// Returns the final outcome of a request, or `None` while it is still open.
+/// `None` while the request is still open.
 pub(crate) fn final_outcome(object: &PublishRequest) -> Option<Result<String, Failure>> {
     let status = object.status.as_ref()?;
     let name = object.name_any();
@@ -251,7 +248,6 @@ pub(crate) fn was_already_live(status: &PublishRequestStatus) -> bool {
     conditions.any(|condition| condition.reason == "AlreadyPublished")
 }
 
-/// An action that a user takes on a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 pub(crate) enum Decision {
     Approve,

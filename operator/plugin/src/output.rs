@@ -24,7 +24,6 @@ pub(crate) enum Format {
 }
 
 impl Format {
-    /// Prints `data` as JSON or YAML, or the result of `text` for the human-readable formats.
     pub(crate) fn print(self, data: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), Failure> {
         match self {
             Self::Table | Self::Wide | Self::Markdown => write(&text()),
@@ -64,7 +63,6 @@ pub(crate) fn write(text: &str) -> Result<(), Failure> {
     map_write_error(out.write_all(text.as_bytes()).and_then(|()| out.flush()))
 }
 
-/// Writes bytes to standard output as they are.
 pub(crate) fn write_raw(bytes: &[u8]) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     map_write_error(out.write_all(bytes).and_then(|()| out.flush()))
@@ -94,7 +92,6 @@ pub(crate) struct Progress {
 impl Progress {
     const ERASE: &'static str = "\r\u{1b}[K";
 
-    /// Shows `text`, unless it is unchanged.
     pub(crate) fn update(&mut self, text: String) {
         if text == self.last {
             return;

@@ -1,4 +1,4 @@
-//! Chooses a proxy by kubectl's rules. kube-rs compares `NO_PROXY_VAR` with the proxy's address instead of the server's, and
+//! Chooses a proxy by kubectl's rules. kube-rs compares `NO_PROXY` with the proxy's address instead of the server's, and
 //! rejects lists that kubectl accepts.
 
 use std::net::IpAddr;
@@ -6,7 +6,6 @@ use std::net::IpAddr;
 use http::Uri;
 use ipnet::IpNet;
 
-/// The proxy settings of the environment.
 #[derive(Clone, Default)]
 pub(crate) struct Proxies {
     https: Option<String>,
@@ -15,7 +14,7 @@ pub(crate) struct Proxies {
 }
 
 impl Proxies {
-    /// From `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY_VAR`, or their lower-case forms.
+    /// From `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, or their lower-case forms.
     pub(crate) fn from_env() -> Self {
         let set = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
         let either = |name: &str| set(name).or_else(|| set(&name.to_lowercase()));
@@ -41,7 +40,7 @@ impl Proxies {
     }
 }
 
-/// Whether one entry of `NO_PROXY_VAR` covers a host and port.
+/// Whether one entry of `NO_PROXY` covers a host and port.
 fn matches(entry: &str, host: &str, port: u16) -> bool {
     let address = host.parse::<IpAddr>().ok();
     if entry == "*" {

@@ -25,7 +25,7 @@ use crate::text::{comma_separated, format_age, sanitize};
 /// under a second.
 const MAX_BASE_VERSION: u64 = 100_000;
 
-/// Returns whether the request has reached a final state. A published one may still be undone.
+/// A published request is final, but may still be undone.
 pub(crate) fn is_final(object: &PublishRequest) -> bool {
     state(object).is_some_and(RequestState::is_final)
 }
@@ -66,7 +66,7 @@ pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
     Cell::styled(state_name(object), style)
 }
 
-/// Returns the requester's username; empty if the request has no stamp.
+/// Empty if the request has no stamp.
 pub(crate) fn requester(object: &PublishRequest) -> &str {
     object.spec.requested_by.as_ref().map_or("", |by| by.username.as_str())
 }
@@ -168,7 +168,6 @@ pub(crate) fn colorize_diff(diff: &str) -> String {
     text
 }
 
-/// The result of recomputing a request's digest from its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DigestCheck {
     /// The digest matches the single key, operation and value, on top of this base version.

@@ -15,7 +15,6 @@ pub(crate) const KUBECTL_CONFMAN: CommandPrefix = CommandPrefix;
 /// The options to repeat, each preceded by a space. Set once, when the command line is parsed.
 static REPEATED_OPTIONS: OnceLock<String> = OnceLock::new();
 
-/// The type of `KUBECTL_CONFMAN`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CommandPrefix;
 
@@ -33,7 +32,6 @@ pub(crate) fn prefix_for_others(request: &PublishRequest) -> String {
     format!("kubectl confman{}", namespace_flag.unwrap_or_default())
 }
 
-/// Records the global options for `KUBECTL_CONFMAN`.
 pub(crate) fn record_options(command: &Command, matches: &ArgMatches) {
     // The command line is parsed only once, so this cannot fail.
     let _ = REPEATED_OPTIONS.set(options_to_repeat(command, matches));
@@ -65,7 +63,6 @@ pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> Stri
     options
 }
 
-/// Quotes `word` for a POSIX shell, if necessary.
 pub(crate) fn shell_quote(word: &str) -> String {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:@%+=,".contains(letter);
     if !word.is_empty() && word.chars().all(is_plain) {

@@ -14,7 +14,6 @@ pub(crate) const WAITING: Style = AnsiColor::Yellow.on_default();
 pub(crate) const BAD: Style = AnsiColor::Red.on_default();
 /// Secondary information.
 pub(crate) const DIM: Style = Style::new().dimmed();
-/// Headings and emphasis.
 pub(crate) const BOLD: Style = Style::new().bold();
 
 const COLUMN_GAP: &str = "   ";
@@ -26,7 +25,6 @@ pub(crate) struct Cell {
 }
 
 impl Cell {
-    /// Returns an empty cell for `None`.
     pub(crate) fn optional(value: Option<impl ToString>) -> Self {
         value.map(|value| value.to_string()).unwrap_or_default().into()
     }

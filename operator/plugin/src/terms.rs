@@ -48,7 +48,6 @@ impl From<Terms> for TermOptions {
     }
 }
 
-/// The time on this machine.
 pub(crate) fn now() -> Timestamp {
     Timestamp::from_millis(jiff::Timestamp::now().as_millisecond())
 }

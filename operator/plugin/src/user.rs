@@ -9,7 +9,6 @@ use kube::api::PostParams;
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind, kube_failure};
 
-/// A user as authenticated by the API server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct KubernetesUser {
     pub(crate) name: String,

@@ -60,7 +60,7 @@ pub(crate) struct RequestArgs {
 }
 
 impl ChangeArgs {
-    /// Builds the `PublishRequest`. Contacts Kubernetes only if the key is given as an absolute path.
+    /// Contacts Kubernetes only if the key is given as an absolute path.
     pub(crate) async fn build_request(&self, options: &Options) -> Result<PublishRequest, Failure> {
         let by_object = self.key.split_once('/').filter(|(object, _)| !object.is_empty());
         let (object, key) = match by_object {

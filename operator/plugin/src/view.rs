@@ -18,13 +18,11 @@ use crate::nodes::{NodeConnection, collect_pages};
 use crate::output::print_notice;
 use crate::value::{RequestArgs, value_field};
 
-/// The effective values of one namespace.
 pub(crate) struct EffectiveView {
     pub(crate) path: NamespacePath,
     /// Name of the `ConfigNamespace`, if this Kubernetes namespace has one for `path`.
     object: Option<String>,
     pub(crate) values: BTreeMap<ConfigKey, EffectiveValueView>,
-    /// The connection that the values were read through.
     pub(crate) nodes: NodeConnection,
 }
 
@@ -64,12 +62,10 @@ impl EffectiveView {
         })
     }
 
-    /// The value of `key`, unless it is inherited.
     pub(crate) fn own_value(&self, key: &ConfigKey) -> Option<&EffectiveValueView> {
         self.values.get(key).filter(|live| live.origin == self.path)
     }
 
-    /// Returns the values that are not inherited.
     pub(crate) fn own_values(&self) -> impl Iterator<Item = &EffectiveValueView> {
         self.values.values().filter(|value| value.origin == self.path)
     }

@@ -34,7 +34,6 @@ pub struct AdmissionArgs {
 }
 
 impl AdmissionArgs {
-    /// Returns the DNS names that the serving certificate must cover.
     pub fn hosts(&self) -> Vec<String> {
         let service = format!("{}.{}.svc", self.service, self.namespace);
         let mut hosts = vec![format!("{service}.cluster.local"), service];

@@ -84,7 +84,6 @@ impl ServingCertificate {
         self.current.read().has_client_ca
     }
 
-    /// Returns a TLS acceptor that serves the current certificate.
     pub fn acceptor(&self) -> TlsAcceptor {
         self.current.read().acceptor.clone()
     }
@@ -177,7 +176,7 @@ fn issue_secret_data(hosts: &[String], previous_ca: Option<&str>) -> anyhow::Res
     ])
 }
 
-/// Returns the first certificate of a PEM bundle, or `""` if there is none.
+/// Empty if the bundle has no certificate.
 fn first_certificate(pem: &str) -> &str {
     const END: &str = "-----END CERTIFICATE-----\n";
     pem.find(END).map_or("", |at| &pem[..at + END.len()])

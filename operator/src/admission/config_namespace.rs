@@ -9,7 +9,7 @@ use super::review::{AdmissionRequest, AdmissionResult, parse, require_object, va
 use super::state::Admission;
 use confman_translate as translate;
 
-/// Handles a create or update: stamps the governance fields if they changed, and otherwise keeps the stored stamp.
+/// Stamps the governance fields if they changed, and otherwise keeps the stored stamp.
 pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: ConfigNamespace = parse(require_object(request.object)?)?;
     let old: Option<ConfigNamespace> = request.old_object.and_then(|raw| serde_json::from_str(raw.get()).ok());
@@ -61,7 +61,7 @@ pub(super) fn soak_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     translate::rollout::soak_warning(&object.spec)
 }
 
-/// Handles a status update: stamps each new or changed review of a governance loosening.
+/// Stamps each new or changed review of a governance loosening in a status update.
 pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: ConfigNamespace = parse(require_object(request.object)?)?;
     let old: ConfigNamespace = parse(require_object(request.old_object)?)?;

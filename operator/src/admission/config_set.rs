@@ -25,7 +25,7 @@ fn parse_old_and_new(request: &AdmissionRequest<'_>) -> Result<(Option<ConfigSet
     Ok((stored, parse(raw)?))
 }
 
-/// Handles a create or update: sets `spec.edit`, overwriting any value from the caller.
+/// Sets `spec.edit`, overwriting any value from the caller.
 pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (stored, new) = parse_old_and_new(request)?;
     validate("spec", &new.spec)?;

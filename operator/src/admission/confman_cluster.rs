@@ -12,7 +12,7 @@ use super::review::{AdmissionRequest, AdmissionResult, Denial, parse, require_ob
 use super::state::Admission;
 use confman_translate as translate;
 
-/// Handles a create: removes any stamp carried over from an exported cluster, as it does not name the creator.
+/// Removes any stamp carried over from an exported cluster, as it does not name the creator.
 pub(super) fn on_create(request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: PartialObjectMeta<ConfmanCluster> = parse(require_object(request.object)?)?;
     Ok(governance::remove_stamp(&new.metadata))
@@ -27,7 +27,7 @@ pub(super) fn root_admins_warning(request: &AdmissionRequest<'_>) -> Option<Stri
     translate::admins_warning(&governance)
 }
 
-/// Handles an update: stamps the governance fields if they changed, and otherwise keeps the stored stamp.
+/// Stamps the governance fields if they changed, and otherwise keeps the stored stamp.
 pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (old, new) = parse_old_and_new(request)?;
     let status = old.status.as_ref();
@@ -52,7 +52,7 @@ pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -
     governance::stamp_governance(admission, request, written)
 }
 
-/// Handles a status update: stamps each new or changed review of a governance loosening.
+/// Stamps each new or changed review of a governance loosening in a status update.
 pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (old, new) = parse_old_and_new(request)?;
     let cluster = ClusterSource::Resolved(TargetCluster::from_cluster(&old)?);

@@ -16,18 +16,15 @@ use super::review::{AdmissionRequest, AdmissionResult, Denial, PatchOp, UserInfo
 use super::state::Admission;
 use confman_translate as translate;
 
-/// A create or update of an object that has governance fields.
 pub(super) struct GovernanceWrite<'a> {
-    /// Metadata of the incoming object.
     pub(super) new: &'a ObjectMeta,
     /// Metadata of the stored object, whose stamp may be reused. `None` forces a new stamp.
     pub(super) old: Option<&'a ObjectMeta>,
     /// Digest of the stamp that the cluster has accepted, as last reported in the status.
     pub(super) active_stamp: Option<&'a str>,
     pub(super) cluster: TargetCluster,
-    /// Path of the config namespace; `/` for a cluster.
+    /// `/` for a cluster.
     pub(super) path: NamespacePath,
-    /// Digest of the governance fields.
     pub(super) digest: Digest,
 }
 
@@ -69,7 +66,6 @@ pub(super) fn annotation_text(stamp: &Signed<GovernanceStatement>) -> String {
     canonical_json(stamp)
 }
 
-/// Returns the patch that removes the stamp annotation, if it is present.
 pub(super) fn remove_stamp(new: &ObjectMeta) -> Vec<PatchOp> {
     stamp_annotation(new)
         .map(|_| PatchOp::remove(annotation_path()))
@@ -97,8 +93,7 @@ fn stamp_annotation(metadata: &ObjectMeta) -> Option<&str> {
     annotations.get(GOVERNANCE_STAMP).map(String::as_str)
 }
 
-/// Returns the patch that sets the annotation to `stamp`. Manifests may omit it, and only admission may choose its
-/// value.
+/// Manifests may omit the annotation, and only admission may choose its value.
 fn set_stamp_annotation(new: &ObjectMeta, stamp: &str) -> Vec<PatchOp> {
     if stamp_annotation(new) == Some(stamp) {
         return Vec::new();
@@ -112,7 +107,6 @@ fn set_stamp_annotation(new: &ObjectMeta, stamp: &str) -> Vec<PatchOp> {
     vec![PatchOp::set(annotation_path(), json!(stamp))]
 }
 
-/// How to find the cluster of a reviewed object.
 pub(super) enum ClusterSource<'a> {
     /// The object refers to the cluster through `spec.clusterRef`.
     Referenced(&'a ClusterRef),
@@ -120,14 +114,12 @@ pub(super) enum ClusterSource<'a> {
     Resolved(TargetCluster),
 }
 
-/// A status update that may add or change reviews of a governance loosening.
 pub(super) struct ReviewUpdate<'a> {
     /// Plural resource name, such as `confignamespaces`.
     pub(super) resource: &'static str,
     /// Metadata of the stored object.
     pub(super) object: &'a ObjectMeta,
     pub(super) cluster: ClusterSource<'a>,
-    /// The governance change that is pending review, if any.
     pub(super) pending: Option<&'a PendingGovernance>,
     pub(super) old_reviews: &'a [Review],
     pub(super) new_reviews: &'a [Review],

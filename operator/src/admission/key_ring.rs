@@ -103,7 +103,6 @@ impl KeyRing {
         self.pairs.get(current..).unwrap_or_default()
     }
 
-    /// Returns when the newest key expires, or `None` if there are no keys.
     pub(super) fn expires_at(&self) -> Option<Timestamp> {
         self.pairs.last().map(|pair| pair.public.not_after)
     }

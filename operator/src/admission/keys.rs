@@ -17,7 +17,6 @@ const RING_ENTRY: &str = "signing-keys.json";
 const RETIRED_ENTRY: &str = "earlier-keys.json";
 const EXPOSED_ENTRY: &str = "keys.json";
 
-/// All current and past stamp keys.
 #[derive(Clone, Default)]
 pub(super) struct StampKeys {
     /// The active keys, which sign new stamps.
@@ -67,7 +66,7 @@ impl StampKeys {
         Ok((!obsolete.is_empty() || next.retired.len() != self.retired.len()).then_some(next))
     }
 
-    /// Returns the key that signs new stamps, or `None` if every key has expired.
+    /// The key that signs new stamps. `None` if every key has expired.
     pub(super) fn current(&self, now: Timestamp) -> Option<&StampKeyPair> {
         let current = self.ring.current_and_next(now).first();
         current.filter(|pair| !pair.is_expired(now))

@@ -29,7 +29,7 @@ const LOGIN_OBJECT_TTL: Duration = Duration::from_mins(1);
 /// Leaves space in a bearer token for the base64 overhead, the signature and the proof.
 const MAX_STATEMENT_BYTES: usize = limits::TOKEN.value * 3 / 4 - 1024;
 
-/// Handles a create: sets `spec.user`, overwriting any value from the caller.
+/// Sets `spec.user`, overwriting any value from the caller.
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let object: ConfmanLogin = parse(require_object(request.object)?)?;
     validate("spec", &object.spec)?;
@@ -63,8 +63,8 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     Ok(vec![PatchOp::set("/spec/user", json!(user))])
 }
 
-/// Handles a status update: writes the signed login into the status. Only the object's name is taken from the admission
-/// request; everything else is read from the API server.
+/// Writes the signed login into the status. Only the object's name is taken from the admission request; everything else
+/// is read from the API server.
 pub(super) async fn on_status(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let stored = admission.lookup.get_object(&request.namespace, &request.name).await?;
     let object: ConfmanLogin = stored.ok_or_else(|| Denial::conflict("Kubernetes has not stored this ConfmanLogin"))?;

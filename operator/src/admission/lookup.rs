@@ -39,7 +39,6 @@ impl TargetCluster {
         })
     }
 
-    /// Returns `spec.identity.groups` of `cluster`.
     pub fn group_patterns(cluster: &ConfmanCluster) -> Vec<String> {
         let identity = cluster.spec.identity.as_ref();
         identity.map(|identity| identity.groups.clone()).unwrap_or_default()
@@ -90,7 +89,6 @@ impl Lookup {
         }
     }
 
-    /// Resolves the cluster of the `ConfigNamespace` `kubernetes_namespace/name`.
     pub async fn cluster_of_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<TargetCluster, Denial> {
         let namespace = self.config_namespace(kubernetes_namespace, name).await?;
         self.cluster(kubernetes_namespace, &namespace.spec.cluster_ref).await

@@ -34,7 +34,6 @@ type LatencyHistograms = Family<ResultLabel, Histogram, fn() -> Histogram>;
 /// The metrics of the admission service. Cheap to clone.
 #[derive(Clone)]
 pub struct Metrics {
-    /// The registry that the metrics endpoint renders.
     pub exposition: Exposition,
     review_latency: LatencyHistograms,
     sign_latency: LatencyHistograms,
@@ -92,22 +91,18 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// Records the outcome and latency of an admission review.
     pub fn record_review(&self, result: &AdmissionResult, elapsed: Duration) {
         observe_latency(&self.review_latency, result, elapsed);
     }
 
-    /// Records the outcome and latency of a signing request.
     pub(super) fn record_signing<T>(&self, result: &Result<T, Denial>, elapsed: Duration) {
         observe_latency(&self.sign_latency, result, elapsed);
     }
 
-    /// Counts a failure to reconcile the certificate, the stamp keys or the CA bundle.
     pub(super) fn record_renewal_failure(&self) {
         self.renewal_failures.inc();
     }
 
-    /// Sets the expiry times of the serving certificate and of the newest stamp key.
     pub(super) fn set_expiry(&self, certificate: Timestamp, stamp_key: Timestamp) {
         self.certificate_expiry.set(certificate.as_second());
         self.stamp_key_expiry.set(stamp_key.as_second());

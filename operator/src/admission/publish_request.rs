@@ -45,7 +45,7 @@ struct RequestObject {
     status: PublishRequestStatus,
 }
 
-/// Handles a create: validates the request and sets `spec.requestedBy`.
+/// Validates the request and sets `spec.requestedBy`.
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let raw = require_object(request.object)?;
     check_nesting_depth(raw)?;
@@ -130,7 +130,7 @@ fn check_requested_by(given: Option<&RequestedBy>, user: &UserInfo) -> Result<()
     Ok(())
 }
 
-/// Handles a status update: stamps each new or changed review.
+/// Stamps each new or changed review in a status update.
 pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: RequestObject = parse(require_object(request.object)?)?;
     let old: RequestObject = parse(require_object(request.old_object)?)?;

@@ -12,35 +12,31 @@ use serde_json::{Value, json};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-/// The body of a webhook call from the API server.
 #[derive(Debug, Deserialize)]
 pub struct AdmissionReview<'a> {
     #[serde(borrow)]
     pub request: AdmissionRequest<'a>,
 }
 
-/// The `request` of an `AdmissionReview`.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AdmissionRequest<'a> {
-    /// Identifies this request; the response must repeat it.
+    /// The response must repeat it.
     pub uid: String,
     pub resource: Resource,
     /// `status`, or empty for the object itself.
     #[serde(default)]
     pub sub_resource: String,
-    /// Kubernetes namespace of the object.
     #[serde(default)]
     pub namespace: String,
-    /// Name of the object; empty with `generateName`.
+    /// Empty with `generateName`.
     #[serde(default)]
     pub name: String,
     pub operation: Operation,
     pub user_info: UserInfo,
-    /// The incoming object.
     #[serde(borrow, default)]
     pub object: Option<&'a RawValue>,
-    /// The currently stored object; `None` on create.
+    /// `None` on create.
     #[serde(borrow, default)]
     pub old_object: Option<&'a RawValue>,
     /// If true, nothing will be stored, so nothing is signed.
@@ -54,7 +50,6 @@ pub struct Resource {
     pub resource: String,
 }
 
-/// The caller, as authenticated by the API server.
 #[derive(Clone, Debug, Default, Deserialize)]
 pub struct UserInfo {
     #[serde(default)]
@@ -71,7 +66,6 @@ pub struct UserInfo {
 const CONFLICT_CODE: u16 = 409;
 const INTERNAL_ERROR_CODE: u16 = 500;
 
-/// The denial of an admission or signing request, with a message for the user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Denial {
     code: u16,
@@ -84,12 +78,10 @@ impl Denial {
         Self { code, reason, message }
     }
 
-    /// The user lacks permission (403).
     pub fn forbidden(message: impl Into<String>) -> Self {
         Self::new(403, "Forbidden", message.into())
     }
 
-    /// The object is invalid (422).
     pub fn invalid(message: impl Into<String>) -> Self {
         Self::new(422, "Invalid", message.into())
     }
@@ -104,7 +96,6 @@ impl Denial {
         Self::new(INTERNAL_ERROR_CODE, "InternalError", message.into())
     }
 
-    /// Whether admission itself failed, as opposed to the request being at fault.
     pub(super) fn is_internal(&self) -> bool {
         self.code == INTERNAL_ERROR_CODE
     }
@@ -122,7 +113,6 @@ impl Denial {
     }
 }
 
-/// Unwraps the `object` or `oldObject` of an admission request.
 pub(super) fn require_object(raw: Option<&RawValue>) -> Result<&RawValue, Denial> {
     raw.ok_or_else(|| Denial::internal("the review has no object"))
 }
@@ -138,7 +128,7 @@ pub(super) fn check_object_depth(raw: &RawValue) -> Result<(), Denial> {
     }
 }
 
-/// Deserializes an object. The denial names the field that has the wrong type.
+/// The denial names the field that has the wrong type.
 pub(super) fn parse<T: DeserializeOwned>(raw: &RawValue) -> Result<T, Denial> {
     let mut text = serde_json::Deserializer::from_str(raw.get());
     serde_path_to_error::deserialize(&mut text).map_err(|error| {
@@ -149,7 +139,7 @@ pub(super) fn parse<T: DeserializeOwned>(raw: &RawValue) -> Result<T, Denial> {
     })
 }
 
-/// Runs the `garde` rules of `value`. `field` is the path of the value in the object, for the error message.
+/// `field` is the path of `value` in the object, for the error message.
 pub(super) fn validate(field: &str, value: &impl garde::Validate<Context = ()>) -> Result<(), Denial> {
     confman_crds::validate(field, value).map_err(Denial::invalid)
 }
@@ -172,7 +162,6 @@ impl PatchOp {
         }
     }
 
-    /// Removes the value at the JSON pointer `path`.
     pub(super) fn remove(path: String) -> Self {
         Self {
             op: "remove",
@@ -182,10 +171,9 @@ impl PatchOp {
     }
 }
 
-/// The result of an admission handler: a JSON patch for the admitted object, or a denial.
 pub type AdmissionResult = Result<Vec<PatchOp>, Denial>;
 
-/// Builds the `AdmissionReview` response. `kubectl` prints `warnings` to the user.
+/// `kubectl` prints `warnings` to the user.
 pub(super) fn response_json(uid: &str, result: &AdmissionResult, warnings: &[&str]) -> Value {
     let response = match result {
         Ok(patch) if patch.is_empty() => json!({"uid": uid, "allowed": true, "warnings": warnings}),

@@ -183,7 +183,6 @@ async fn wait_until_idle(mut in_flight: watch::Receiver<usize>, limit: Duration)
     }
 }
 
-/// Decrements the connection's count of in-flight requests when dropped.
 struct InFlightGuard(watch::Sender<usize>);
 
 impl Drop for InFlightGuard {

@@ -25,7 +25,6 @@ use crate::names::{FIELD_MANAGER, cluster_id};
 use crate::secret;
 use crate::stamp_keys::{NAME, PUBLIC_ENTRY, RETIREMENTS_ENTRY, VOUCHERS_ENTRY};
 
-/// Placeholder signature for dry runs.
 const DRY_RUN_SIGNATURE: &[u8] = b"dry-run";
 
 /// Holds the stamp keys; creates and verifies MACs, and signs statements.
@@ -50,7 +49,7 @@ impl Signer {
         Ok(())
     }
 
-    /// Returns the ID of the signing key, or an empty string if every key has expired.
+    /// Empty if every key has expired.
     pub fn current_key_id(&self) -> String {
         let keys = self.keys.read();
         let current = keys.current(now());
@@ -229,7 +228,7 @@ pub(super) fn stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Result<S
     })
 }
 
-/// Returns a random nonce, which makes a stamp single-use.
+/// Makes a stamp single-use.
 pub(super) fn nonce() -> Result<String, Denial> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|_| Denial::internal("admission has no randomness; try again"))?;

@@ -8,11 +8,9 @@ use super::review::Denial;
 use super::signer::Signer;
 use crate::runtime::guards::AdmissionGuards;
 
-/// The dependencies of every admission handler. Cheap to clone.
 #[derive(Clone)]
 pub struct Admission {
     pub signer: Arc<Signer>,
-    /// Reads the objects that an admission request refers to.
     pub lookup: Lookup,
     pub metrics: Metrics,
     /// Whether the admission policies, the webhook and the CRD rules are unaltered.

@@ -8,7 +8,6 @@ use kube::api::{Patch, PatchParams};
 use kube::{Api, Client};
 use serde_json::json;
 
-/// Sets `caBundle` to `ca_pem` on every webhook of the configuration `name` where it differs.
 pub(super) async fn inject_ca_bundle(client: &Client, name: &str, ca_pem: String) -> anyhow::Result<()> {
     let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
     let configuration = api

@@ -45,7 +45,6 @@ pub struct CheckArgs {
     pub expect_blocked: Option<String>,
 }
 
-/// Prints the CRDs as YAML, for `kubectl apply -f -`.
 pub fn print_crds() -> anyhow::Result<()> {
     let mut out = std::io::stdout().lock();
     for manifest in confman_crds::manifest::all()? {

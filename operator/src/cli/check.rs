@@ -26,7 +26,6 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The description of a check and its result.
 pub type CheckResult = (&'static str, Result<(), String>);
 
 /// Runs the three checks of the installation in `namespace` concurrently, retrying each for up to `timeout`.
@@ -55,10 +54,6 @@ async fn retry_until_ok(timeout: Duration, attempt: impl AsyncFn() -> Result<(),
     }
 }
 
-/// Runs the checks that `args` selects and prints their results.
-///
-/// # Errors
-/// If a check fails.
 pub async fn run_with(args: &CheckArgs) -> anyhow::Result<()> {
     let client = Client::try_from(crate::runtime::kube_config::infer().await?)?;
     let mut results = Vec::from(Box::pin(check(&client, &args.namespace, CHECK_TIMEOUT)).await);

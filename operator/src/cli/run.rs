@@ -25,21 +25,18 @@ use crate::telemetry::server;
 /// Time for running reconciles to finish after a stop signal. Kubernetes kills the pod after 30 s.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Runs the operator until SIGTERM or SIGINT.
 pub async fn run(args: impl Into<RunConfig>) -> anyhow::Result<()> {
     let stop = stop_on_signal()?;
     let config = crate::runtime::kube_config::infer().await?;
     run_with_config(config, args, stop).await
 }
 
-/// Why a leadership term ended.
 enum TermEnd {
     Shutdown,
     /// The lease could not be renewed in time, or another replica holds it.
     LeaseLost,
 }
 
-/// Runs the operator against the API server of `config` until `stop` is cancelled.
 pub async fn run_with_config(
     config: Config,
     args: impl Into<RunConfig>,

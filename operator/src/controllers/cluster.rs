@@ -47,14 +47,12 @@ const CHANGING_REQUEUE_INTERVAL: Duration = Duration::from_secs(1);
 /// Polling is needed because the fix is usually made in an object that is not watched.
 const STALLED_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Builds the controller, which watches `ConfmanCluster`s and the `StatefulSet`s that they own.
 pub fn controller(client: &Client, context: &Context) -> Controller<ConfmanCluster> {
     Controller::new(context.watched_api::<ConfmanCluster>(client), watches::config())
         .owns(context.watched_api::<StatefulSet>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Runs the controller until `stop` is cancelled.
 pub async fn run(controller: Controller<ConfmanCluster>, context: Arc<Context>, stop: CancellationToken) {
     controller
         .with_config(Config::default().concurrency(CONCURRENCY))

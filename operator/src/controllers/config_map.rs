@@ -14,7 +14,6 @@ use crate::names::FIELD_MANAGER;
 use crate::reason::{Cause, Reason};
 use crate::runtime::context::{Context, EventSpec, PROJECTOR_ROLE, missing_rbac_message};
 
-/// Number of a digest's hex digits that are used in object names.
 const SHORT_DIGEST_LEN: usize = 12;
 /// Object names are limited to 253 characters, of which a snapshot's suffix takes 17.
 const MAX_SNAPSHOT_PREFIX_LEN: usize = 236;
@@ -61,7 +60,6 @@ pub(super) fn classify_denial(error: Error, object: &ConfigNamespace, context: &
     Err(error)
 }
 
-/// Gets the `ConfigMap` `name` in the Kubernetes namespace of `object`.
 pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context) -> Result<Option<ConfigMap>, Error> {
     let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let mut existing = api.get_opt(name).await.map_err(Error::kubernetes("read a ConfigMap"))?;
@@ -149,7 +147,7 @@ pub(super) async fn delete_unused(
     Ok(())
 }
 
-/// Deletes the `ConfigMap`; succeeds if it does not exist.
+/// Succeeds if the `ConfigMap` does not exist.
 async fn delete(api: &Api<ConfigMap>, name: &str, uid: Option<String>) -> Result<(), Error> {
     let params = DeleteParams {
         preconditions: uid.map(|uid| Preconditions {

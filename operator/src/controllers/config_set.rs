@@ -32,13 +32,12 @@ const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 /// Small, because each listed object may hold 1 MiB of values.
 const LIST_PAGE_SIZE: u32 = 10;
 
-/// Builds the controller, which watches `ConfigSet`s without their values.
+/// Watches `ConfigSet`s without their values.
 pub fn controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
     let config = watches::config().page_size(LIST_PAGE_SIZE);
     Controller::new(context.watched_api(client), config).trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Adds watches of requests, `ConfigNamespace`s and sibling sets, and runs the controller until `stop` is cancelled.
 pub async fn run(
     controller: Controller<ConfigSetSummary>,
     client: &Client,

@@ -25,7 +25,6 @@ use crate::rollout_phase::{has_rollouts, last_good_revision, to_revision};
 use crate::runtime::conditions::{self, DeliveryReason};
 use crate::runtime::context::Context;
 
-/// Reconstructs the report from a stored `Delivered` condition and workload list.
 fn report_from_status(conditions: &[Condition], workloads: &[Delivery]) -> Option<DeliveryReport> {
     conditions.iter().find_map(|found| {
         Some(DeliveryReport {

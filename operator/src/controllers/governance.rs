@@ -34,7 +34,6 @@ pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
     )
 }
 
-/// Returns the command by which another admin approves the object's pending governance change.
 pub fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
     let kind = K::kind(&()).to_lowercase();
     format!(
@@ -132,7 +131,6 @@ mod tests {
     use super::*;
     use crate::certificates::Authority;
 
-    /// Returns a client whose endpoint nothing listens on.
     fn unreachable_client() -> OperatorClient {
         let authority = Authority::new("test").expect("a CA");
         let leaf = authority.issue_leaf("courier", &[], None, Duration::from_mins(5));

@@ -43,13 +43,11 @@ const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 /// Delay before retrying a counts-only status update that was rate limited. Each retry makes the cluster count again.
 const COUNTS_RETRY_DELAY: Duration = Duration::from_secs(30);
 
-/// Builds the controller, which watches `ConfigNamespace`s.
 pub fn controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
     Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Adds a watch of clusters, and runs the controller until `stop` is cancelled.
 pub async fn run(
     controller: Controller<ConfigNamespace>,
     client: &Client,
@@ -81,7 +79,6 @@ pub async fn run(
         .await;
 }
 
-/// Returns the ID of the cluster in which the namespace was declared.
 fn declared_cluster_id(object: &ConfigNamespace) -> Option<&str> {
     object.status.as_ref()?.cluster_id.as_deref()
 }
@@ -109,7 +106,6 @@ async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Resul
     Ok(Action::requeue(next_freeze_change.map_or(delay, |at| at.min(delay))))
 }
 
-/// When to reconcile the object again.
 enum Requeue {
     /// With exponential backoff: a path may be released, or a role granted, without any watch event.
     Backoff,

@@ -43,13 +43,12 @@ const CONCURRENCY: u16 = 16;
 /// Small, because each object may contain its value twice, and the client buffers a page twice.
 const LIST_PAGE_SIZE: u32 = 50;
 
-/// Builds the controller. It has no generation predicate, because reviews are written to the status.
+/// Has no generation predicate, because reviews are written to the status.
 pub fn controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
     let config = watches::config().page_size(LIST_PAGE_SIZE);
     Controller::new(context.watched_api::<RequestSummary>(client), config).trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Adds watches of clusters and `ConfigNamespace`s, and runs the controller until `stop` is cancelled.
 pub async fn run(
     controller: Controller<RequestSummary>,
     client: &Client,
@@ -140,7 +139,6 @@ async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Resul
     }
 }
 
-/// When to reconcile the request again.
 enum Requeue {
     /// With exponential backoff: it waits for another object, whose change may be missed.
     Backoff,

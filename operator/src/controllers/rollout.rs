@@ -60,13 +60,11 @@ const MIN_REQUEUE_DELAY: Duration = Duration::from_millis(250);
 /// Constant rather than exponential, because a harmful change may be running meanwhile.
 const RETRY_DELAY: Duration = Duration::from_secs(3);
 
-/// Builds the controller, which watches `ConfigNamespace`s.
 pub(crate) fn controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
     Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
 }
 
-/// Runs the controller until `stop` is cancelled.
 pub(crate) async fn run(controller: Controller<ConfigNamespace>, context: Arc<Context>, stop: CancellationToken) {
     let error_policy = |object: Arc<ConfigNamespace>, error: &Error, _| {
         let (namespace, error) = (object.name_any(), with_causes(error));

@@ -16,16 +16,12 @@ use crate::uid_map::UidMap;
 
 /// Port of the nodes' internal API, which only the operator calls.
 pub const INTERNAL_PORT: u16 = 8444;
-/// Port for Raft traffic between nodes.
 pub const PEER_PORT: u16 = 8445;
 /// A node waits up to 10 s for a commit, and a bootstrap up to 15 s for the first leader.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Entry of a TLS Secret that holds the CA.
 pub const CA_ENTRY: &str = "ca.crt";
-/// Entry of a TLS Secret that holds the certificate chain.
 pub const CERTIFICATE_ENTRY: &str = "tls.crt";
-/// Entry of a TLS Secret that holds the private key.
 pub const KEY_ENTRY: &str = "tls.key";
 
 /// Fixed addresses for a cluster whose nodes do not run in their pods, as in tests.
@@ -33,14 +29,12 @@ pub const KEY_ENTRY: &str = "tls.key";
 pub struct AddressOverride {
     /// `NAMESPACE/NAME` of the `ConfmanCluster`.
     pub cluster: String,
-    /// The nodes' addresses, by pod ordinal.
+    /// By pod ordinal.
     pub nodes: Vec<NodeAddress>,
 }
 
-/// The network addresses of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeAddress {
-    /// Name of the node's pod.
     pub pod: String,
     #[doc(hidden)]
     pub courier_url: String,
@@ -91,7 +85,7 @@ impl NodeClients {
         }
     }
 
-    /// Returns the addresses of the first `count` nodes of `cluster`, by pod ordinal.
+    /// By pod ordinal.
     pub fn addresses(&self, cluster: &ConfmanCluster, count: usize) -> Vec<NodeAddress> {
         let names = ClusterNames::for_cluster(cluster);
         let id = format!("{}/{}", names.namespace, names.cluster);

@@ -10,14 +10,12 @@ use crate::error::Error;
 /// The definitive result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CommandResult<T> {
-    /// The command succeeded.
     Accepted(T),
     /// The command was rejected; holds the reason and message for a condition.
     Refused(String, String),
 }
 
 impl<T> CommandResult<T> {
-    /// Maps the value of an accepted command.
     pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> CommandResult<U> {
         match self {
             Self::Accepted(accepted) => CommandResult::Accepted(convert(accepted)),

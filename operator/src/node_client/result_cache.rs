@@ -41,13 +41,12 @@ impl CacheEntry {
 }
 
 impl ResultCache {
-    /// Returns the unexpired results for the object `uid`.
     pub fn for_object(&self, uid: &str) -> CachedResults {
         let fresh = |all: &Vec<CacheEntry>| all.iter().filter(|entry| entry.is_fresh()).cloned().collect();
         CachedResults(self.by_uid.get_with(uid, fresh).unwrap_or_default())
     }
 
-    /// Stores the `result` of the command identified by `key`, and drops the object's expired entries.
+    /// Also drops the object's expired entries.
     pub fn insert(&self, uid: &str, key: Digest, result: CommandResult<()>) {
         self.by_uid.change(uid, |all| {
             all.retain(CacheEntry::is_fresh);
@@ -57,12 +56,10 @@ impl ResultCache {
     }
 }
 
-/// The unexpired command results of one object.
 #[derive(Clone, Debug, Default)]
 pub struct CachedResults(Vec<CacheEntry>);
 
 impl CachedResults {
-    /// Returns the result of the command identified by `key`, if it is cached.
     pub fn get(&self, key: Digest) -> Option<&CommandResult<()>> {
         let entry = self.0.iter().find(|entry| entry.key == key)?;
         Some(&entry.result)
@@ -75,7 +72,6 @@ pub fn review_cache_key(review: &Review, revision: Option<i64>) -> Digest {
     Digest::of_canonical(&json!([review, revision]))
 }
 
-/// Whether `review` has a stamp that is later than `instant`.
 pub fn is_stamped_after(review: &Review, instant: Timestamp) -> bool {
     let stamped = review.stamp.as_ref().map(|stamp| Timestamp::parse(&stamp.time));
     stamped.is_some_and(|time| time.is_ok_and(|time| time > instant))
@@ -93,7 +89,6 @@ pub fn sort_for_relay<'a>(reviews: impl Iterator<Item = &'a Review>) -> Vec<&'a 
     reviews
 }
 
-/// Builds the `status.refusedReviews` entry for a rejected review.
 pub fn to_refused_review(review: &Review, reason: &str, message: &str) -> RefusedReview {
     RefusedReview {
         reviewer: review.reviewer.clone(),

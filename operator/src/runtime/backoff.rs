@@ -23,7 +23,6 @@ pub struct Backoffs {
     pub(crate) by_uid: UidMap<BackoffState>,
 }
 
-/// The backoff state of one object.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct BackoffState {
     /// Consecutive reconciles that failed or had to wait.
@@ -73,7 +72,6 @@ impl Backoffs {
         self.by_uid.get_with(uid, is_failing).unwrap_or(false)
     }
 
-    /// Resets the object's backoff after a successful reconcile.
     pub fn reset(&self, uid: &str) {
         self.by_uid.forget(uid);
     }

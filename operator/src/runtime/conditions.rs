@@ -17,11 +17,9 @@ const MAX_MESSAGE_BYTES: usize = 4096;
 /// A desired condition, without the transition time and generation that `merge` adds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConditionSpec {
-    /// The condition type, such as `Ready` or `Stalled`.
     pub type_: &'static str,
     /// `True`, `False` or `Unknown`.
     pub status: &'static str,
-    /// Machine-readable reason in `CamelCase`.
     pub reason: String,
     /// Human-readable explanation, including the fix if the user must act.
     pub message: String,
@@ -76,7 +74,6 @@ pub fn merge(current: &[Condition], desired: &[ConditionSpec], generation: Optio
         .collect()
 }
 
-/// Whether the condition `type_` is present with status `True`.
 pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
     conditions
         .iter()
@@ -114,7 +111,7 @@ impl From<DeliveryReason> for Reason {
 }
 
 impl DeliveryReason {
-    /// Parses the reason of a `Delivered` condition; `None` for any other condition.
+    /// `None` for any condition other than `Delivered`.
     pub(crate) fn from_condition(condition: &Condition) -> Option<Self> {
         condition.reason.parse().ok().filter(|_| condition.type_ == DELIVERED)
     }
@@ -153,7 +150,7 @@ pub(crate) fn is_delivering<'de, D: Deserializer<'de>>(deserializer: D) -> Resul
         .any(|found| found.r#type == DELIVERED && !found.reason.parse().is_ok_and(DeliveryReason::is_final)))
 }
 
-/// Returns the current time truncated to seconds, the precision that Kubernetes stores.
+/// Truncated to seconds, the precision that Kubernetes stores.
 pub fn now() -> Time {
     let seconds = jiff::Timestamp::now().as_second();
     Time(jiff::Timestamp::from_second(seconds).unwrap_or_default())

@@ -66,7 +66,6 @@ async fn find_cluster(context: &Context, namespace: &str, name: &str) -> Result<
 pub(crate) struct ClusterConnection {
     pub client: OperatorClient,
     pub cluster_id: String,
-    /// Path of the config namespace.
     pub path: NamespacePath,
     cluster_version: u16,
     /// Revision of the config namespace, as last reported.

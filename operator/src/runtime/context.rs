@@ -45,9 +45,8 @@ const MAX_NOTE_BYTES: usize = 1000;
 /// Shared by all controllers; cheap to clone. The hidden fields keep their released names; use their accessors.
 #[derive(Clone)]
 pub struct Context {
-    /// Client for requests other than watches; it has timeouts and no automatic retries.
+    /// For requests other than watches; has timeouts and no automatic retries.
     pub client: Client,
-    /// Kubernetes namespace of the operator.
     pub namespace: String,
     /// Restricts the operator to one Kubernetes namespace; `None` watches all.
     pub watched: Option<String>,
@@ -57,9 +56,7 @@ pub struct Context {
     pub known: Stores,
     #[doc(hidden)]
     pub couriers: NodeClients,
-    /// Client for the admission service, which signs stamps.
     pub admission: AdmissionClient,
-    /// Retry backoff of each failing object.
     pub backoffs: Backoffs,
     #[doc(hidden)]
     pub looks: ReconcileLog,
@@ -71,11 +68,9 @@ pub struct Context {
     pub settled: SyncedRequests,
     #[doc(hidden)]
     pub turns: FairQueue,
-    /// Digests of the resources last applied for each cluster.
     pub applied: AppliedCache,
     #[doc(hidden)]
     pub silences: UnreachableNodes,
-    /// The cached issuer of `ServiceAccount` tokens.
     pub token_issuers: TokenIssuerCache,
     /// Whether admission is enforced, which is required before any request or review is relayed.
     pub guards: AdmissionGuards,
@@ -254,7 +249,6 @@ impl Context {
         }
     }
 
-    /// Returns an `Api` over the watched Kubernetes namespace, or over all namespaces.
     pub fn watched_api<K>(&self, client: &Client) -> Api<K>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
@@ -325,7 +319,6 @@ pub fn missing_rbac_message(namespace: &str, operator_namespace: &str, role: &st
     format!("the operator has no RBAC permissions in this Kubernetes namespace. Grant them: {command}")
 }
 
-/// Returns the `kubectl` command that binds the `ClusterRole` `role` to the operator in `namespace`.
 pub fn role_binding_command(namespace: &str, operator_namespace: &str, role: &str) -> String {
     format!(
         "kubectl -n {namespace} create rolebinding {role} --clusterrole={role} \
@@ -333,16 +326,12 @@ pub fn role_binding_command(namespace: &str, operator_namespace: &str, role: &st
     )
 }
 
-/// The contents of a Kubernetes Event to publish.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventSpec {
-    /// Whether the Event's type is `Warning` rather than `Normal`.
     pub is_warning: bool,
-    /// Machine-readable reason in `CamelCase`.
     pub reason: String,
     /// Who did what. This keeps Events with the same object and reason distinct, since deduplication ignores the note.
     pub action: String,
-    /// Human-readable description.
     pub note: String,
 }
 

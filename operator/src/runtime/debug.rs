@@ -26,7 +26,6 @@ struct DebugPage {
     leads: bool,
     /// Why admission is not enforced, which stops all relaying. `None` if it is enforced, or is not being checked.
     not_guarded: Option<String>,
-    /// Number of publish requests in the queue.
     requests_waiting: usize,
     /// Number of objects omitted from `objects`.
     more: usize,

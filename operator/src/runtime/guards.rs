@@ -16,7 +16,6 @@ use serde_json::Value;
 
 /// The install manifest, from which the expected guards are read.
 const MANIFEST: &str = include_str!("../../../manifests/install.yaml");
-/// API group of the admission policies, their bindings and the webhook configuration.
 const ADMISSION_GROUP: &str = "admissionregistration.k8s.io";
 /// CRDs whose validation rules are security controls. Those of `ConfmanCluster` only catch an admin's mistakes.
 const GUARDED_CRDS: [&str; 3] = [
@@ -27,7 +26,6 @@ const GUARDED_CRDS: [&str; 3] = [
 /// Kubernetes namespace that the manifest is written for.
 const MANIFEST_NAMESPACE: &str = "confman-system";
 
-/// Name of the `MutatingWebhookConfiguration`.
 pub(crate) const WEBHOOK_CONFIGURATION: &str = "confman-admission";
 
 /// Condition reason: nothing is relayed, because an admission policy, the webhook or a CRD is missing or altered.
@@ -38,7 +36,6 @@ pub const NOT_ENFORCED: &str = "AdmissionNotEnforced";
 pub(crate) struct GuardObject {
     pub(crate) kind: GroupVersionKind,
     pub(crate) name: String,
-    /// The object as it appears in the install manifest.
     pub(crate) expected: Value,
 }
 
@@ -53,7 +50,7 @@ pub struct AdmissionGuards {
 }
 
 impl AdmissionGuards {
-    /// Expects the objects of an installation in `namespace`. Reports a violation until the first check.
+    /// Reports a violation until the first check.
     pub fn for_installation(namespace: &str) -> anyhow::Result<Self> {
         let mut installed = Vec::new();
         for document in serde_yaml::Deserializer::from_str(&MANIFEST.replace(MANIFEST_NAMESPACE, namespace)) {
@@ -79,7 +76,6 @@ impl AdmissionGuards {
         }
     }
 
-    /// Returns `disabled` if `unguarded`, and otherwise the guards of an installation in `namespace`.
     pub(crate) fn from_options(unguarded: bool, namespace: &str) -> anyhow::Result<Self> {
         if unguarded {
             return Ok(Self::disabled());

@@ -8,7 +8,6 @@ use kube::Config;
 /// `User-Agent` that identifies this binary in the API server's audit log; kube sends none by default.
 const OPERATOR_USER_AGENT: &str = concat!("confman-operator/", env!("CARGO_PKG_VERSION"));
 
-/// Loads the in-cluster configuration or the kubeconfig, and adds the `User-Agent` header.
 pub(crate) async fn infer() -> anyhow::Result<Config> {
     let mut config = Config::infer().await.context("find the Kubernetes API server")?;
     config

@@ -11,7 +11,6 @@ use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client};
 use tokio_util::sync::CancellationToken;
 
-/// Name of the Lease.
 pub const NAME: &str = "confman-operator";
 const LEASE_DURATION_SECONDS: i32 = 15;
 const LEASE_DURATION: Duration = Duration::from_secs(15);
@@ -23,14 +22,12 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
 /// How many conflicting writes one attempt tolerates.
 const MAX_WRITE_ATTEMPTS: u32 = 3;
 
-/// One replica's handle on the leader election Lease.
 #[derive(Clone)]
 pub struct LeaseLock {
     api: Api<Lease>,
     identity: String,
 }
 
-/// Why an attempt to acquire or renew the lease failed.
 #[derive(Debug, thiserror::Error)]
 enum LeaseError {
     #[error("the API server failed")]
@@ -56,7 +53,7 @@ impl LeaseLock {
         }
     }
 
-    /// Waits until this replica holds the lease. Returns false if `stop` is cancelled first.
+    /// Returns false if `stop` is cancelled first.
     pub async fn acquire(&self, stop: &CancellationToken) -> bool {
         let mut observed = None;
         loop {

@@ -32,10 +32,8 @@ const MIN_PERMIT_HOLD: Duration = Duration::from_millis(400);
 const STEP: &str = "15s";
 /// Clients are rebuilt after this long, to pick up a changed token or CA from the Secret.
 const CLIENT_LIFETIME: Duration = Duration::from_mins(1);
-/// Error messages from Prometheus are truncated to this length.
 const MAX_ERROR_BYTES: usize = 300;
 
-/// A `PromQL` range query.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Query {
     pub(crate) promql: String,

@@ -19,7 +19,6 @@ pub struct RateLimiter {
 }
 
 impl RateLimiter {
-    /// Takes a token, or returns false if none is available at `now`.
     pub fn try_acquire(&self, now: Instant) -> bool {
         let mut full_at = self.full_at.lock();
         let next = full_at.unwrap_or(now).max(now) + REFILL_INTERVAL;

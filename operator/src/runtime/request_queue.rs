@@ -92,7 +92,6 @@ impl FairQueue {
         self.state.lock().dispatched.remove(&name);
     }
 
-    /// Returns the number of queued requests.
     pub fn queued(&self) -> usize {
         self.state.lock().queued.len()
     }

@@ -20,7 +20,6 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
 pub struct TokenIssuer {
     /// The `iss` claim of the tokens.
     pub issuer: String,
-    /// The public keys, as a JSON Web Key Set.
     pub jwks: String,
 }
 

@@ -25,12 +25,10 @@ pub fn client(config: &Config) -> kube::Result<Client> {
     Client::try_from(config)
 }
 
-/// Returns the watcher configuration that all controllers use.
 pub fn config() -> watcher::Config {
     watcher::Config::default().timeout(WATCH_TIMEOUT_SECONDS)
 }
 
-/// Converts `objects` to the references that trigger a controller.
 pub(crate) fn object_refs<K: Resource<DynamicType = ()>>(objects: &[Arc<K>]) -> Vec<ObjectRef<K>> {
     objects.iter().map(|object| ObjectRef::from_obj(&**object)).collect()
 }

@@ -29,7 +29,6 @@ use crate::runtime::watches;
 /// How often the running watches are synced with the desired set. This reads only caches.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A source of changes, watched by one task.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum WatchSource {
     /// The change stream of a cluster.
@@ -68,7 +67,6 @@ pub async fn run(client: Client, triggers: Triggers, context: SharedContext, sto
     }
 }
 
-/// Returns the clusters and `ConfigMap` namespaces that the cached `ConfigNamespace`s refer to.
 fn desired_sources(stores: &Stores) -> BTreeSet<WatchSource> {
     let mut sources = BTreeSet::new();
     for object in stores.namespaces.state() {

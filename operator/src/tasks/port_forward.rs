@@ -75,7 +75,7 @@ fn rbac_subjects<'p>(holders: impl Iterator<Item = &'p Principal>, aliases: &BTr
     holders.into_iter().filter_map(subject).collect()
 }
 
-/// Server-side applies `object`, unless the stored object already matches.
+/// Server-side apply, skipped if the stored object already matches.
 async fn apply<K>(context: &Context, cluster: &ConfmanCluster, name: &str, mut object: Value) -> kube::Result<()>
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Serialize,

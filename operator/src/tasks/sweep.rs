@@ -93,7 +93,7 @@ where
     store.state().iter().map(|object| health(object)).collect()
 }
 
-/// Runs each cleanup step for one cluster. A failure in one step is logged and does not block the others.
+/// A failure in one step is logged and does not block the others.
 async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
     let log_failure = |what: &str, error: Error| {
         let (cluster, error) = (cluster.name_any(), with_causes(&error));

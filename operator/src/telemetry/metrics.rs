@@ -13,7 +13,6 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 use strum::VariantArray;
 
-/// Content type of the `/metrics` response.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 const DURATION_BUCKETS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 2.5, 10.0, 60.0];
@@ -49,7 +48,6 @@ struct PhaseLabel {
 /// The `state` label of the `objects` gauge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, EncodeLabelValue, VariantArray)]
 pub enum ObjectHealth {
-    /// The `Ready` condition is true.
     Ready,
     /// Work is in progress, or a review is pending.
     Pending,
@@ -89,7 +87,6 @@ impl Exposition {
         Self(Arc::new(registry))
     }
 
-    /// Renders the current values in OpenMetrics text format.
     pub fn text(&self) -> String {
         let mut text = String::new();
         // Writing to a string does not fail.
@@ -101,7 +98,6 @@ impl Exposition {
 /// Handles to all operator metrics. Cheap to clone.
 #[derive(Clone)]
 pub struct Metrics {
-    /// The registry that `/metrics` serves.
     pub exposition: Exposition,
     reconciles: Family<ReconcileLabels, Counter>,
     durations: Family<KindLabel, Histogram, fn() -> Histogram>,
@@ -163,7 +159,6 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// Records the result and duration of one reconcile.
     pub fn record_reconcile(&self, kind: ControllerKind, succeeded: bool, duration: Duration) {
         let result = if succeeded {
             ReconcileResult::Done
@@ -185,7 +180,6 @@ impl Metrics {
         self.queued_requests.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
-    /// Sets the `objects` gauge for `kind`, given the health of each object.
     pub fn set_object_health(&self, kind: ControllerKind, states: &[ObjectHealth]) {
         for &state in ObjectHealth::VARIANTS {
             let count = states.iter().filter(|health| **health == state).count();
@@ -203,17 +197,14 @@ impl Metrics {
         }
     }
 
-    /// Records whether this process holds the leader Lease.
     pub fn set_leader(&self, is_leader: bool) {
         self.leader.set(i64::from(is_leader));
     }
 
-    /// Returns the value last passed to `set_leader`.
     pub fn is_leading(&self) -> bool {
         self.leader.get() == 1
     }
 
-    /// Records whether the admission policies, webhook and CRDs are as installed.
     pub fn set_admission_intact(&self, is_intact: bool) {
         self.admission_intact.set(i64::from(is_intact));
     }

@@ -19,12 +19,10 @@ use crate::wait::{ensure, eventually};
 pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
     fn api(&self) -> &Api<K>;
 
-    /// Gets an object that must exist.
     async fn must_get(&self, name: &str) -> K {
         self.api().get(name).await.expect("it is there")
     }
 
-    /// Gets an object, or `None` if it does not exist.
     async fn find(&self, name: &str) -> Option<K> {
         self.api().get_opt(name).await.expect("it can be read")
     }
@@ -38,25 +36,21 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
             .expect("it can be made")
     }
 
-    /// Deletes an object that must exist.
     async fn must_delete(&self, name: &str) {
         let deleted = self.api().delete(name, &DeleteParams::default()).await;
         deleted.expect("it can be deleted");
     }
 
-    /// Sends a merge patch.
     async fn merge(&self, name: &str, patch: &Value) -> kube::Result<K> {
         let patch = Patch::Merge(patch);
         self.api().patch(name, &PatchParams::default(), &patch).await
     }
 
-    /// Sends a merge patch to the status subresource.
     async fn merge_status(&self, name: &str, patch: &Value) -> kube::Result<K> {
         let patch = Patch::Merge(patch);
         self.api().patch_status(name, &PatchParams::default(), &patch).await
     }
 
-    /// Appends `review` to `status.reviews`.
     async fn add_review(&self, name: &str, review: Value) -> kube::Result<K> {
         let patch = json_patch(json!([{"op": "add", "path": "/status/reviews/-", "value": review}]));
         self.api().patch_status(name, &PatchParams::default(), &patch).await
@@ -85,13 +79,11 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
         self.wait_message(name, reason, |found| found.reason == reason).await
     }
 
-    /// Waits until the object's condition `type_` has this status.
     async fn wait_condition(&self, name: &str, type_: &str, status: &str) -> K {
         let has_status = |object: &K| has_condition(&conditions(object), type_, status);
         self.wait_until(name, &format!("{type_}={status}"), has_status).await
     }
 
-    /// Waits until the object no longer exists.
     async fn wait_gone(&self, name: &str) {
         let is_gone = async || ensure(self.find(name).await.is_none(), "still there");
         eventually(&format!("{name} is gone"), is_gone).await;
@@ -104,18 +96,16 @@ impl<K: Clone + Debug + DeserializeOwned + Serialize> ApiExt<K> for Api<K> {
     }
 }
 
-/// Builds a JSON patch (RFC 6902) from an array of operations.
 pub fn json_patch(operations: Value) -> Patch<()> {
     Patch::Json(serde_json::from_value(operations).expect("a JSON patch"))
 }
 
-/// Returns `status.conditions` of any object; empty if there are none.
+/// Empty if the object has no `status.conditions`.
 pub fn conditions(object: &impl Serialize) -> Vec<Condition> {
     let found: Option<_> = serde_json::from_value(json!(object)["status"]["conditions"].take()).expect("conditions");
     found.unwrap_or_default()
 }
 
-/// Returns whether the condition `type_` has this status.
 pub fn has_condition(conditions: &[Condition], type_: &str, status: &str) -> bool {
     conditions
         .iter()

@@ -17,7 +17,7 @@ use crate::wait::{ensure, eventually};
 
 static KUBECONFIG_PATH: OnceCell<PathBuf> = OnceCell::const_new();
 
-/// Returns the client configuration for `user`, starting the API server on first use.
+/// Starts the API server on first use.
 pub async fn config(user: &str) -> Config {
     let path = KUBECONFIG_PATH.get_or_init(start).await;
     let kubeconfig = Kubeconfig::read_from(path).expect("the kubeconfig can be read");
@@ -30,12 +30,11 @@ pub async fn config(user: &str) -> Config {
         .expect("the user has credentials")
 }
 
-/// Returns a client that authenticates as `user`.
 pub async fn client(user: &str) -> Client {
     Client::try_from(config(user).await).expect("a client can be built")
 }
 
-/// Creates a Kubernetes namespace with a random name, and returns the name.
+/// Returns the namespace's random name.
 pub async fn create_namespace(client: &Client) -> String {
     let unique = uuid::Uuid::new_v4().simple().to_string();
     let name = format!("t-{}", &unique[..8]);

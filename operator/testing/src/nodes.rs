@@ -64,7 +64,6 @@ impl LocalNodes {
         (self.inner.network.ip(253), self.inner.port + offset).into()
     }
 
-    /// Returns the client address of node `ordinal`.
     pub fn http_address(&self, ordinal: u8) -> SocketAddr {
         (self.inner.network.ip(ordinal), self.inner.port).into()
     }
@@ -116,7 +115,6 @@ impl LocalNodes {
         }
     }
 
-    /// Starts node `ordinal` as a member of the cluster with this ID.
     pub fn start(&self, ordinal: u8, cluster_id: &str) {
         let node = self.spawn(ordinal, cluster_id, &["run".to_owned()]);
         self.running().insert(ordinal, node);
@@ -156,7 +154,6 @@ impl LocalNodes {
         self.inner.directory.path().join(name)
     }
 
-    /// Returns everything that node `ordinal` has logged so far.
     pub fn log(&self, ordinal: u8) -> String {
         std::fs::read_to_string(self.path(&format!("log-{ordinal}"))).unwrap_or_default()
     }

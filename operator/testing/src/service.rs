@@ -41,7 +41,6 @@ pub async fn service_account_config(name: &str) -> Config {
     config
 }
 
-/// Returns the webhooks of the `confman-admission` configuration.
 pub async fn webhooks(client: &Client) -> Vec<MutatingWebhook> {
     let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
     let found = api.get("confman-admission").await.expect("it is installed");
@@ -98,7 +97,6 @@ async fn probe_last_policy(client: &Client) -> Result<(), String> {
     }
 }
 
-/// Binds a non-blocking listener to a free loopback port.
 pub fn listener() -> StdListener {
     let listener = StdListener::bind("127.0.0.1:0").expect("a port is free");
     listener.set_nonblocking(true).expect("a listener can be made so");
@@ -179,7 +177,6 @@ async fn run_replica(
 
 /// A per-test replica that requires no client certificate, as in a default installation. Stops when dropped.
 pub struct UnauthenticatedReplica {
-    /// Base URL of its webhook port.
     pub url: String,
     _stop: DropGuard,
 }
@@ -192,7 +189,6 @@ impl UnauthenticatedReplica {
         Self::start_with(client, listener(), |args| args.unguarded = !verify_installation)
     }
 
-    /// Starts a replica on `webhook`, after `adjust` has modified the default arguments.
     pub fn start_with(client: Client, webhook: StdListener, adjust: impl FnOnce(&mut AdmissionArgs)) -> Self {
         let (listeners, stop) = ((webhook, listener()), CancellationToken::new());
         let mut args = replica_args(&listeners);
@@ -238,7 +234,6 @@ impl UnauthenticatedReplica {
     }
 }
 
-/// Returns the path of a key or certificate of the running API server.
 pub fn pki_path(file: &str) -> PathBuf {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../e2e/kube/cluster");
     let name = format!("operator-{}", std::process::id());

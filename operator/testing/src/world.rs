@@ -31,7 +31,6 @@ pub const DIGEST: &str = "sha256:00000000000000000000000000000000000000000000000
 
 /// The fixture of one test: its own Kubernetes namespace, with admission installed and roles bound.
 pub struct World {
-    /// Name of the Kubernetes namespace.
     pub namespace: String,
 }
 
@@ -44,7 +43,6 @@ pub fn expect_denial<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
     status.message.clone()
 }
 
-/// Asserts that the API server denied a request with a message that contains `fragment`.
 #[track_caller]
 pub fn assert_denied<T: std::fmt::Debug>(result: kube::Result<T>, fragment: &str) {
     let message = expect_denial(result);
@@ -60,7 +58,6 @@ pub fn review_json(user: &str, overrides: &Value) -> Value {
     review
 }
 
-/// Returns a valid `PublishRequest` spec.
 pub fn valid_request_spec() -> Value {
     json!({"namespaceRef": {"name": "payments"}, "key": "api-version", "operation": "Put", "text": "v2"})
 }
@@ -130,7 +127,6 @@ impl World {
         self.label(WITHOUT_WEBHOOK, Value::Null).await;
     }
 
-    /// Labels the Kubernetes namespace.
     pub async fn label(&self, name: &str, value: Value) {
         let api = Api::<Namespace>::all(crate::kubernetes::client("admin").await);
         let label = json!({"metadata": {"labels": {name: value}}});
@@ -162,7 +158,6 @@ impl World {
         self.wait_for_permission(user, "delete", "confignamespaces").await;
     }
 
-    /// Creates the `ConfmanCluster` named `demo`.
     pub async fn create_cluster(&self) {
         let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"]});
         self.create("platform", "confmanclusters", "demo", spec)
@@ -170,14 +165,12 @@ impl World {
             .expect("platform may make clusters");
     }
 
-    /// Returns the spec of the sample `ConfigNamespace`.
     pub fn payments_spec() -> Value {
         json!({"clusterRef": {"name": "demo"}, "path": "/teams/payments",
             "roles": {"editor": ["user:ada"], "publisher": ["user:bob", "user:cleo"]},
             "workflow": {"requireApproval": true, "minApprovers": 1}})
     }
 
-    /// Returns the API for this namespace, authenticated as `user`.
     pub async fn api<K>(&self, user: &str) -> Api<K>
     where
         K: kube::Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
@@ -185,7 +178,6 @@ impl World {
         Api::namespaced(crate::kubernetes::client(user).await, &self.namespace)
     }
 
-    /// Returns the API for this namespace, authenticated as the operator.
     pub async fn operator_api<K>(&self) -> Api<K>
     where
         K: kube::Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
@@ -263,7 +255,6 @@ impl World {
         warnings.map(|text| text.to_str().expect("text")).collect()
     }
 
-    /// Creates a valid `PublishRequest` as `user`.
     pub async fn submit(&self, user: &str, name: &str) -> PublishRequest {
         let created = self.create(user, "publishrequests", name, valid_request_spec()).await;
         serde_json::from_value(created.expect("it is admitted")).expect("a request")
@@ -328,7 +319,6 @@ impl World {
         Ok(signed)
     }
 
-    /// Returns the public key that verifies stamps.
     pub async fn stamp_key(&self) -> StampKey {
         let client = crate::kubernetes::client("admin").await;
         let api = Api::<ConfigMap>::namespaced(client, "confman-system");

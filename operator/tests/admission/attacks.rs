@@ -18,7 +18,6 @@ fn approval_by(reviewer: &str) -> Value {
     world::review_json(reviewer, &json!({}))
 }
 
-/// Builds a server-side apply patch for this status.
 fn status_apply_patch(name: &str, status: &Value) -> Patch<Value> {
     Patch::Apply(
         json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest", "metadata": {"name": name},

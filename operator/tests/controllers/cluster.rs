@@ -60,7 +60,6 @@ async fn cluster_is_created_updated_and_deleted() {
     assert_condition(&stalled, "SecretsOfAnotherCluster", "");
 }
 
-/// Asserts that the operator has published the ServiceAccount token issuer for the nodes.
 async fn assert_issuer_published(world: &World) {
     let written = world.api::<ConfigMap>().get("demo-service-accounts").await;
     let issuer = written.expect("it is there").data.unwrap_or_default();

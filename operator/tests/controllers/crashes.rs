@@ -20,9 +20,7 @@ use crate::world::{CLUSTER, World, request_spec, steps};
 /// Reconciles of one object that an operator may need after its predecessor crashed.
 const MAX_RECOVERY_RECONCILES: usize = 3;
 
-/// How one run of the operator ended.
 enum RunOutcome {
-    /// The operator reached its crash point.
     Crashed,
     /// The awaited state was reached first.
     Completed,

@@ -126,7 +126,6 @@ pub(crate) async fn check_settled(world: &World, members: usize) -> Result<Confm
     }
 }
 
-/// Waits until the latest spec is fully applied.
 async fn wait_settled(world: &World, members: usize) -> ConfmanCluster {
     let what = format!("the cluster has {members} members");
     eventually(&what, async || check_settled(world, members).await).await
@@ -253,7 +252,6 @@ async fn node_with_lost_machine_rejoins_as_new_member() {
     assert_eq!(kubelet.take_started(), [2]);
 }
 
-/// Annotates the cluster to approve a quorum recovery of the cluster with this ID.
 async fn approve_recovery(world: &World, cluster_id: &str) {
     let patch = json!({"metadata": {"annotations": {"confman.io/recover-quorum": cluster_id}}});
     let api = world.api::<ConfmanCluster>();

@@ -38,14 +38,12 @@ impl TenantNamespace<'_> {
         written.expect("it can be written");
     }
 
-    /// Waits for the condition `type_` with `reason`, and returns its message.
     async fn wait_condition(&self, name: &str, type_: &str, reason: &str) -> String {
         let is_match = |found: &Condition| found.type_ == type_ && found.reason == reason;
         self.api().wait_message(name, reason, is_match).await
     }
 }
 
-/// Approves the cluster's pending governance change as `reviewer`.
 async fn approve_pending(world: &World, reviewer: &str) {
     let waiting = world.wait_cluster("GovernancePending", "True").await;
     let pending = waiting.status.clone().unwrap_or_default().governance;
@@ -73,7 +71,6 @@ async fn wait_governed(world: &World, stamp_before: Option<&str>) -> ConfmanClus
     .await
 }
 
-/// Waits for an Event with this `note`.
 async fn wait_event(world: &World, note: &str) {
     eventually(&format!("an Event says: {note}"), async || {
         let events = world.events().await.into_iter();

@@ -29,7 +29,6 @@ pub(crate) async fn set_governance_reviews(world: &World, name: &str, decisions:
     written.expect("without admission it is stored");
 }
 
-/// Waits until the status of `payments` satisfies `predicate`.
 async fn wait_status(world: &World, what: &str, predicate: impl Fn(&ConfigNamespaceStatus) -> bool) {
     let predicate = |object: &ConfigNamespace| object.status.as_ref().is_some_and(&predicate);
     world.api().wait_until("payments", what, predicate).await;

@@ -40,7 +40,6 @@ impl Drop for Kubelet {
     }
 }
 
-/// Returns the cluster ID in the pod's environment.
 fn cluster_id_of(pod: &PodSpec) -> String {
     let mut variables = pod
         .containers
@@ -56,7 +55,6 @@ fn cluster_id_of(pod: &PodSpec) -> String {
 type PodUids = (Option<String>, Option<String>);
 
 impl Kubelet {
-    /// Starts syncing the pods of the cluster in `namespace`.
     pub(crate) fn start(client: Client, namespace: String, nodes: LocalNodes) -> Self {
         let started = Arc::default();
         let log = Arc::clone(&started);

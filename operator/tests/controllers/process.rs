@@ -9,19 +9,17 @@ use tempfile::NamedTempFile;
 use crate::proxy::Proxy;
 use crate::world::{CLUSTER, World};
 
-/// An operator child process, killed on drop.
+/// Killed on drop.
 pub(crate) struct OperatorProcess {
     child: Child,
     _kubeconfig: NamedTempFile,
 }
 
 impl OperatorProcess {
-    /// Starts an operator that reaches the API server through `proxy`.
     pub(crate) fn start(world: &World, proxy: &Proxy) -> Self {
         Self::start_with_nodes(world, proxy, &world.nodes.address_overrides(&world.namespace, CLUSTER))
     }
 
-    /// Like `start`, with custom node addresses.
     pub(crate) fn start_with_nodes(world: &World, proxy: &Proxy, addresses: &AddressOverride) -> Self {
         let kubeconfig = NamedTempFile::new().expect("a temporary file");
         let config = json!({"apiVersion": "v1", "kind": "Config", "current-context": "proxy",

@@ -19,14 +19,13 @@ use tokio_util::sync::CancellationToken;
 
 const MAX_BODY_BYTES: usize = 64 << 20;
 
-/// A running proxy, with its URL and request counters. Stops on drop.
+/// Stops on drop.
 pub(crate) struct Proxy {
     pub(crate) url: String,
     state: Arc<ProxyState>,
     task: tokio::task::JoinHandle<()>,
 }
 
-/// The faults that the proxy injects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ProxyMode {
     Passthrough,
@@ -47,7 +46,6 @@ pub(crate) struct CrashPoint {
     pub(crate) is_forwarded: bool,
     /// Only requests whose path contains this text match.
     pub(crate) path_fragment: String,
-    /// Whether only writes match.
     pub(crate) only_writes: bool,
 }
 
@@ -106,7 +104,6 @@ const FAULTS: [Option<Fault>; 13] = [
 ];
 
 impl Proxy {
-    /// Starts a proxy to the API server in `config`, using its credentials.
     pub(crate) async fn start(config: Config, mode: ProxyMode) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
@@ -131,7 +128,6 @@ impl Proxy {
         Self { url, state, task }
     }
 
-    /// Returns a client configuration that points at this proxy.
     pub(crate) fn config(&self) -> Config {
         Config::new(self.url.parse().expect("a URL"))
     }
@@ -160,7 +156,6 @@ impl Proxy {
         calls.get(call).copied().unwrap_or(0)
     }
 
-    /// Waits until the [`CrashPoint`] is reached.
     pub(crate) async fn wait_for_crash(&self) {
         self.state.connection_token().cancelled_owned().await;
     }

@@ -11,13 +11,11 @@ use serde::Deserialize as _;
 use serde_json::json;
 
 const OPERATOR: &str = "confman-operator";
-/// The role that the operator needs in a cluster's namespace.
 const HOST_ROLE: &str = "confman-cluster-host";
 /// The role that lets the operator read a team's webhook Secrets.
 pub(crate) const SECRET_READER_ROLE: &str = "confman-secret-reader";
 /// The role that lets the operator restart a team's workloads. The policy that limits it has the same name.
 pub(crate) const ROLLOUT_ROLE: &str = "confman-rollout";
-/// The operator's namespace in the manifest.
 const INSTALL_NAMESPACE: &str = "confman-system";
 
 /// Applies the operator's ServiceAccount and roles, with `namespace` substituted for `confman-system`.
@@ -60,7 +58,6 @@ async fn apply(client: &Client, namespace: &str, is_wanted: impl Fn(&DynamicObje
     }
 }
 
-/// Allows the operator of `namespace` to run clusters there.
 pub(crate) async fn grant_host_role(client: &Client, namespace: &str) {
     grant_host_role_from(client, namespace, namespace).await;
 }
@@ -113,7 +110,6 @@ pub(crate) async fn config(namespace: &str) -> Config {
     config
 }
 
-/// Any change to the RBAC rules shows up in this snapshot.
 #[test]
 fn rbac_rules_match_snapshot() {
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");

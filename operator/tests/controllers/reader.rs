@@ -21,7 +21,6 @@ impl World {
         Client::new(&options).expect("a client can be built")
     }
 
-    /// Returns a client for all nodes, with linearizable reads.
     pub(crate) fn http_client(&self) -> Client {
         self.reader(self.nodes.count())
             .with_consistency(Consistency::Linearizable)
@@ -35,7 +34,6 @@ impl World {
     }
 }
 
-/// Returns the path and key for `key` in `/teams/payments`.
 pub(crate) fn payments_key(key: &str) -> (NamespacePath, ConfigKey) {
     let path = NamespacePath::parse("/teams/payments").expect("a path");
     (path, ConfigKey::parse(key).expect("a key"))

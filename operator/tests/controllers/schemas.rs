@@ -22,7 +22,6 @@ fn digest(text: &str) -> String {
     Digest::of(text.as_bytes()).to_string()
 }
 
-/// Returns the governance of `/teams/payments` as the nodes report it.
 async fn applied_governance(world: &World) -> Option<Governance> {
     let known = world
         .operator_client()

@@ -133,7 +133,6 @@ impl Stamper {
         json!({"reviewer": username, "decision": decision.to_string(), "reviewedDigest": digest, "stamp": stamp})
     }
 
-    /// Returns the stamp for a review of `object` by `username`.
     pub(crate) fn review(&self, object: &PublishRequest, username: &str, decision: Decision) -> ReviewStamp {
         let requested_by = object.spec.requested_by.as_ref().expect("it is stamped");
         let digest = object

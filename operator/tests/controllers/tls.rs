@@ -98,7 +98,6 @@ async fn managed_certificate_is_served_and_renewed() {
     .await;
 }
 
-/// Returns the name of the Secret that the pods mount for their serving certificate.
 async fn mounted_tls_secret(world: &World) -> Option<String> {
     let set = world.api::<StatefulSet>().get_opt(CLUSTER).await;
     let pod = set.expect("StatefulSets can be read")?.spec?.template.spec?;

@@ -13,7 +13,6 @@ fn webhook_spec(url: &str, secret: &str) -> Value {
         "headers": {"Authorization": "Bearer {secret}"}}]})
 }
 
-/// Waits for the condition `WebhooksReady` with this reason.
 async fn wait_webhooks(world: &World, name: &str, reason: &str) -> String {
     world.wait_namespace_reason(name, "WebhooksReady", reason).await
 }

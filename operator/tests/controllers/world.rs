@@ -48,7 +48,6 @@ pub(crate) struct RunningOperator {
 }
 
 impl RunningOperator {
-    /// Fetches the operator's `/debug` page.
     pub(crate) async fn debug_page(&self) -> Value {
         let url = format!("http://{}", self.observe).parse().expect("a URL");
         let client = Client::try_from(Config::new(url)).expect("a client can be built");
@@ -150,7 +149,6 @@ impl World {
         self.start_operator_with_config(config, identity)
     }
 
-    /// Starts an operator that reaches the API server through `config`.
     pub(crate) fn start_operator_with_config(&self, config: Config, identity: &str) -> RunningOperator {
         self.start_operator_in(&self.namespace, config, identity)
     }
@@ -183,7 +181,6 @@ impl World {
         }
     }
 
-    /// Fetches the `/debug` page of this fixture's operator.
     pub(crate) async fn debug_page(&self) -> Value {
         self.operator().debug_page().await
     }
@@ -271,7 +268,6 @@ impl World {
         self.wait_namespace("payments", "Ready").await;
     }
 
-    /// Like [`Self::create_namespace`], with `overrides` in the spec.
     pub(crate) async fn create_namespace_with(
         &self,
         name: &str,
@@ -416,7 +412,6 @@ impl World {
         self.api().wait_until(name, state, predicate).await
     }
 
-    /// Waits until the request has a condition with this reason, and returns its message.
     pub(crate) async fn wait_reason(&self, name: &str, reason: &str) -> String {
         self.api::<PublishRequest>().wait_reason(name, reason).await
     }
@@ -425,7 +420,6 @@ impl World {
         self.api().wait_condition(CLUSTER, type_, status).await
     }
 
-    /// Waits until the cluster has a condition with this reason, and returns its message.
     pub(crate) async fn wait_cluster_reason(&self, reason: &str) -> String {
         self.api::<ConfmanCluster>().wait_reason(CLUSTER, reason).await
     }
@@ -444,7 +438,6 @@ impl World {
         node_clients.get(&cluster).await.expect("there is a courier")
     }
 
-    /// Waits until the namespace has the condition `type_` with this reason, and returns its message.
     pub(crate) async fn wait_namespace_reason(&self, name: &str, type_: &str, reason: &str) -> String {
         let predicate = |found: &Condition| found.type_ == type_ && found.reason == reason;
         self.api::<ConfigNamespace>()

@@ -22,7 +22,6 @@ use kube::api::{ListParams, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 
-/// Waits until the cluster has the condition with this status, and returns its message.
 async fn wait_cluster_condition(world: &World, type_: &str, status: &str) -> String {
     let api = world.api::<ConfmanCluster>("admin").await;
     let predicate = |condition: &Condition| condition.type_ == type_ && condition.status == status;

@@ -21,17 +21,14 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Starts the cluster and waits until the config namespace is ready.
     pub(crate) async fn serving() -> Self {
         Self::with_identity(Value::Null).await
     }
 
-    /// Like `serving`, with this `spec.identity`.
     pub(crate) async fn with_identity(identity: Value) -> Self {
         Box::pin(Self::start(identity, Value::Null)).await
     }
 
-    /// Like `serving`, with this `spec.defaults`.
     pub(crate) async fn with_defaults(defaults: Value) -> Self {
         Box::pin(Self::start(Value::Null, defaults)).await
     }

@@ -5,7 +5,6 @@ use serde_json::json;
 
 use crate::terminal::Terminal;
 
-/// Runs `kubectl confman`, asserts that it fails, and returns its standard error.
 fn run_failing(terminal: &Terminal, arguments: &str) -> String {
     // Without a URL the plugin looks for pods, and there are none.
     let line = format!("env -u CONFMAN_URL kubectl confman {arguments}");

@@ -15,7 +15,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::reviews::assert_shows;
 use crate::terminal::Terminal;
 
-/// Tunnels every `CONNECT_TIMEOUT` to `server`, and counts those that carry the password.
+/// Tunnels every `CONNECT` to `server`, and counts those that carry the password.
 async fn tunnel(listener: TcpListener, server: String, tunnels: Arc<AtomicUsize>) {
     while let Ok((client, _)) = listener.accept().await {
         let (mut client, mut head) = (BufReader::new(client), String::new());

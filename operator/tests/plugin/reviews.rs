@@ -13,7 +13,6 @@ pub(crate) fn screen_and_code(output: &Output) -> (String, Option<i32>) {
     (text.concat(), output.status.code())
 }
 
-/// Asserts the exit code in a result of [`screen_and_code`], and that the output contains each of `parts`.
 #[track_caller]
 pub(crate) fn assert_shows((screen, code): &(String, Option<i32>), expected: i32, parts: &[&str]) {
     let is_shown = parts.iter().all(|part| screen.contains(part));

@@ -13,7 +13,6 @@ use crate::terminal::Terminal;
 const CONSOLE_FENCE: &str = "```console";
 const CLOSING_FENCE: &str = "```";
 const PROMPT: &str = "$ ";
-/// The end of the plugin's confirmation prompt.
 const CONFIRM_PROMPT: &str = "[y/N] ";
 
 #[tokio::test(flavor = "multi_thread")]

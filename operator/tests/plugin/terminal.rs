@@ -67,7 +67,6 @@ impl Terminal {
         self.start_with(line, Stdio::inherit())
     }
 
-    /// Like `start`, with this standard output.
     pub(crate) fn start_with(&self, line: &str, stdout: Stdio) -> tokio::process::Child {
         let mut command = tokio::process::Command::from(self.command("bash", &["-c", line]));
         command
@@ -116,7 +115,6 @@ impl Terminal {
     }
 }
 
-/// Returns the directory that holds the local Kubernetes' `kubectl`.
 fn kubernetes_bin_dir() -> PathBuf {
     let home = std::env::var_os("HOME").expect("there is a home");
     Path::new(&home).join(".cache/confman/kube/bin")

@@ -15,7 +15,6 @@ use crate::terminal::Terminal;
 
 const NAMESPACE: &str = "/teams/payments";
 
-/// A running `ui` process for one user.
 struct Console {
     link: String,
     origin: String,

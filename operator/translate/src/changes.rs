@@ -20,7 +20,6 @@ const TYPE_CHANGE_PREFIX: &str = "(the type changes from ";
 /// Start of the note that replaces a secret value.
 const SECRET_PREFIX: &str = "a secret value, which is not shown: ";
 const MAX_LINE_BYTES: usize = 2 * 1024;
-/// Number of unchanged lines shown around a change.
 const CONTEXT_LINES: usize = 3;
 /// Above this many differing lines, no line diff is computed: all old lines are removed and all new ones added.
 const MAX_COMPARED_LINES: usize = 2_000;
@@ -37,14 +36,13 @@ pub fn render_for_status(diff: &DiffView, id: &RequestId) -> String {
     writer.text.trim_end_matches('\n').to_owned()
 }
 
-/// Returns whether `text`, a diff from a status, is truncated.
 pub fn is_truncated(text: &str) -> bool {
     text.lines()
         .last()
         .is_some_and(|line| line.starts_with(TRUNCATION_PREFIX))
 }
 
-/// Renders the full diff between two values, without a size limit.
+/// Has no size limit.
 pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> String {
     let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
     compare_sides(
@@ -55,7 +53,7 @@ pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>)
     writer.text
 }
 
-/// Renders all of `diff`, without a size limit.
+/// Has no size limit.
 pub fn render_full(diff: &DiffView) -> String {
     let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
     write_diff(diff, &mut writer);
@@ -121,7 +119,6 @@ fn write_entry(entry: &DiffEntryView, writer: &mut DiffWriter) {
     }
 }
 
-/// The old or new value of a change, split into display lines.
 struct DiffSide {
     value_type: ValueType,
     lines: Vec<String>,

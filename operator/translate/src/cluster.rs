@@ -13,7 +13,6 @@ use super::identity::convert_identity;
 use super::namespace::{convert_retention, convert_workflow};
 use super::{FieldError, parse_subjects};
 
-/// Converts the root admins, identity settings and delegations in `spec`.
 pub fn cluster_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance, FieldError> {
     Ok(ClusterGovernance {
         root_admins: parse_subjects("spec.rootAdmins", &spec.root_admins)?

@@ -19,7 +19,6 @@ use super::request::{check_total_size, convert_key_change, request_spec};
 use super::{FieldError, all_or_errors, has_large_number, terms};
 pub use crate::compat::config_set::*;
 
-/// The effect of creating or updating a `ConfigSet`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum WriteEffect {
     /// Nothing relevant changed, so the last edit stays current.
@@ -57,7 +56,6 @@ fn entries(spec: &ConfigSetSpec) -> Vec<(&'static str, KeyChange)> {
     all
 }
 
-/// Returns whether `value` is or contains a null.
 pub fn has_null(value: &Value) -> bool {
     match value {
         Value::Null => true,
@@ -67,7 +65,7 @@ pub fn has_null(value: &Value) -> bool {
     }
 }
 
-/// Parses the desired values. The error lists the invalid entries.
+/// The error lists the invalid entries.
 pub fn desired_values(spec: &ConfigSetSpec) -> Result<Values, FieldError> {
     let entries = entries(spec);
     rules::check_key_count(entries.len())?;

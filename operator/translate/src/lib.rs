@@ -38,18 +38,16 @@ pub use namespace::{
 pub use request::request_spec;
 pub use webhook::secret_file;
 
-/// An invalid field of a Kubernetes object.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {detail}")]
 pub struct FieldError {
-    /// Path of the field in the object, such as `spec.key`.
+    /// Such as `spec.key`.
     pub field: String,
     /// What is wrong with the field, including any limit that it exceeds.
     pub detail: String,
 }
 
 impl FieldError {
-    /// Creates an error for the field at path `field`.
     #[expect(clippy::needless_pass_by_value, reason = "callers pass errors by value")]
     pub fn new(field: &str, detail: impl ToString) -> Self {
         Self {
@@ -86,7 +84,6 @@ pub fn has_large_number(value: &Value) -> bool {
     }
 }
 
-/// Returns the maximum nesting depth of objects and arrays in JSON text.
 pub fn nesting_depth(text: &[u8]) -> usize {
     let (mut depth, mut deepest, mut in_string, mut escaped) = (0_usize, 0, false, false);
     for byte in text {
@@ -105,7 +102,6 @@ pub fn nesting_depth(text: &[u8]) -> usize {
     deepest
 }
 
-/// Converts a requester stamp to the `requestedBy` field of an object.
 pub fn requested_by(signed: &Signed<RequesterStatement>) -> RequestedBy {
     let RequesterStatement {
         cluster_id,
@@ -155,7 +151,6 @@ pub fn requester_stamp(
     })
 }
 
-/// Converts a signed review to the `stamp` field of a review in a status.
 pub fn review_stamp(signed: &Signed<ReviewStatement>) -> ReviewStamp {
     let ReviewStatement {
         cluster_id,
@@ -202,7 +197,6 @@ pub fn signed_review(review: &Review, stamp: &ReviewStamp) -> Result<Signed<Revi
     })
 }
 
-/// Parses the `decision` field of a review.
 pub fn parse_decision(text: &str) -> Result<Decision, FieldError> {
     match text {
         "Approve" => Ok(Decision::Approve),

@@ -27,7 +27,7 @@ pub fn signed_digest<S: Statement>(stored: &Signed<S>) -> Digest {
     mac_of(stored).unwrap_or_else(|| stamp_digest(stored))
 }
 
-/// Parses the governance stamp annotation; `None` if it is missing or malformed.
+/// `None` if the annotation is missing or malformed.
 pub fn governance_stamp(annotations: &BTreeMap<String, String>) -> Option<Signed<GovernanceStatement>> {
     serde_json::from_str(annotations.get(GOVERNANCE_STAMP)?).ok()
 }

@@ -21,7 +21,7 @@ use confman_crds::{
 
 use super::{FieldError, terms};
 
-/// Converts `spec` to namespace settings. A schema stored in a `ConfigMap` is left out.
+/// Leaves out a schema that is stored in a `ConfigMap`.
 pub fn namespace_settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldError> {
     Ok(NamespaceSettings {
         display_name: spec.display_name.clone(),
@@ -88,7 +88,6 @@ fn convert_freeze(given: &FreezeSpec) -> Result<Freeze, FieldError> {
     Ok(Freeze { from, until, reason })
 }
 
-/// Parses `spec.path`.
 pub fn namespace_path(spec: &ConfigNamespaceSpec) -> Result<NamespacePath, FieldError> {
     NamespacePath::parse(&spec.path).map_err(|error| FieldError::new("spec.path", error))
 }
@@ -115,7 +114,6 @@ fn convert_roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
     Ok(assignments)
 }
 
-/// Parses role subjects, such as `user:ada`.
 pub fn parse_subjects(field: &str, given: &[String]) -> Result<Vec<Principal>, FieldError> {
     let parse = |(index, text): (usize, &String)| parse_subject(&format!("{field}[{index}]"), text);
     given.iter().enumerate().map(parse).collect()
@@ -138,7 +136,6 @@ pub(super) fn parse_subject(field: &str, text: &str) -> Result<Principal, FieldE
     Err(FieldError::new(field, detail))
 }
 
-/// Converts and validates the workflow at `field`.
 pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldError> {
     let WorkflowSpec {
         require_approval,

@@ -7,7 +7,6 @@ use confman_crds::{PendingGovernance as Shown, RefusedReview, Review};
 pub use crate::compat::pending::*;
 use crate::text::truncate;
 
-/// Size limit of the `loosens` text in a status.
 const MAX_LOOSENS_BYTES: usize = 1024;
 
 /// Returns whether the status may list only some of the loosened settings.

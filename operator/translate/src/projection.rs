@@ -12,7 +12,6 @@ use super::FieldError;
 use super::rollout::{longest_soak, safeguards};
 pub use crate::compat::projection::*;
 
-/// Maps the format and dialect of `projection` to the nodes' format.
 pub fn projection_format(projection: &Projection) -> ProjectionFormat {
     match (projection.format, projection.dialect) {
         (Format::Keys, _) => ProjectionFormat::Keys,

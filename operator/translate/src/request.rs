@@ -80,7 +80,7 @@ pub(crate) fn check_total_size(field: &str, changes: &[KeyChange]) -> Result<(),
     Ok(())
 }
 
-/// Converts one key change. `field_path` locates it in the object, for error messages.
+/// `field_path` locates the change in the object, for error messages.
 pub(crate) fn convert_key_change(field_path: &str, spec: &ChangeSpec) -> Result<KeyChange, FieldError> {
     let operation = match spec.operation.as_str() {
         "Put" | "" => Operation::Put,

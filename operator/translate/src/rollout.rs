@@ -16,7 +16,6 @@ use super::terms::parse_period;
 /// Maximum length of a `ConfigMap` name.
 const MAX_NAME_BYTES: usize = 253;
 
-/// One stage of a rollout.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stage {
     /// Path of the stage in the manifest, such as `spec.projections[0].rollout.stages[1]`.
@@ -24,7 +23,6 @@ pub struct Stage {
     pub name: String,
     /// Name of the `ConfigMap` that the stage's workloads use.
     pub config_map: String,
-    /// The workloads that the stage restarts.
     pub workloads: Vec<WorkloadRef>,
     /// How long the workloads must stay healthy for the stage to pass.
     pub soak: Period,
@@ -32,7 +30,6 @@ pub struct Stage {
     pub deadline: Period,
     /// Whether `soak` is the default, which is extended for workloads with slow liveness probes.
     pub has_default_soak: bool,
-    /// Metric checks, by name.
     pub checks: BTreeMap<String, CheckRule>,
 }
 
@@ -41,7 +38,6 @@ pub struct Stage {
 pub struct WatchSettings {
     /// The workloads that must stay healthy.
     pub workloads: Vec<WorkloadRef>,
-    /// Metric checks, by name.
     pub checks: BTreeMap<String, CheckRule>,
     /// How long to watch after a publish.
     pub bake: Period,
@@ -84,7 +80,7 @@ fn convert_checks(owner: &str, given: &[Check]) -> Result<BTreeMap<String, Check
     Ok(checks)
 }
 
-/// Returns the bake time of `projection`, which is `spec.projections[index]`.
+/// `projection` is `spec.projections[index]`.
 pub fn bake_time(index: usize, projection: &Projection) -> Result<Period, FieldError> {
     let text = projection.rollout.as_ref().and_then(|rollout| rollout.bake.as_deref());
     Ok(parse_period(&format!("spec.projections[{index}].rollout.bake"), text)?.unwrap_or(DEFAULT_BAKE))
@@ -157,7 +153,7 @@ pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<S
     Ok(safeguards)
 }
 
-/// Returns the validated stages of `projection`, which is `spec.projections[index]`. Empty without a rollout.
+/// `projection` is `spec.projections[index]`. Empty without a rollout.
 pub fn stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, FieldError> {
     let given = projection.rollout.as_ref().map_or(&[][..], |rollout| &rollout.stages);
     let mut stages = Vec::new();

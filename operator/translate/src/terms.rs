@@ -19,7 +19,6 @@ pub const FROZEN: &str = "Frozen";
 const UNDO_WINDOW_FIELD: &str = "spec.undoWindow";
 const PUBLISH_AT_FIELD: &str = "spec.publishAt";
 
-/// Parses the terms in a request's spec.
 pub fn from_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
     parse(&spec.terms())
 }
@@ -124,7 +123,6 @@ pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(
     })
 }
 
-/// Describes who undid a request, when and why.
 pub fn describe_undo(by: &impl Display, at: &impl Display, comment: Option<&str>) -> String {
     let why = comment.map(|comment| format!(": {comment}"));
     format!("undone by {by} at {at}{}", why.unwrap_or_default())

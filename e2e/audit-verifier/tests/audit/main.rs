@@ -153,7 +153,6 @@ fn truncation_is_detected_by_end_line_or_anchor() {
     );
 }
 
-/// The code blocks of `docs/reference/audit-format.md` in `language`.
 fn documented_blocks(language: &str) -> Vec<String> {
     let page = include_str!("../../../../docs/reference/audit-format.md");
     let opening = format!("```{language}\n");
@@ -199,7 +198,6 @@ fn forge(lines: &[String], mut change: impl FnMut(&mut serde_json::Value) -> boo
     rechained(&kept)
 }
 
-/// Whether `event` is `action` of the request `id`.
 fn is_event(event: &serde_json::Value, action: &str, id: &str) -> bool {
     event["action"] == action && event["workflow"]["requestId"] == id
 }

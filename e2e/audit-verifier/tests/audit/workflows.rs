@@ -23,7 +23,6 @@ fn seeded_history(number: u64) -> History {
     any_history().new_tree(&mut runner).expect("a history").current()
 }
 
-/// The name of a scenario, and a predicate that recognises its events.
 type Scenario = (&'static str, fn(&AuditEvent) -> bool);
 
 /// Scenarios that must each occur regularly; otherwise the run proves nothing about them.
@@ -51,13 +50,11 @@ const SCENARIOS: [Scenario; 7] = [
     }),
 ];
 
-/// Whether the event creates a version without a value.
 fn is_deletion(event: &AuditEvent) -> bool {
     let change = event.change.as_ref();
     change.is_some_and(|change| change.new_version.is_some() && change.new_digest.is_none())
 }
 
-/// Counters that the worker threads share.
 #[derive(Default)]
 struct Counters {
     histories: AtomicU64,

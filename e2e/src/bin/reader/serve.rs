@@ -32,7 +32,6 @@ const FLAP_CYCLE: Duration = Duration::from_secs(14);
 /// Lives in an `emptyDir`, so it survives container restarts.
 const BROKEN_MARKER: &str = "/scratch/broken";
 
-/// Where the mode comes from.
 pub(crate) enum Source {
     Environment,
     Http { url: String, api_key: String },

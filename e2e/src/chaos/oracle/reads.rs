@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::super::history::{Action, LiveVersion, Operation, Outcome};
 use super::{StoredVersion, Violation, ViolationKind};
 
-/// Returns all violations among the reads of one key.
 pub(super) fn check(operations: &[&Operation], changes: &[StoredVersion]) -> Vec<Violation> {
     let mut violations = Vec::new();
     for operation in operations {
@@ -50,7 +49,6 @@ fn check_content(
     }
 }
 
-/// Checks that no value is read before its write is sent.
 fn check_not_from_future(
     operation: &Operation,
     live: Option<&LiveVersion>,
@@ -103,7 +101,6 @@ fn check_not_stale(
     }
 }
 
-/// Checks that the index in a node's stale reads never decreases within one incarnation of the node.
 pub(super) fn check_index_monotonic(operations: &[Operation]) -> Vec<Violation> {
     let mut reads: BTreeMap<(usize, u32), Vec<(&Operation, u64)>> = BTreeMap::new();
     for operation in operations {

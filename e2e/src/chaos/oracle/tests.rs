@@ -7,7 +7,7 @@ use super::{FinalState, StoredVersion, ViolationKind, check_history};
 
 const KEY: &str = "key";
 
-/// Builds an operation; `times` holds its start and end in milliseconds.
+/// `times` holds the start and end in milliseconds.
 fn operation(times: (u64, u64), action: Action, outcome: Outcome) -> Operation {
     Operation {
         client: 0,
@@ -51,7 +51,7 @@ fn unknown() -> Outcome {
     Outcome::Unknown("no answer".to_owned())
 }
 
-/// Builds the final state from one value per version; `None` is a deletion.
+/// One value per version; `None` is a deletion.
 fn build_state(values: &[Option<&str>]) -> FinalState {
     let changes = (1..).zip(values).map(|(version, value)| StoredVersion {
         version,
@@ -61,7 +61,6 @@ fn build_state(values: &[Option<&str>]) -> FinalState {
     FinalState::from([(KEY.to_owned(), changes.collect())])
 }
 
-/// Returns the violated guarantees, sorted and deduplicated.
 fn violations(operations: &[Operation], final_state: &FinalState) -> Vec<ViolationKind> {
     let result = check_history(operations, final_state);
     assert_eq!(result.undecided, 0);

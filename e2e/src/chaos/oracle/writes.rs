@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::super::history::{Action, Operation, Outcome};
 use super::{StoredVersion, Violation, ViolationKind};
 
-/// Returns all violations among the writes of one key.
 pub(super) fn check(operations: &[&Operation], changes: &[StoredVersion]) -> Vec<Violation> {
     let mut violations = Vec::new();
     check_versions(operations, changes, &mut violations);

@@ -34,7 +34,6 @@ pub(crate) struct ClusterFixture {
 }
 
 impl ClusterFixture {
-    /// Generates a new cluster's ID and credentials, and writes their files to `dir`.
     pub(crate) fn create(dir: &Path) -> anyhow::Result<Self> {
         let cluster_id = uuid::Uuid::new_v4().to_string();
         let token = uuid::Uuid::new_v4().to_string();
@@ -82,7 +81,6 @@ impl ClusterFixture {
         Ok(command)
     }
 
-    /// Builds an operator client for the nodes at `addresses`, with `timeout` per request.
     pub(crate) fn operator_client(&self, addresses: &[Addresses], timeout: Duration) -> anyhow::Result<OperatorClient> {
         let leaf = self.authority.leaf("courier", "localhost")?;
         let options = OperatorClientOptions {

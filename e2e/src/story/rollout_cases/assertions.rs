@@ -128,7 +128,6 @@ impl Case<'_> {
         self.await_pods(self.name, mode)
     }
 
-    /// Fails if the request ever had `reason`.
     pub(super) fn ensure_never(&self, change: &Change, reason: &str) -> anyhow::Result<()> {
         for request in self.watcher.history("publishrequest", &change.request) {
             let (found, message) = reason_and_message(&request, "Delivered");
@@ -172,7 +171,7 @@ impl Case<'_> {
     }
 }
 
-/// Reason and message of a condition; empty if it is missing.
+/// Both are empty if the condition is missing.
 pub(super) fn reason_and_message<'a>(object: &'a Value, kind: &str) -> (&'a str, &'a str) {
     condition(object, kind).map_or(("", ""), |found| {
         (text_at(found, "/reason"), text_at(found, "/message"))

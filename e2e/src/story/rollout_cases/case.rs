@@ -24,7 +24,6 @@ pub(super) const GOOD: &str = "healthy";
 pub(super) const ALSO_GOOD: &str = "healthy too";
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// One running case.
 pub(super) struct Case<'a> {
     /// The case's name, which its `ConfigNamespace`, `ConfigSet`, main workload and main `ConfigMap` share.
     pub(super) name: &'static str,
@@ -43,7 +42,6 @@ pub(super) struct Change {
 }
 
 impl Change {
-    /// The time since the approval, formatted for a report.
     pub(super) fn time_since_approval(&self) -> String {
         format_duration(Timestamp::now().duration_since(self.approved).unsigned_abs())
     }
@@ -66,7 +64,7 @@ impl<'a> Case<'a> {
         }
     }
 
-    /// Runs the case and removes its workloads. Returns its result and duration.
+    /// Also removes the case's workloads.
     pub(super) fn run(&self, run: CaseFn) -> anyhow::Result<(String, Duration)> {
         let result = run(self);
         let elapsed = self.started.elapsed();
@@ -86,7 +84,6 @@ impl<'a> Case<'a> {
         }
     }
 
-    /// Runs `kubectl` as the admin.
     pub(super) fn kubectl(&self, arguments: &[&str]) -> anyhow::Result<String> {
         self.demo.kubectl.run_silently(arguments)
     }
@@ -95,7 +92,6 @@ impl<'a> Case<'a> {
         self.kubectl(&[arguments, &["--context", user]].concat())
     }
 
-    /// Applies objects as the admin.
     pub(super) fn apply(&self, objects: &[Value]) -> anyhow::Result<()> {
         apply(self.demo, None, objects)
     }
@@ -121,7 +117,6 @@ impl<'a> Case<'a> {
         }
     }
 
-    /// Waits until `predicate` is true of an object, and returns that object.
     pub(super) fn wait_until(
         &self,
         what: &str,
@@ -139,7 +134,6 @@ impl<'a> Case<'a> {
         })
     }
 
-    /// Deploys the application with the mode [`GOOD`].
     pub(super) fn deploy(&self, application: &Application) -> anyhow::Result<()> {
         self.deploy_with(application, GOOD)
     }
@@ -211,8 +205,7 @@ impl<'a> Case<'a> {
             .map(drop)
     }
 
-    /// The generation of the case's object of this kind. Queries the API server, because the watcher may lag behind a
-    /// write.
+    /// Queries the API server, because the watcher may lag behind a write.
     pub(super) fn generation(&self, kind: &str) -> anyhow::Result<Value> {
         let object = self.demo.kubectl.get(NAMESPACE, kind, self.name)?;
         Ok(object.with_context(|| format!("the {kind} is gone"))?["metadata"]["generation"].take())
@@ -256,12 +249,11 @@ impl<'a> Case<'a> {
         })
     }
 
-    /// The pods of a workload, including terminating ones.
+    /// Includes terminating pods.
     pub(super) fn pods(&self, workload: &str) -> Vec<Arc<Value>> {
         self.watcher.list("pod", WORKLOAD_LABEL, workload)
     }
 
-    /// Sends a GET request to the application in a pod.
     pub(super) fn http_get(&self, pod: &Value, path: &str) -> anyhow::Result<String> {
         let name = text_at(pod, "/metadata/name");
         self.kubectl(&[
@@ -348,7 +340,6 @@ pub(super) fn is_condition_true(object: &Value, kind: &str) -> bool {
     matches!(check_condition(object, kind), PollResult::Found(()))
 }
 
-/// Formats the rollout-related conditions on one line.
 fn describe_conditions(object: &Value) -> String {
     let shown = ["Ready", "Stalled", "GovernancePending", "Delivered"]
         .into_iter()
@@ -360,7 +351,7 @@ fn describe_conditions(object: &Value) -> String {
     shown.collect::<Vec<_>>().join("; ")
 }
 
-/// Writes objects to a temporary manifest, with the names of this run's images.
+/// Substitutes the names of this run's images.
 pub(super) fn manifest_file(demo: &DemoContext<'_>, objects: &[Value]) -> anyhow::Result<tempfile::NamedTempFile> {
     let mut text = objects.iter().map(Value::to_string).collect::<Vec<_>>().join("\n");
     for (old, new) in &demo.replacements {
@@ -371,7 +362,7 @@ pub(super) fn manifest_file(demo: &DemoContext<'_>, objects: &[Value]) -> anyhow
     Ok(file)
 }
 
-/// Applies objects as `user`, or as the admin if that is `None`.
+/// `None` applies as the admin.
 pub(super) fn apply(demo: &DemoContext<'_>, user: Option<&str>, objects: &[Value]) -> anyhow::Result<()> {
     let file = manifest_file(demo, objects)?;
     let path = file.path().display().to_string();

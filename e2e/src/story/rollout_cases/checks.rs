@@ -22,7 +22,6 @@ fn error_ratio_query(workload: &str) -> String {
     format!("{} / {}", rate("app_errors_total"), rate("app_requests_total"))
 }
 
-/// A `checks` list with a single check on the error ratio of `workload`.
 pub(super) fn error_check(workload: &str) -> Value {
     json!([{"name": "errors", "query": error_ratio_query(workload), "max": MAX_ERROR_RATIO}])
 }

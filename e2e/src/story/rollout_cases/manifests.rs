@@ -6,16 +6,11 @@ use crate::story::{CLUSTER, READER_KEY_SECRET, SYSTEM_NAMESPACE};
 
 /// The one key of each config namespace. The `serve` command of `reader` documents its values.
 pub(super) const KEY: &str = "MODE";
-/// Label on pods and workloads that holds the name of their case.
 pub(super) const CASE_LABEL: &str = "case";
-/// Label on pods that holds the name of their workload.
 pub(super) const WORKLOAD_LABEL: &str = "workload";
-/// JSON pointer to a workload's pod spec.
 pub(super) const POD_SPEC: &str = "/spec/template/spec";
-/// JSON pointer to a workload's only container.
 pub(super) const CONTAINER: &str = "/spec/template/spec/containers/0";
 
-/// The manifests of one case: its `ConfigNamespace` spec and its workloads.
 pub(super) struct Application {
     pub(super) spec: Value,
     pub(super) workloads: Vec<Value>,
@@ -58,13 +53,11 @@ impl Application {
         }
     }
 
-    /// Sets fields of the rollout.
     pub(super) fn with_rollout(mut self, fields: Value) -> Self {
         set_fields(&mut self.spec, "/projections/0/rollout", fields);
         self
     }
 
-    /// Sets fields of the canary stage.
     pub(super) fn with_canary_stage(mut self, fields: Value) -> Self {
         set_fields(&mut self.spec, "/projections/0/rollout/stages/0", fields);
         self
@@ -82,7 +75,7 @@ pub(super) fn canary_name(name: &str) -> String {
     format!("{name}-canary")
 }
 
-/// Sets the `fields` of the object at `pointer`, and removes those that are `null`.
+/// A `null` in `fields` removes the field.
 fn set_fields(document: &mut Value, pointer: &str, fields: Value) {
     match (document.pointer_mut(pointer), fields) {
         (Some(Value::Object(object)), Value::Object(fields)) => {
@@ -127,7 +120,7 @@ fn deployment(case: &str, name: &str) -> Value {
     })
 }
 
-/// A `ConfigNamespace` with the fields in `spec`. It inherits its roles from `/teams`.
+/// The namespace inherits its roles from `/teams`.
 pub(super) fn config_namespace(name: &str, spec: &Value) -> Value {
     let mut object = json!({
         "apiVersion": "confman.io/v1alpha1",

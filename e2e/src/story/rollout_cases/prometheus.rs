@@ -27,7 +27,6 @@ impl<'a> Prometheus<'a> {
         }
     }
 
-    /// Deploys Prometheus, and configures the `ConfmanCluster` to use it.
     pub(super) fn install(&self) -> anyhow::Result<()> {
         let demo = self.demo;
         demo.kubernetes

@@ -25,12 +25,10 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
-    /// The principal after alias resolution.
     pub(crate) fn principal(&self) -> &Principal {
         &self.actor.principal
     }
 
-    /// Returns whether `identity` counts the caller as a person rather than a machine.
     pub(crate) fn is_person(&self, identity: &Identity) -> bool {
         identity.check_person(&self.login, &self.actor.groups).is_ok()
     }
@@ -42,7 +40,7 @@ impl Caller {
 }
 
 impl<V: StateView> Context<'_, V> {
-    /// Builds the caller from the user of a stamp signed by `key_id`. The stamp must already be verified.
+    /// The stamp must already be verified.
     pub(crate) fn stamped_caller(&self, user: &StampedUser, key_id: &str) -> Result<Caller, Rejection> {
         check_stamped_user(user, self.cluster()?.version)?;
         let actor = user.actor();
@@ -54,8 +52,7 @@ impl<V: StateView> Context<'_, V> {
         })
     }
 
-    /// Builds the caller from an actor that the proposing node authenticated. An API key must allow writes to
-    /// `namespace`.
+    /// The proposing node has authenticated `actor`. An API key must allow writes to `namespace`.
     pub(crate) fn authenticated_caller(&self, actor: &Actor, namespace: &NamespacePath) -> ApplyResult<Caller, V> {
         let identity = &self.cluster()?.identity;
         if actor.principal.kind == PrincipalKind::ApiKey {

@@ -17,12 +17,11 @@ use crate::publish_request::PublishRequest;
 use crate::stamp::{Signed, StampedUser, Statement};
 use crate::state::StateView;
 
-/// Longest name of a Kubernetes object in bytes (RFC 1123 subdomain).
+/// The limit for an RFC 1123 subdomain.
 const MAX_KUBERNETES_NAME_BYTES: usize = 253;
 
 /// Why a command handler returned early.
 pub(crate) enum ApplyError<E> {
-    /// A governance rule rejected the command.
     Rejected(Rejection),
     /// The state could not be read; the node must stop.
     Storage(E),
@@ -38,15 +37,12 @@ impl<E> From<Rejection> for ApplyError<E> {
 pub(crate) struct Context<'a, V: StateView> {
     /// The state before this entry.
     pub(crate) view: &'a V,
-    /// Term and index of this entry.
     pub(crate) position: LogPosition,
     /// The proposal's time, or the last audit event's if that is later, so that time never goes backwards.
     pub(crate) time: Timestamp,
-    /// Trace ID of the HTTP request that caused this entry.
     pub(crate) trace_id: Option<String>,
     /// The end of the audit chain before this entry.
     pub(crate) audit_head: AuditHead,
-    /// True if the changes will be discarded.
     pub(crate) is_dry_run: bool,
     /// `None` before bootstrap.
     cluster: Option<Arc<ClusterRecord>>,
@@ -55,7 +51,6 @@ pub(crate) struct Context<'a, V: StateView> {
 /// A namespace and its existing ancestors, nearest first, ending with `/`.
 pub(crate) type Lineage = [Arc<ConfigNamespace>];
 
-/// The result of a command handler or one of its helpers.
 pub(crate) type ApplyResult<T, V> = Result<T, ApplyError<<V as StateView>::Error>>;
 
 impl<'a, V: StateView> Context<'a, V> {
@@ -76,7 +71,6 @@ impl<'a, V: StateView> Context<'a, V> {
         self.cluster.as_deref()
     }
 
-    /// The cluster record, or `ClusterNotInitialised` before bootstrap.
     pub(crate) fn cluster(&self) -> Result<&ClusterRecord, Rejection> {
         self.cluster_if_initialised().ok_or(Rejection::ClusterNotInitialised)
     }
@@ -141,7 +135,6 @@ impl<'a, V: StateView> Context<'a, V> {
         Ok(entry.map_or(0, |entry| entry.last_version))
     }
 
-    /// Loads a publish request, or fails with `RequestNotFound`.
     pub(crate) fn request(&self, id: &RequestId) -> ApplyResult<PublishRequest, V> {
         let request = self.view.request(id).map_err(ApplyError::Storage)?;
         Ok(request.ok_or_else(|| Rejection::RequestNotFound { request_id: id.clone() })?)
@@ -253,7 +246,6 @@ pub(crate) fn invalid_field(field: &str, detail: impl Into<String>) -> Rejection
     }
 }
 
-/// Rejects text longer than `limit` bytes.
 pub(crate) fn check_length(field: &str, text: Option<&str>, limit: usize) -> Result<(), Rejection> {
     match text.map(str::len) {
         Some(actual) if actual > limit => Err(invalid_field(

@@ -60,7 +60,6 @@ pub(crate) fn effect_of_write<V: StateView>(
     effect_of(context, lineage, edit, verdict)
 }
 
-/// The effect of publishing `request` now.
 pub(crate) fn effect_of_request<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -136,13 +135,11 @@ pub(crate) fn check_needs_no_review<V: StateView>(
     })
 }
 
-/// True if a protected namespace that `effect` changes is frozen now.
 pub(crate) fn is_frozen<V: StateView>(context: &Context<'_, V>, effect: Option<&Effect>) -> Result<bool, Rejection> {
     let cluster = context.cluster()?;
     Ok(effect.is_some_and(|effect| effect.freeze(cluster, context.time).is_some()))
 }
 
-/// Rejects `effect` while a protected namespace that it changes is frozen.
 pub(crate) fn check_not_frozen<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,

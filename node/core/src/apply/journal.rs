@@ -47,7 +47,6 @@ pub(crate) struct AuditEventBuilder {
 }
 
 impl AuditEventBuilder {
-    /// Starts an event for `action` by `principal` on `namespace`.
     pub(crate) fn new(action: AuditAction, principal: &Principal, namespace: &NamespacePath) -> Self {
         Self {
             action,
@@ -141,7 +140,6 @@ impl Journal {
         }
     }
 
-    /// Adds a row change.
     pub(crate) fn put(&mut self, change: Change) {
         self.changes.push(change);
     }
@@ -237,7 +235,6 @@ impl Journal {
         self.changes.extend(rows);
     }
 
-    /// Returns the collected changes with the command's `outcome`.
     pub(crate) fn finish(self, outcome: Outcome) -> StateUpdate {
         let mut changes = self.changes;
         let health = self.target_health.into_values().map(Box::new);
@@ -246,7 +243,7 @@ impl Journal {
     }
 }
 
-/// Loads the health record of the delivery's target, or creates an empty one.
+/// A target without a record gets an empty one.
 pub(crate) fn load_target_health<V: StateView>(
     context: &Context<'_, V>,
     delivery: &Delivery,

@@ -12,7 +12,6 @@ use super::caller::Caller;
 use super::context::Context;
 use super::journal::{AuditEventBuilder, Journal};
 
-/// Builds a history step at the time and position of this log entry.
 pub(crate) fn new_step<V: StateView>(
     context: &Context<'_, V>,
     kind: StepKind,

@@ -26,7 +26,7 @@ pub(crate) struct ValidationTarget<'a> {
 }
 
 impl<'a> ValidationTarget<'a> {
-    /// The target for `request`. `live` is 0 for a change set, whose verdict names no live version.
+    /// `live` is 0 for a change set, whose verdict names no live version.
     pub(crate) fn for_request<V: StateView>(
         context: &Context<'_, V>,
         request: &'a PublishRequest,
@@ -175,7 +175,7 @@ pub(crate) fn schema_revision(lineage: &Lineage) -> Option<u64> {
         .map(|namespace| namespace.revision)
 }
 
-/// The rules that `verdict` reports for `key`, or the defaults if there is no verdict.
+/// The defaults if there is no verdict.
 pub(crate) fn rules_for_key(verdict: Option<&Verdict>, key: &ConfigKey) -> KeyRules {
     verdict
         .map(|verdict| verdict.rules_for(key).clone())

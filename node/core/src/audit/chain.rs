@@ -4,7 +4,6 @@ use super::{AuditEvent, AuditHead, AuditStub};
 use crate::digest::Digest;
 use crate::ids::{LogPosition, Timestamp};
 
-/// Why a list of events is not the complete, unaltered audit log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChainError {
     /// An event was altered, or its hash was.

@@ -8,7 +8,6 @@ use serde::Serialize;
 use serde_json::Serializer;
 use serde_json::ser::Formatter;
 
-/// Initial buffer size; most outputs are shorter.
 const INITIAL_BUFFER_BYTES: usize = 1_024;
 const INITIAL_MEMBER_CAPACITY: usize = 32;
 
@@ -84,7 +83,6 @@ struct SortingFormatter<'t> {
 }
 
 impl SortingFormatter<'_> {
-    /// Sorts the members of the innermost object, which is about to end.
     fn sort_members(&mut self) -> io::Result<()> {
         let before = self.objects.pop().unwrap_or_default();
         let mut text = self.text.borrow_mut();

@@ -210,7 +210,6 @@ fn own_effect<V: StateView>(
     Ok((effect, becomes_final))
 }
 
-/// What an edit does to one key of the namespace itself.
 #[derive(Clone, Copy)]
 enum KeyEdit {
     Put(Digest),

@@ -15,7 +15,6 @@ pub fn is_protected(lineage: &[Arc<ConfigNamespace>], cluster: &ClusterRecord) -
 }
 
 impl ViewEffect {
-    /// The workflow that applies in the namespace.
     pub(crate) fn workflow(&self) -> Workflow {
         effective_workflow(iter_lineage(&self.lineage))
     }

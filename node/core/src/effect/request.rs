@@ -57,7 +57,6 @@ impl PublishRequest {
         Ok(effect)
     }
 
-    /// Records `effect` at submission.
     pub(crate) fn record_effect(&mut self, effect: &Effect, cluster: &ClusterRecord) {
         self.inheritance = Some(Box::new(Inheritance {
             inherited: effect.inherited().clone(),

@@ -162,7 +162,6 @@ impl<'a> AssumedRole<'a> {
     }
 }
 
-/// True if AWS accepts `name` as a role session name.
 pub(super) fn is_session_name(name: &str) -> bool {
     (2..=64).contains(&name.len())
         && name

@@ -13,14 +13,12 @@ use crate::principal::{Actor, KUBERNETES_REALM, Principal, PrincipalKind};
 /// The default of `humans.include`.
 pub(super) const ALL_USERS: &str = "user:*";
 
-/// Why a login does not count as a person. Its text includes the fix, where there is one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NotAPerson {
     /// A service account, API key or known workload identity.
     Machine,
     /// An admin credential that an installer hands out.
     SharedAdmin,
-    /// A login of an issuer for machines.
     MachineIssuer,
     /// The login matches this pattern of `humans.exclude`.
     Excluded(String),
@@ -32,7 +30,6 @@ pub enum NotAPerson {
     NotIncluded(Principal),
     /// Both people and machines can have such a name, and `humans.include` has no explicit rule for it.
     Ambiguous {
-        /// The subject to include.
         subject: Principal,
         /// Whether `humans.include` has the default pattern, which a new list must repeat.
         has_default: bool,

@@ -5,13 +5,11 @@ use std::collections::BTreeSet;
 use super::{ANONYMOUS_REALM, CERTIFICATE_REALM, Identity, Issuer, IssuerKeys, IssuerSubjects, glob_matches};
 use crate::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 
-/// An invalid field of an [`Identity`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field} must be {limit}")]
 pub struct IdentityError {
     /// The field's path, such as `issuers[0].url`.
     pub field: String,
-    /// The constraint that the field violates.
     pub limit: String,
 }
 

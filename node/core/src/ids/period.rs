@@ -38,7 +38,6 @@ impl Period {
         seconds.filter(|_| !text.is_empty()).map(Self).ok_or_else(wrong)
     }
 
-    /// Returns `start` plus this period.
     pub fn after(self, start: Timestamp) -> Timestamp {
         Timestamp::from_millis(start.as_millis() + i64::from(self.0) * 1000)
     }

@@ -8,10 +8,10 @@ use crate::ids::Timestamp;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Freeze {
-    /// The start; `None` starts immediately.
+    /// `None` starts immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Timestamp>,
-    /// The end; `None` lasts until the freeze is lifted.
+    /// `None` lasts until the freeze is lifted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
     /// Shown to everybody whose change waits.
@@ -20,7 +20,6 @@ pub struct Freeze {
 }
 
 impl Freeze {
-    /// Longest reason in bytes.
     pub const MAX_REASON_BYTES: usize = 256;
 
     /// True if nothing may be published at `time`.

@@ -7,7 +7,6 @@ use super::{Channels, ConfigNamespace, HistoryRetention, RoleAssignments, Workfl
 use crate::access::{Action, Role, allows};
 use crate::principal::{Actor, Principal};
 
-/// Iterates over a lineage as plain references, the form that the other functions here take.
 pub fn iter_lineage(lineage: &[Arc<ConfigNamespace>]) -> impl Iterator<Item = &ConfigNamespace> + Clone {
     lineage.iter().map(Arc::as_ref)
 }
@@ -27,8 +26,6 @@ pub fn strongest_role<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>
     strongest
 }
 
-/// Returns whether `actor` may perform `action` in the first namespace of `lineage`. See [`strongest_role`] and
-/// [`allows`].
 pub fn is_authorized<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
     actor: &Actor,
@@ -86,7 +83,6 @@ pub fn effective_retention<'a>(lineage: impl IntoIterator<Item = &'a ConfigNames
         .find_map(|namespace| namespace.settings.governance.history_retention)
 }
 
-/// The channels open in the first namespace of `lineage`.
 pub fn effective_channels<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace> + Clone) -> Channels {
     let configured = effective_workflow(lineage.clone()).channels;
     configured.unwrap_or_else(|| {

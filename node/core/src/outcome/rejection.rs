@@ -22,7 +22,6 @@ pub enum Rejection {
     /// The cluster was already bootstrapped with another ID.
     #[error("the cluster is already initialised as {cluster_id}")]
     ClusterAlreadyInitialised {
-        /// The existing cluster's ID.
         cluster_id: ClusterId,
     },
     /// The command needs a higher cluster version, since some member may not understand it yet.
@@ -31,9 +30,7 @@ pub enum Rejection {
          is upgraded"
     )]
     NewerClusterVersion {
-        /// The cluster version that the command needs.
         needed: u16,
-        /// The current cluster version.
         version: u16,
     },
     /// A field of the command violates a limit or format that only apply can check.
@@ -41,16 +38,13 @@ pub enum Rejection {
     InvalidField {
         /// Name of the field as the user wrote it.
         field: String,
-        /// What is wrong and what the limit is.
         detail: String,
     },
     /// The signature does not verify, or the stamp was made for something else.
     #[error("the stamp is not valid: {detail}")]
     InvalidStamp {
-        /// Which binding failed.
         detail: String,
     },
-    /// The cluster does not know the key that signed the stamp.
     #[error("stamp key {key_id} is not known to this cluster")]
     UnknownStampKey { key_id: String },
     /// The key that signed the stamp has expired or was retired.
@@ -65,7 +59,6 @@ pub enum Rejection {
     /// Loosening governance needs the approval of a second admin.
     #[error("loosening governance needs the approval of another admin: {detail}")]
     LooseningNeedsApproval {
-        /// Which setting would loosen.
         detail: String,
     },
     /// A child may tighten the workflow floor of its ancestors, never loosen it.
@@ -74,10 +67,8 @@ pub enum Rejection {
         field: String,
         /// The ancestor's value, which the setting may not undercut.
         floor: String,
-        /// The ancestor that sets the floor.
         ancestor: NamespacePath,
     },
-    /// Another object claims the path.
     #[error("path {path} is claimed by {owner}")]
     PathClaimed {
         path: NamespacePath,
@@ -98,7 +89,6 @@ pub enum Rejection {
     /// The error does not say which of them exists, since the caller may not be allowed to know.
     #[error("the name {path} is taken; a path names a config namespace or a key, never both")]
     NameTaken {
-        /// The full path.
         path: String,
     },
     /// No such config namespace (or the object is not its claim).
@@ -107,13 +97,11 @@ pub enum Rejection {
         /// The path, or `kubernetes-namespace/name` of an undeclared `ConfigNamespace`.
         namespace: String,
     },
-    /// No such publish request.
     #[error("publish request {request_id} does not exist")]
     RequestNotFound { request_id: RequestId },
     /// The request ID already belongs to a request with different content.
     #[error("request id {request_id} was used for other content")]
     RequestIdReused { request_id: RequestId },
-    /// The principal's roles do not allow the action.
     #[error("{principal} may not {action} in {namespace}")]
     Forbidden {
         principal: Principal,
@@ -141,7 +129,6 @@ pub enum Rejection {
         /// Digest in the review.
         given: Digest,
     },
-    /// The request is no longer open.
     #[error("the request is {state}, which does not allow this")]
     RequestNotPending { state: RequestState },
     /// The reviewer resolves to a person who has already reviewed the request.
@@ -150,10 +137,8 @@ pub enum Rejection {
     /// The decision in the stamp differs from the command's.
     #[error("the stamped decision is {decision}")]
     WrongDecision {
-        /// The decision in the stamp.
         decision: String,
     },
-    /// The request's expected version is not the live one.
     #[error("{key} is at version {live}, the request expects {expected}")]
     VersionMismatch {
         key: ConfigKey,
@@ -211,7 +196,6 @@ pub enum Rejection {
         actual: u64,
         expected: u64,
     },
-    /// The key has no such draft.
     #[error("{key} has no such draft in {namespace}")]
     DraftNotFound { namespace: NamespacePath, key: ConfigKey },
     /// No such key, or it is deleted.
@@ -220,13 +204,10 @@ pub enum Rejection {
     /// The version never existed, or retention has dropped it.
     #[error("{key} has no retained version {version}")]
     VersionNotFound { key: ConfigKey, version: u64 },
-    /// An ancestor has marked the key as `final`.
     #[error("{key} is final in {ancestor}; no namespace below may have it")]
     FinalKey { key: ConfigKey, ancestor: NamespacePath },
-    /// The change would violate a schema that applies to it.
     #[error("the schema does not allow it (violations: {})", violations.len())]
     ValidationFailed { violations: Vec<Violation> },
-    /// The change has warnings, and the workflow denies them.
     #[error("workflow.warnings is deny: {}", Warning::summary(warnings))]
     WarningsDenied { warnings: Vec<Warning> },
     /// The state that the leader validated has changed since. The leader validates again and retries.
@@ -246,7 +227,6 @@ pub enum Rejection {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_stored: bool,
     },
-    /// No such revision of a schema.
     #[error("there is no revision {revision} of schema {path}")]
     SchemaNotFound { path: NamespacePath, revision: u64 },
     /// The request has too few approvals under the current policy.
@@ -265,7 +245,6 @@ pub enum Rejection {
     /// API key names are never reused, even after revocation.
     #[error("an API key {name} was issued before; names are never used again")]
     ApiKeyNameTaken { name: String },
-    /// No such API key.
     #[error("there is no API key {name}")]
     ApiKeyNotFound { name: String },
     /// The idempotency key was already used for a different write.
@@ -274,7 +253,6 @@ pub enum Rejection {
     /// Only the requester may withdraw a request.
     #[error("only {requester} may withdraw this request, not {principal}")]
     NotRequester {
-        /// The caller who tried to withdraw it.
         principal: Principal,
         requester: Principal,
     },
@@ -287,7 +265,6 @@ pub enum Rejection {
     /// The request cannot be undone now.
     #[error("cannot undo the request: {detail}")]
     UndoUnavailable {
-        /// The reason, and what to do instead.
         detail: String,
     },
 }
@@ -306,7 +283,6 @@ fn approval_required_message(namespace: &NamespacePath, cause: &str) -> String {
     }
 }
 
-/// Formats `RevisionMismatch`. Revision 0 means that the resource does not exist.
 fn revision_mismatch_message(what: &str, actual: u64, expected: u64) -> String {
     match (actual, expected) {
         (_, 0) => format!("{what} exists already; read it, and change what is there"),

@@ -16,9 +16,7 @@ use crate::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKey
 pub struct InitialiseCluster {
     /// UID of the `ConfmanCluster` object (a random UUID outside Kubernetes).
     pub cluster_id: ClusterId,
-    /// Kubernetes namespace of the `ConfmanCluster`.
     pub kubernetes_namespace: String,
-    /// Name of the `ConfmanCluster`.
     pub name: String,
     /// Admins of `/`: at least one, at most 64.
     pub root_admins: Vec<Principal>,
@@ -41,7 +39,6 @@ pub struct InitialiseCluster {
 }
 
 impl InitialiseCluster {
-    /// The cluster version that this command needs, which the new cluster starts at.
     pub fn cluster_version(&self) -> u16 {
         let needed = self.identity.cluster_version().max(self.workflow.cluster_version());
         needed.max(self.initial_version.unwrap_or(needed))
@@ -59,12 +56,10 @@ pub struct RegisterStampKey {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RetireStampKey {
-    /// The signed statement that names the key to retire.
     pub order: Signed<KeyRetirementStatement>,
 }
 
 impl RetireStampKey {
-    /// The cluster version that introduced this command.
     pub const CLUSTER_VERSION: u16 = 2;
 }
 

@@ -17,7 +17,6 @@ pub struct PutEntry {
     pub namespace: NamespacePath,
     pub key: ConfigKey,
     pub value: ConfigValue,
-    /// The precondition on the live value.
     pub expected: Precondition,
     /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]
@@ -28,7 +27,6 @@ pub struct PutEntry {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Precondition {
-    /// No condition.
     #[default]
     Any,
     /// The value must exist (`If-Match: *`).
@@ -46,14 +44,12 @@ pub struct DeleteEntry {
     pub actor: Actor,
     pub namespace: NamespacePath,
     pub key: ConfigKey,
-    /// The precondition on the live value.
     pub expected: Precondition,
     /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,
 }
 
-/// Writes the draft of one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PutDraft {
@@ -69,7 +65,6 @@ pub struct PutDraft {
     pub verdict: Option<Verdict>,
 }
 
-/// Deletes the draft of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DeleteDraft {
@@ -120,6 +115,5 @@ pub struct DescribeEntry {
 pub struct NoteRotation {
     pub namespace: NamespacePath,
     pub key: ConfigKey,
-    /// The live version that is due.
     pub version: u64,
 }

@@ -12,11 +12,9 @@ use crate::ids::ClusterId;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RecoverCluster {
-    /// The new cluster's ID.
     pub cluster_id: ClusterId,
     /// The last log index that is kept from the lost cluster.
     pub kept_index: u64,
-    /// Whether the state comes from a volume or a backup.
     pub cause: RecoveryCause,
     /// Stamp keys to trust in addition to the lost cluster's, since admission may use other keys now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -39,7 +37,6 @@ pub struct CompareReplicas {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Checkpoint {
-    /// Log index of the comparison.
     pub index: u64,
     /// Rolling hash of everything applied since the previous comparison.
     pub hash: Digest,

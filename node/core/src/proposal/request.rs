@@ -9,7 +9,6 @@ use crate::publish_request::RequestSpec;
 use crate::stamp::{RequesterStatement, ReviewStatement, Signed};
 use crate::verdict::Verdict;
 
-/// Opens a publish request for a caller authenticated over HTTP.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct OpenRequest {
@@ -51,7 +50,6 @@ pub struct ReviewRequest {
     pub verdict: Option<Verdict>,
 }
 
-/// A review, by how its reviewer was authenticated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Review {
@@ -66,14 +64,12 @@ pub enum Review {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuthenticatedReview {
     pub actor: Actor,
-    /// Content digest under review.
     pub digest: Digest,
     /// At most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
 }
 
-/// Closes an open request without a decision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WithdrawRequest {
@@ -81,7 +77,6 @@ pub struct WithdrawRequest {
     pub cause: WithdrawCause,
 }
 
-/// Why a request is withdrawn.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum WithdrawCause {
@@ -123,7 +118,6 @@ pub struct UndoRollout {
 pub struct FailedRollout {
     /// The namespace whose projection was rolled out. Only a request in exactly this namespace can be undone.
     pub namespace: NamespacePath,
-    /// Digest of the request.
     pub digest: Digest,
     /// Which pod failed and why, at most 2 KiB.
     pub cause: String,

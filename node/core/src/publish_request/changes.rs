@@ -13,19 +13,16 @@ use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, NamespacePath};
 use crate::value::ConfigValue;
 
-/// The requested change to one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct KeyChange {
     pub key: ConfigKey,
     pub operation: Operation,
-    /// The new value of a `Put`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<ConfigValue>,
     /// The live version that the change was made against, 0 for no such key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_version: Option<u64>,
-    /// The version that a `Rollback` restores.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_version: Option<u64>,
     /// Digest of the draft that a `Put` publishes instead of `value`.
@@ -48,16 +45,13 @@ impl KeyChange {
     }
 }
 
-/// A [`KeyChange`] that borrows its key and value.
 #[derive(Clone, Copy, Debug)]
 pub struct KeyChangeRef<'a> {
     pub key: &'a ConfigKey,
     pub operation: Operation,
-    /// The new value of a `Put`.
     pub value: Option<&'a ConfigValue>,
     /// The live version that the change was made against.
     pub expected_version: Option<u64>,
-    /// The version that a `Rollback` restores.
     pub to_version: Option<u64>,
     /// Digest of the draft that a `Put` publishes.
     pub draft: Option<Digest>,
@@ -86,7 +80,6 @@ pub struct KeyState {
 pub struct RequestedChange<'a> {
     pub key: &'a ConfigKey,
     pub operation: Operation,
-    /// The version that a rollback restores.
     pub to_version: Option<u64>,
     /// The live version that the requester expected.
     pub expected_version: Option<u64>,
@@ -103,7 +96,6 @@ pub struct RequestedChange<'a> {
 }
 
 impl<'a> RequestedChange<'a> {
-    /// Returns whether the value must be masked.
     pub fn is_hidden(&self) -> bool {
         self.is_sensitive || self.value.is_some_and(|value| value.protection().is_some())
     }
@@ -137,7 +129,7 @@ impl RequestSpec {
     /// Maximum total size of the values in one `PublishRequest` object.
     pub const MAX_OBJECT_BYTES: usize = 1024 * 1024;
 
-    /// Builds a spec without a reason from `changes`, or returns `None` if there are none.
+    /// `None` if there are no changes.
     pub fn from_changes(namespace_ref: String, changes: impl IntoIterator<Item = KeyChange>) -> Option<Self> {
         let mut changes = changes.into_iter();
         let first = changes.next()?;
@@ -166,12 +158,12 @@ impl RequestSpec {
         key_versions.fold(1 + u16::from(self.is_set() || !self.terms.is_empty()), u16::max)
     }
 
-    /// Returns whether this is a change set, that is, has more than one key.
+    /// A change set has more than one key.
     pub fn is_set(&self) -> bool {
         !self.more.is_empty()
     }
 
-    /// Every change, in the requester's order.
+    /// In the requester's order.
     pub fn changes(&self) -> impl Iterator<Item = KeyChange> {
         let first = KeyChange {
             key: self.key.clone(),
@@ -208,7 +200,6 @@ impl RequestSpec {
         std::iter::once(&self.key).chain(self.more.iter().map(|change| &change.key))
     }
 
-    /// The keys that appear more than once.
     pub fn duplicate_keys(&self) -> BTreeSet<&ConfigKey> {
         let mut seen = BTreeSet::new();
         self.keys().filter(|key| !seen.insert(*key)).collect()
@@ -223,12 +214,12 @@ impl RequestSpec {
 }
 
 impl PublishRequest {
-    /// Returns whether this is a change set, that is, has more than one key.
+    /// A change set has more than one key.
     pub fn is_set(&self) -> bool {
         !self.key_states.is_empty()
     }
 
-    /// Every change, in the requester's order. Empty for a governance request.
+    /// In the requester's order; empty for a governance request.
     pub fn changes(&self) -> impl Iterator<Item = RequestedChange<'_>> {
         let requested = self.spec().into_iter().flat_map(RequestSpec::change_refs);
         requested.enumerate().map(|(index, requested)| {
@@ -278,7 +269,6 @@ impl PublishRequest {
         }
     }
 
-    /// Records the version that the key at `index` was published as.
     pub(crate) fn set_published(&mut self, index: usize, version: u64, is_sensitive: bool) {
         self.is_sensitive |= is_sensitive;
         match self.key_states.get_mut(index) {

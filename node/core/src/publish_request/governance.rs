@@ -14,7 +14,6 @@ use crate::namespace::{Claim, NamespaceSettings};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum GovernanceChange {
-    /// New settings for the namespace.
     Settings(SettingsChange),
     /// New metadata for a key, such as `final` or its pins.
     Entry {
@@ -31,7 +30,6 @@ pub enum GovernanceChange {
 }
 
 impl GovernanceChange {
-    /// The identity settings that this change would apply, if any.
     pub fn identity(&self) -> Option<&Identity> {
         match self {
             Self::Identity(identity) => Some(identity),
@@ -49,7 +47,6 @@ impl GovernanceChange {
         }
     }
 
-    /// The time of the governance stamp.
     pub fn stamped_at(&self) -> Option<Timestamp> {
         match self {
             Self::Settings(change) => change.stamped_at,
@@ -76,9 +73,7 @@ pub struct ClusterChange {
     pub cluster_id: ClusterId,
     /// The complete new governance.
     pub governance: ClusterGovernance,
-    /// Digest of the object's stamp.
     pub governance_stamp: Digest,
-    /// The time of the stamp.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stamped_at: Option<Timestamp>,
     /// A one-line summary of `loosened`.
@@ -95,9 +90,7 @@ pub struct SettingsChange {
     pub settings: NamespaceSettings,
     /// The requesting object; `None` over HTTP.
     pub claim: Option<Claim>,
-    /// Digest of the object's governance stamp.
     pub governance_stamp: Option<Digest>,
-    /// The time of the stamp.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stamped_at: Option<Timestamp>,
     /// A one-line summary of `loosened`.

@@ -11,7 +11,6 @@ use ipnet::IpNet;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Network(IpNet);
 
-/// The error for text that is not a valid CIDR.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is no network like 10.0.0.0/8 or fd00::/8, with no bit set behind the prefix")]
 pub struct NotANetwork(String);
@@ -58,7 +57,6 @@ impl fmt::Display for Network {
 /// The class of an IP address, which decides whether a node may connect to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AddressClass {
-    /// A public Internet address.
     Public,
     /// A private address; allowed only if its network is on the allowlist.
     Internal,

@@ -18,14 +18,12 @@ pub struct Delivery {
     pub id: String,
     /// The namespace that configures the target. The event may come from a descendant.
     pub namespace: NamespacePath,
-    /// Name of the target in `namespace`.
     pub target: TargetName,
     /// ID of the audit event to deliver; see [`crate::audit::AuditEvent::id_of`].
     pub event_id: String,
     pub event: WebhookEvent,
     /// Proposal time of the event.
     pub created_at: Timestamp,
-    /// Attempts so far.
     pub attempts: u32,
     /// When the next attempt is due. Meaningless once the state is final.
     pub next_attempt_at: Timestamp,
@@ -35,20 +33,16 @@ pub struct Delivery {
     pub state: DeliveryState,
 }
 
-/// The state of a delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum DeliveryState {
-    /// Waiting for the next attempt.
     Pending,
-    /// The target accepted it.
     Delivered,
     /// Abandoned; no further attempts are made.
     Dead,
 }
 
 impl DeliveryState {
-    /// Returns whether no further attempt will be made.
     pub const fn is_final(self) -> bool {
         match self {
             Self::Pending => false,
@@ -57,20 +51,16 @@ impl DeliveryState {
     }
 }
 
-/// The result of one delivery attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum DeliveryResult {
     /// The target responded with 2xx.
     Delivered {
-        /// HTTP status.
         status: u16,
     },
     /// The target responded with another status. Redirects are not followed.
     Refused {
-        /// HTTP status.
         status: u16,
-        /// The `Retry-After` header in seconds, if present.
         #[serde(default)]
         retry_after_s: Option<u32>,
     },
@@ -89,15 +79,12 @@ pub enum FailureCause {
     TargetRemoved,
     /// The secret file is missing, malformed or not for this namespace.
     SecretUnusable,
-    /// DNS resolution found no address.
     NameUnresolved,
     /// The host resolves to an address that the egress rules forbid.
     AddressForbidden,
-    /// The connection could not be established.
     ConnectFailed,
     /// TLS failed: most often the certificate is not trusted.
     TlsFailed,
-    /// The target did not respond in time.
     TimedOut,
     /// The connection broke, or the response was not HTTP.
     AnswerBroken,

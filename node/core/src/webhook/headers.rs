@@ -13,7 +13,6 @@ use super::{WebhookError, WebhookUrl};
 pub struct WebhookHeaders(BTreeMap<String, String>);
 
 impl WebhookHeaders {
-    /// Maximum headers per target.
     pub const MAX: usize = 16;
     pub const MAX_NAME_BYTES: usize = 64;
     pub const MAX_VALUE_BYTES: usize = 1024;
@@ -52,7 +51,6 @@ impl WebhookHeaders {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    /// True if [`WebhookUrl::SECRET`] is in a value.
     pub fn has_secret(&self) -> bool {
         self.0.values().any(|value| value.contains(WebhookUrl::SECRET))
     }

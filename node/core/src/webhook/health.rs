@@ -14,11 +14,9 @@ pub struct TargetHealth {
     pub target: TargetName,
     /// Unfinished deliveries, at most [`TargetHealth::MAX_WAITING`].
     pub waiting: u64,
-    /// Deliveries that the target accepted.
     pub delivered: u64,
     /// Abandoned deliveries, including those dropped because the queue was full.
     pub dead: u64,
-    /// Failed attempts since the last success.
     pub failures_in_a_row: u32,
     /// `None` before the first attempt.
     pub last_attempt_at: Option<Timestamp>,
@@ -31,11 +29,8 @@ pub struct TargetHealth {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum TargetState {
-    /// No attempt has been made yet.
     Untried,
-    /// The last attempt succeeded.
     Healthy,
-    /// The last attempt failed.
     Failing,
     /// The target responded with 410 Gone. Each delivery is abandoned after one attempt, until one succeeds.
     Gone,
@@ -45,7 +40,6 @@ impl TargetHealth {
     /// Maximum queued deliveries per target, so that an unreachable target cannot fill the state.
     pub const MAX_WAITING: u64 = 10_000;
 
-    /// An empty record, for a target without deliveries.
     pub fn new(namespace: &NamespacePath, target: &TargetName) -> Self {
         Self {
             namespace: namespace.clone(),
@@ -81,7 +75,7 @@ impl TargetHealth {
         has_capacity
     }
 
-    /// Records an attempt that finished with `result` at `at`. `delivery` is in its state after the attempt.
+    /// `delivery` is in its state after the attempt, which finished at `at`.
     pub fn record_attempt(&mut self, delivery: &Delivery, result: DeliveryResult, at: Timestamp) {
         match delivery.state {
             DeliveryState::Pending => {}

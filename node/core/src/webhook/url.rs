@@ -13,10 +13,8 @@ use crate::ids::text_conversions;
 #[serde(try_from = "String", into = "String")]
 pub struct WebhookUrl(String);
 
-/// The host of a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WebhookHost<'a> {
-    /// A DNS name.
     Name(&'a str),
     Address(IpAddr),
 }
@@ -71,7 +69,7 @@ impl WebhookUrl {
         self.components().port.unwrap_or(443)
     }
 
-    /// Host and port as in the URL, for the `Host` header.
+    /// For the `Host` header.
     pub fn authority(&self) -> &str {
         let rest = self.0.split_once("://").map_or("", |(_, rest)| rest);
         rest.split(['/', '?']).next().unwrap_or_default()
@@ -88,7 +86,6 @@ impl WebhookUrl {
         }
     }
 
-    /// Returns whether the URL contains [`WebhookUrl::SECRET`].
     pub fn has_secret(&self) -> bool {
         self.0.contains(Self::SECRET)
     }

@@ -37,7 +37,6 @@ pub(crate) const ALIASES: [(&str, &str); 4] = [
 pub(crate) const KEYS: [&str; 2] = ["rate", "limit"];
 pub(crate) const SUBJECTS: [&str; 6] = ["bob", "carol", "dan", "ada", "group:reviewers", "group:developers"];
 
-/// Whether a generated stamp is valid, or how it is invalid.
 #[derive(Clone, Copy, Debug)]
 pub enum StampValidity {
     Genuine,
@@ -98,7 +97,6 @@ pub enum HistoryAction {
         at: (usize, usize),
         to: u64,
     },
-    /// Adds one of [`ALIASES`].
     AddAlias {
         who: usize,
         which: usize,

@@ -3,7 +3,6 @@
 use confman_core::digest::Digest;
 use serde_json::Value;
 
-/// A tampered export, with a description of the change.
 pub struct TamperedExport {
     pub what: String,
     pub lines: Vec<String>,
@@ -17,7 +16,6 @@ fn is_event(line: &str) -> bool {
     parse(line).get("action").is_some()
 }
 
-/// Recomputes the hash of `event` from its content.
 pub fn rehash(mut event: Value) -> Value {
     let members = event.as_object_mut().expect("an event is an object");
     members.remove("hash");

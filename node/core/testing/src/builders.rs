@@ -21,11 +21,9 @@ use confman_core::value::ConfigValue;
 use confman_core::webhook::{SecretSource, TargetName, WebhookFormat, WebhookHeaders, WebhookTarget, WebhookUrl};
 use ed25519_dalek::SigningKey;
 
-/// Kubernetes namespace of the cluster.
 pub(crate) const KUBERNETES_NAMESPACE: &str = "confman";
 /// ID of the stamp key that a new `World` trusts.
 pub const KEY: &str = "k1";
-/// Lifetime of that stamp key, in days.
 pub const KEY_DAYS: i64 = 90;
 
 pub fn path(text: &str) -> NamespacePath {
@@ -44,7 +42,7 @@ pub fn cluster_id(text: &str) -> ClusterId {
     ClusterId::parse(text).expect("an id")
 }
 
-/// Parses a role subject, treating a bare name such as `ada` as a user.
+/// A bare name such as `ada` is a user.
 pub fn subject(text: &str) -> Principal {
     if text.contains(':') {
         Principal::parse(text).expect("a subject")
@@ -63,7 +61,7 @@ pub fn user(text: &str) -> StampedUser {
     }
 }
 
-/// Parses `text` as JSON, falling back to a string value.
+/// JSON, or else a string value.
 pub fn value(text: &str) -> ConfigValue {
     ConfigValue::from_json_text(text)
         .or_else(|_| ConfigValue::from_text(text))
@@ -90,7 +88,6 @@ pub fn sign<S: Statement>(statement: S, key_id: &str) -> Signed<S> {
     Signed::sign(statement, key_id, &signing_key(key_id))
 }
 
-/// A nonce of 32 hex digits, derived from `text`.
 pub fn nonce(text: &str) -> String {
     Digest::of(text.as_bytes()).to_string().split_off(7)[..32].to_owned()
 }
@@ -107,7 +104,7 @@ pub const UNREVIEWED: Workflow = Workflow {
     ..Workflow::REVIEWED
 };
 
-/// Governance with these roles and everything else inherited.
+/// Everything but the roles is inherited.
 pub fn governance(roles: &[(Role, &[&str])]) -> Governance {
     let subjects = |names: &[&str]| names.iter().map(|name| subject(name)).collect();
     Governance {
@@ -187,7 +184,6 @@ pub fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: Option<S
     })
 }
 
-/// Wraps a stamped `review` in the command for its decision.
 pub fn stamped_review_command(id: &str, review: Signed<ReviewStatement>) -> Command {
     let request_id = request_id(id);
     let stamped = |review| ReviewRequest {
@@ -333,7 +329,6 @@ pub fn result_label(result: &Result<Outcome, Rejection>) -> String {
     }
 }
 
-/// The action's name in the audit log.
 pub fn action_name(action: AuditAction) -> String {
     let name = serde_json::to_value(action).expect("an action serialises");
     name.as_str().expect("an action is a string").to_owned()

@@ -25,13 +25,10 @@ struct HistoryRunner {
     seconds: i64,
     /// Id of the key that genuine stamps are signed with.
     key: String,
-    /// Accepted submissions so far.
     submitted: Vec<SubmitRequest>,
-    /// IDs of all key requests so far.
     request_ids: Vec<String>,
 }
 
-/// Runs `history` and returns the resulting world.
 pub fn play(history: &History) -> World {
     let mut runner = HistoryRunner {
         world: World::with_floor(history.floor),
@@ -98,7 +95,6 @@ impl HistoryRunner {
         at.map_or_else(|| self.id(which), |at| waiting[at].clone())
     }
 
-    /// An unused request ID.
     fn new_id(&self) -> String {
         format!("r{}", self.world.log.len())
     }
@@ -201,7 +197,6 @@ impl HistoryRunner {
         }
     }
 
-    /// Approves a governance request as the second root admin.
     fn approve_as_second_admin(&mut self, id: &str) {
         let statement = self.world.review_statement("ruth", id, Decision::Approve);
         self.world.propose(http_review_command(id, caller("ruth"), &statement));

@@ -26,7 +26,6 @@ use crate::builders::{
     put_entry_command, request_id, seconds, settings, sign, spec, stamp_key, stamped_review_command, user, workflow,
 };
 
-/// One log entry: a proposal and the result of applying it.
 #[derive(Clone)]
 pub struct LoggedProposal {
     pub at: LogPosition,
@@ -44,7 +43,6 @@ pub struct World {
 }
 
 impl World {
-    /// A cluster that is not bootstrapped yet.
     pub fn empty() -> Self {
         Self {
             state: MemoryState::default(),
@@ -60,7 +58,6 @@ impl World {
         Self::with_floor(workflow(1))
     }
 
-    /// A bootstrapped cluster whose root workflow is `floor`.
     pub fn with_floor(floor: Workflow) -> Self {
         let mut world = Self::empty();
         let key = stamp_key(KEY, seconds(KEY_DAYS * 24 * 3600));
@@ -134,7 +131,6 @@ impl World {
         self.propose(command).result
     }
 
-    /// Returns the audit actions of the last log entry.
     pub fn last_events(&self) -> Vec<AuditAction> {
         let changes = self.log.last().map(|entry| entry.applied.changes.iter());
         let event = |change: &Change| {
@@ -173,7 +169,6 @@ impl World {
         version.expect("memory is always readable")
     }
 
-    /// Returns the path that the object `name` has claimed.
     pub fn claimed_path(&self, name: &str) -> Option<NamespacePath> {
         let claimed = self.state.claimed_path(KUBERNETES_NAMESPACE, name);
         claimed.expect("memory is always readable")
@@ -203,7 +198,6 @@ impl World {
         self.declaration_with_settings(name, at, object, settings(governance))
     }
 
-    /// Like `declaration`, but with full settings instead of only governance.
     pub fn declaration_with_settings(
         &self,
         name: &str,
@@ -251,7 +245,6 @@ impl World {
         self.apply(command).expect("a release");
     }
 
-    /// Builds the statement of the requester's stamp for `spec` in the object `id`.
     pub fn requester_statement(&self, name: &str, id: &str, spec: &RequestSpec) -> RequesterStatement {
         RequesterStatement {
             cluster_id: cluster_id("c1"),

@@ -47,7 +47,6 @@ fn rechained(events: &[AuditEvent]) -> Vec<AuditEvent> {
     events.iter().map(link).collect()
 }
 
-/// Verifies `trail` against `head` and names the result.
 fn verification_result(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
     match verify(trail, head) {
         Ok(()) => "whole",
@@ -58,7 +57,6 @@ fn verification_result(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
     }
 }
 
-/// Governance in which `leads` is the admin.
 fn admin_governance(leads: &str, approvers: u8) -> Governance {
     Governance {
         workflow: Some(workflow(approvers)),

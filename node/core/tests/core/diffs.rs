@@ -17,7 +17,6 @@ fn parsed(content: &DiffContent) -> Value {
     }
 }
 
-/// Formats each entry as one line.
 fn lines(diff: &Diff) -> Vec<String> {
     let shown =
         |content: &Option<DiffContent>| content.as_ref().map_or("-".to_owned(), |json| parsed(json).to_string());

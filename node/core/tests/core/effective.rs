@@ -90,7 +90,6 @@ fn own_key(name: &ConfigKey, (version, is_final): (u64, bool)) -> OwnKey {
     }
 }
 
-/// At most `limit` keys of the view after `after`.
 fn page(tree: &Tree, at: &NamespacePath, after: Option<&ConfigKey>, limit: usize) -> Vec<EffectiveKey> {
     let layers = lineage(tree, at).into_iter().map(|(_, keys)| {
         let rest = keys

@@ -20,7 +20,6 @@ use confman_testing::world::{LoggedProposal, World};
 use crate::scenario::{run, run_to_world};
 use crate::scenarios;
 
-/// The text of the scenario in the file `name`.
 fn scenario(name: &str) -> String {
     let found = scenarios::all().into_iter().find(|(file, _)| file == name);
     found.expect("a scenario of that name").1

@@ -49,7 +49,6 @@ fn bootstrap(change: impl FnOnce(&mut InitialiseCluster)) -> String {
     result_label(&world.apply(command))
 }
 
-/// Asserts that `limit` is accepted and `limit + 1` is rejected.
 fn assert_limit(limit: usize, outcome: impl Fn(usize) -> String) {
     assert_eq!(outcome(limit), "ok", "at the limit {limit}");
     assert_eq!(outcome(limit + 1), "InvalidField", "above the limit {limit}");

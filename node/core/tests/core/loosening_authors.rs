@@ -18,7 +18,6 @@ use confman_testing::builders::{governance, initialise, proposal, put_namespace_
 const ADMINS: [&str; 2] = ["ann", "amy"];
 /// The users who may become viewers. Each is a separate loosening.
 const VIEWERS: [&str; 2] = ["eve", "zoe"];
-/// Maximum actions in a sequence.
 const DEPTH: usize = 4;
 
 #[derive(Clone, Copy, Debug)]

@@ -45,7 +45,6 @@ const FIRST_INDEX: u64 = 100;
 /// Maximum commands in a sequence. `CONFMAN_MODEL_DEPTH` overrides it.
 const DEPTH: usize = 5;
 
-/// The real state, and the oracle's view of it.
 #[derive(Clone, Debug)]
 struct State {
     memory: MemoryState,
@@ -70,7 +69,6 @@ impl Hash for State {
     }
 }
 
-/// The model's configuration.
 struct Model {
     publish: Option<PublishMode>,
     /// Every request is a change set that gives a second key the same value.
@@ -160,7 +158,6 @@ impl Model {
         actions
     }
 
-    /// The changes that `action` makes; empty if it is rejected.
     fn changes(last: &State, action: Action) -> Vec<Change> {
         let at = LogPosition {
             term: 1,
@@ -171,7 +168,6 @@ impl Model {
         applied.result.map_or_else(|_| Vec::new(), |_| applied.changes)
     }
 
-    /// The state after `action`, which made `changes`.
     fn after(last: &State, action: Action, changes: Vec<Change>) -> State {
         let mut next = last.clone();
         let newest = changes.iter().find_map(version_of).cloned();
@@ -224,7 +220,6 @@ impl Model {
     }
 }
 
-/// Returns whether `change` writes a version or closes a request.
 fn is_decision(change: &Change) -> bool {
     matches!(change, Change::PutRequest(request) if request.state.is_final()) || version_of(change).is_some()
 }
@@ -235,7 +230,6 @@ fn fingerprint(state: &State) -> u64 {
     hasher.finish()
 }
 
-/// Statistics and violations from an exploration.
 #[derive(Debug, Default)]
 struct Exploration {
     states: usize,

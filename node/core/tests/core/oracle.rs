@@ -196,7 +196,6 @@ impl Oracle {
     }
 }
 
-/// The version that a change writes.
 pub(crate) fn version_of(change: &Change) -> Option<&Version> {
     if let Change::PutVersion(version) = change {
         Some(version)

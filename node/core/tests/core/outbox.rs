@@ -38,7 +38,7 @@ fn queued_deliveries(world: &World) -> Vec<Delivery> {
     world.state.deliveries().cloned().collect()
 }
 
-/// Records one attempt; true if it changed something.
+/// Returns whether the attempt changed anything.
 fn record(world: &mut World, delivery: &Delivery, attempt: u32, result: DeliveryResult) -> bool {
     let applied = world.propose(Command::RecordDelivery(RecordDelivery {
         delivery_id: delivery.id.clone(),

@@ -15,10 +15,8 @@ use confman_testing::builders::{
 };
 use confman_testing::world::World;
 
-/// Where a role is granted, relative to the namespace under test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum GrantLocation {
-    /// In the namespace itself.
     Own,
     /// In its parent, which it inherits from.
     Parent,
@@ -186,7 +184,6 @@ fn subject_without_role_is_denied_everything() {
     }
 }
 
-/// Builds the named HTTP `command` for the user `name`.
 fn over_http_command(name: &str, command: &str) -> Command {
     let actor = caller(name);
     match command {
@@ -225,7 +222,6 @@ fn over_http_command(name: &str, command: &str) -> Command {
     }
 }
 
-/// Applies the named `command` as the user `name`, and returns the result's label.
 fn attempt(world: &mut World, name: &str, command: &str) -> String {
     let result = match command {
         "submit" => world.submit_spec(name, "r2", spec("b", "limit", "2")),

@@ -17,7 +17,6 @@ fn recovery(world: &World, id: &str) -> Command {
     recovery_at(id, world.next_position().index - 1, RecoveryCause::Backup)
 }
 
-/// A command that recovers as the cluster `id`, keeping the log up to `kept_index`.
 fn recovery_at(id: &str, kept_index: u64, cause: RecoveryCause) -> Command {
     Command::RecoverCluster(RecoverCluster {
         cluster_id: cluster_id(id),

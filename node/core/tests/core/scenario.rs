@@ -27,7 +27,7 @@ use confman_testing::builders::{action_name, key, path, reason, seconds, user};
 use confman_testing::world::World;
 use step::Step;
 
-/// Runs the scenario `text` from the file `name`. Fails at the first unexpected result.
+/// Fails at the first unexpected result.
 pub(crate) fn run(name: &str, text: &str) -> Result<(), String> {
     run_to_world(name, text).map(|_| ())
 }
@@ -63,7 +63,6 @@ struct ScenarioRunner {
 }
 
 impl ScenarioRunner {
-    /// Executes one line and formats its result.
     fn execute_line(&mut self, line: &str) -> String {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {
@@ -75,7 +74,6 @@ impl ScenarioRunner {
         }
     }
 
-    /// The id of the request that the scenario calls `name`.
     fn id(&self, name: &str) -> String {
         self.names.get(name).cloned().unwrap_or_else(|| name.to_owned())
     }
@@ -115,7 +113,6 @@ fn request_of(applied: &Transition) -> Option<String> {
     }
 }
 
-/// Executes a line that only queries the state.
 fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> String {
     let shown = |version: confman_core::entry::Version| {
         let value = version

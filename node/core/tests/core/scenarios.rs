@@ -4,7 +4,6 @@ use std::path::Path;
 
 use crate::scenario::run;
 
-/// Name and text of every scenario.
 pub(crate) fn all() -> Vec<(String, String)> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
     let files = std::fs::read_dir(&directory).expect("the folder of scenarios");

@@ -143,7 +143,6 @@ fn world(state: RequestState) -> World {
     world
 }
 
-/// Formats the result of the last command.
 fn outcome(world: &World) -> String {
     let last = world.log.last().expect("something was tried");
     if let Err(rejection) = &last.applied.result {

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use super::ExportError;
 use crate::resolve::json_string;
 
-/// Renders `document` as TOML. Fails if it contains a null.
+/// Fails if `document` contains a null.
 pub fn to_toml(document: &Map<String, Value>) -> Result<String, ExportError> {
     let mut out = String::new();
     write_table(document, "", &mut out)?;

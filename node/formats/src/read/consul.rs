@@ -7,7 +7,6 @@ use crate::message::{Message, Report, excerpt};
 use crate::options::Options;
 use crate::tree::{Members, Node, Value};
 
-/// Returns `true` if `document` has the shape of a Consul export.
 pub(crate) fn is_export(document: &Node) -> bool {
     let is_entry = |entry: &Node| {
         ["key", "flags", "value"]

@@ -51,7 +51,6 @@ fn split_line(text: &str) -> (&str, &str) {
     text.split_at(text.find('\n').unwrap_or(text.len()))
 }
 
-/// Splits `text` into the variable name and the text after its `=`.
 fn split_name(text: &str) -> Option<(&str, &str)> {
     let (name, _) = split_line(text).0.split_once('=')?;
     let after = &text[name.len() + 1..];

@@ -7,7 +7,7 @@ use crate::lines::LineIndex;
 use crate::syntax::{self, SyntaxError};
 use crate::tree::{Budget, Node, Spelling, Value};
 
-/// Parses JSON text. Returns `None` if it contains only comments.
+/// `None` if `text` has only comments.
 pub(crate) fn read(text: &str) -> Result<Option<Node>, SyntaxError> {
     let convert = |value| convert(value, 0, &LineIndex::new(text), &mut Budget::default());
     syntax::parse_json(text)?.map(convert).transpose()

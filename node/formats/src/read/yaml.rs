@@ -9,7 +9,7 @@ use crate::message::excerpt;
 use crate::syntax::{self, SyntaxError};
 use crate::tree::{Budget, Members, Node, Spelling, Value};
 
-/// Parses a YAML stream, and returns its non-empty documents.
+/// Drops empty documents.
 pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
     let mut reader = Reader {
         events: syntax::yaml_events(text),
@@ -38,7 +38,6 @@ struct Reader<E> {
 }
 
 impl<'t, E: Iterator<Item = Result<Spanned<'t>, SyntaxError>>> Reader<E> {
-    /// Returns the next event in the current collection, or `None` at its end.
     fn next_in_collection(&mut self) -> Result<Option<Spanned<'t>>, SyntaxError> {
         Ok(self.events.next().transpose()?.filter(|(event, _)| event.is_node()))
     }
@@ -156,7 +155,6 @@ fn is_string_tag(tag: &Tag, line: usize) -> Result<bool, SyntaxError> {
     }
 }
 
-/// Resolves an unquoted scalar to a null, boolean, number or string.
 fn resolve_plain_scalar(text: &str) -> Value {
     match text {
         "" | "~" | "null" | "Null" | "NULL" => Value::Null,

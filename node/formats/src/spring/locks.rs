@@ -45,7 +45,6 @@ impl FinalLocks {
         }
     }
 
-    /// Returns `true` if there are no final keys.
     pub fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }

@@ -19,7 +19,6 @@ pub struct ChangedProperties<'k> {
 }
 
 impl<'k> ChangedProperties<'k> {
-    /// Computes the properties that change when `key` goes from `old` to `new`.
     pub fn between(key: &'k ConfigKey, old: Option<&ConfigValue>, new: Option<&ConfigValue>) -> Self {
         let changed = |is_file: bool| {
             let [old, new] = [old, new].map(|value| {

@@ -41,7 +41,6 @@ impl PropertyName {
         &self.elements
     }
 
-    /// Returns `true` if the name refers to a list item or to something inside one.
     pub(super) fn is_in_list(&self) -> bool {
         self.list_start.is_some()
     }

@@ -54,7 +54,7 @@ pub enum Dialect {
     Node,
 }
 
-/// Renders one variable per entry, in the order given.
+/// One variable per entry, in the order given.
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect) -> RenderOutput<String> {
     let (mut output, mut omitted) = (String::new(), Vec::new());
     for named in Layout::Dotenv(dialect).assign_names(entries) {

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use super::{Entry, to_flat_text};
 
-/// Renders one line per entry, in the order given.
+/// One line per entry, in the order given.
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> String {
     let mut out = String::new();
     for (key, value) in entries {

@@ -93,7 +93,7 @@ impl Harness {
         Self { dir, server, bodies }
     }
 
-    /// Returns the standard output of `command`, or `None` if it fails.
+    /// Standard output, or `None` if the command fails.
     fn run(&self, command: &mut Command) -> Option<String> {
         let output = command.current_dir(&self.dir).output();
         let output = output

@@ -24,7 +24,6 @@ fn exponential_schema(levels: usize, link: fn(Value) -> Value) -> Value {
     json!({ "$defs": definitions, "properties": { "a": reference(0) } })
 }
 
-/// Returns the violations from setting the key `a` in an empty namespace.
 fn validate_new_key(schema_set: &SchemaSet, value: &Value) -> Vec<Violation> {
     schema_set.validate_change(&object(&json!({})), &object(&json!({ "a": value })), &key("a"))
 }

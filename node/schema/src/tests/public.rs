@@ -15,7 +15,7 @@ fn public_path(path: &str) -> PathBuf {
     Path::new(&std::env::var_os("CONFMAN_PUBLIC_SCHEMAS").expect("CONFMAN_PUBLIC_SCHEMAS is set")).join(path)
 }
 
-/// Lists a directory in sorted order. A missing directory is empty.
+/// Sorted. A missing directory is empty.
 fn entries(directory: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(directory).into_iter().flatten();
     let mut paths: Vec<_> = entries.map(|entry| entry.expect("an entry").path()).collect();

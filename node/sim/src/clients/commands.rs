@@ -21,7 +21,6 @@ use rand::rngs::SmallRng;
 
 use crate::model::KeyPath;
 
-/// The user who submits publish requests.
 const AUTHOR: &str = "ada";
 /// The users who send approvals. Includes the author, whose own approval must be rejected.
 pub(super) const REVIEWERS: [&str; 4] = [AUTHOR, "bob", "carol", "dan"];
@@ -95,12 +94,10 @@ fn text_value(text: &str) -> ConfigValue {
     ConfigValue::from_text(text).expect("the values of the simulation are small")
 }
 
-/// Picks a key in the namespace for direct writes.
 pub(super) fn random_direct_key(random: &mut SmallRng) -> KeyPath {
     random_key(DIRECT, random)
 }
 
-/// Picks a key in the namespace that needs approvals.
 pub(super) fn random_reviewed_key(random: &mut SmallRng) -> KeyPath {
     random_key(REVIEWED, random)
 }
@@ -149,7 +146,6 @@ pub(super) fn open_request((namespace, key): KeyPath, value: &str) -> Command {
     })
 }
 
-/// Builds an approval by `reviewer` for the content with `digest`.
 pub(super) fn approve(reviewer: &str, request: &PublishRequest, digest: Digest) -> Command {
     Command::ApproveRequest(ReviewRequest {
         request_id: request.id.clone(),

@@ -90,7 +90,6 @@ pub(crate) async fn remove(process: &Process, id: NodeId) -> bool {
     }
 }
 
-/// Returns the leader's view of the membership, or `None` if `process` is not the leader.
 fn observe(process: &Process) -> Option<View> {
     plan::observe(&process.metrics(), |member| member.address.clone())
 }

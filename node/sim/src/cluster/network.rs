@@ -24,7 +24,6 @@ use crate::runtime::{self, GLOBAL_OWNER, sleep, spawn_for, timeout};
 
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Why an RPC got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DeliveryError {
     /// The target is not running.
@@ -44,7 +43,6 @@ impl From<DeliveryError> for RPCError<TypeConfig> {
     }
 }
 
-/// The sender and receiver of a message.
 #[derive(Clone, Copy, Debug)]
 pub struct Route {
     pub from: NodeId,
@@ -66,7 +64,6 @@ pub struct Links {
 }
 
 impl Links {
-    /// Drops all messages from `from` to `to`.
     pub fn cut(&mut self, from: NodeId, to: NodeId) {
         self.cut.insert((from, to));
     }
@@ -75,7 +72,7 @@ impl Links {
         self.cut.contains(&(from, to))
     }
 
-    /// Samples the latency of one message. Returns `None` if it is dropped.
+    /// `None` if the message is dropped.
     pub fn sample_latency(&self, from: NodeId, to: NodeId, random: &mut SmallRng) -> Option<Duration> {
         if self.is_cut(from, to) || random.random_range(0..100) < self.loss {
             return None;
@@ -145,10 +142,8 @@ async fn hold_open<R>(mut response: oneshot::Sender<R>) {
     response.cancellation().await;
 }
 
-/// Creates one member's connections to its peers.
 pub struct Network {
     pub cluster: Cluster,
-    /// The sending member.
     pub from: NodeId,
 }
 
@@ -168,7 +163,6 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     }
 }
 
-/// A simulated connection from one member to another.
 pub struct Peer {
     cluster: Cluster,
     route: Route,

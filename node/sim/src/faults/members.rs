@@ -15,14 +15,11 @@ use crate::runtime::{sleep, spawn_for, timeout};
 
 const MAX_VOTERS: usize = 7;
 const MIN_VOTERS: usize = 3;
-/// How often to check whether a member has become a candidate.
 const ELECTION_POLL_INTERVAL: Duration = Duration::from_millis(3);
-/// How many times to check before giving up on seeing a candidate.
 const MAX_ELECTION_POLLS: u32 = 1_000;
 const MEMBERSHIP_CHANGE_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl FaultInjector {
-    /// Injects random member faults, one at a time, until the task is killed.
     pub async fn inject_member_faults(mut self) {
         loop {
             let delay = self.random.random_range(100..1_200);
@@ -60,7 +57,6 @@ impl FaultInjector {
         self.start(target).await;
     }
 
-    /// Crashes the leader, then crashes another member during the resulting election.
     async fn crash_in_election(&mut self) {
         let Some(leader) = self.cluster.leader() else { return };
         self.cluster.crash(leader);
@@ -291,7 +287,6 @@ async fn restart_stopped(cluster: &Cluster) {
     }
 }
 
-/// Clears all faults and restarts every member that is down.
 pub async fn clear_faults(cluster: &Cluster) {
     cluster.with_links(|links| *links = Links::default());
     for id in cluster.paused() {

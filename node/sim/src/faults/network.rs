@@ -10,7 +10,6 @@ use crate::model::NodeId;
 use crate::runtime::sleep;
 
 impl FaultInjector {
-    /// Injects random network faults, one at a time, until the task is killed.
     pub async fn inject_network_faults(mut self) {
         loop {
             let delay = self.random.random_range(200..2_000);

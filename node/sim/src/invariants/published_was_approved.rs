@@ -12,7 +12,6 @@ use openraft::EntryPayload;
 use super::{FinalState, Invariant};
 use crate::model::Entry;
 
-/// The number of approvals that the simulation's reviewed namespace requires.
 const REQUIRED_APPROVALS: usize = 2;
 
 #[derive(Default)]

@@ -6,10 +6,8 @@ use confman_core::proposal::Proposal;
 
 use super::{AppliedEntry, Consistency, EntryResult, KeyPath, LogId, NodeId, ReadResult, Vote};
 
-/// An event in a run.
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// A fault was injected; the text describes it.
     Fault(String),
     /// A member became leader.
     Leads {
@@ -20,9 +18,7 @@ pub enum Event {
     },
     /// A member saved a vote, which it must honour from now on.
     Promised { member: NodeId, vote: Vote },
-    /// A member applied an entry.
     Applied { member: NodeId, applied: Box<AppliedEntry> },
-    /// A member installed a snapshot.
     Installed {
         member: NodeId,
         /// The snapshot's last log index.
@@ -33,13 +29,11 @@ pub enum Event {
         proposal: Arc<Proposal>,
         answer: Box<EntryResult>,
     },
-    /// A client started a read.
     ReadBegan {
         /// A random ID that pairs this event with its `ReadEnded`.
         number: u64,
         place: KeyPath,
     },
-    /// A client's read completed.
     ReadEnded {
         /// The ID from the matching `ReadBegan`.
         number: u64,
@@ -54,7 +48,6 @@ pub enum Event {
 }
 
 impl Event {
-    /// Formats the event as a line of the trace.
     pub(crate) fn trace_line(&self) -> String {
         match self {
             Self::Applied { member, applied } => {

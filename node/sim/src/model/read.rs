@@ -6,10 +6,8 @@ use confman_core::state::StateView as _;
 
 use super::StoredState;
 
-/// A config key with its namespace.
 pub type KeyPath = (NamespacePath, ConfigKey);
 
-/// The consistency level of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consistency {
     /// Served from the member's local state, which may lag.
@@ -18,7 +16,6 @@ pub enum Consistency {
     Linearizable,
 }
 
-/// The result of a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadResult {
     /// The applied log index of the state that was read.
@@ -30,7 +27,6 @@ pub struct ReadResult {
 }
 
 impl ReadResult {
-    /// Reads the key `key_path` from `state`.
     pub fn from_state(state: &StoredState, key_path: &KeyPath) -> Self {
         let Ok(entry) = state.memory.entry(&key_path.0, &key_path.1);
         let live = entry.as_ref().and_then(|entry| entry.live);

@@ -26,11 +26,8 @@ pub struct AppliedEntry {
 /// The replicated state, its applied position, and a hash of its history.
 #[derive(Clone, Debug, Default)]
 pub struct StoredState {
-    /// The state that the rules read and write.
     pub memory: MemoryState,
-    /// The last applied entry.
     pub applied: Option<LogId>,
-    /// The last applied membership.
     pub membership: StoredMembership,
     /// Rolling hash of all entries, verdicts and changes applied so far.
     pub history: u64,
@@ -72,7 +69,6 @@ impl StoredState {
         self.applied.map_or(0, |log_id| log_id.index)
     }
 
-    /// Deletes all idempotency records.
     pub fn clear_idempotency_records(&mut self) {
         let Ok(records) = self
             .memory

@@ -31,14 +31,12 @@ pub(super) type TaskId = u64;
 type TaskFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 type ReadySet = Arc<Mutex<BTreeSet<TaskId>>>;
 
-/// A task that panicked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TaskPanic {
     pub owner: Owner,
     pub message: String,
 }
 
-/// Why a run cannot make progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StallError {
     /// No task is ready and no timer is pending.
@@ -172,12 +170,10 @@ pub(super) fn has_panicked(task: TaskId) -> bool {
     with_executor(|executor| executor.panics.iter().any(|(panicked, _)| *panicked == task))
 }
 
-/// Allocates a new owner ID.
 pub fn new_owner() -> Owner {
     with_executor(Executor::next_id)
 }
 
-/// Spawns a task that belongs to `owner`.
 pub fn spawn_for<T: Send + 'static>(owner: Owner, future: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     let (sender, value) = oneshot::channel();
     let work = Box::pin(async move {
@@ -213,7 +209,6 @@ pub fn pause(owner: Owner) {
     with_executor(|executor| executor.paused.insert(owner));
 }
 
-/// Resumes the tasks of `owner`.
 pub fn resume(owner: Owner) {
     with_executor(|executor| executor.paused.remove(&owner));
 }
@@ -257,7 +252,7 @@ pub fn run<T: Send + 'static>(seed: u64, main: impl Future<Output = T> + Send + 
     result
 }
 
-/// Polls one ready task. Returns false if there is none.
+/// Returns false if no task is ready.
 fn step() -> bool {
     let Some((id, owner, mut work, waker)) = with_executor(Executor::pick) else {
         return false;

@@ -7,7 +7,6 @@ use crate::mutation::{Mutation, is_enabled};
 
 use super::Write;
 
-/// A log's entries, vote, and last purged and committed IDs.
 #[derive(Clone, Default)]
 pub(super) struct LogImage {
     pub(super) entries: BTreeMap<u64, Entry>,

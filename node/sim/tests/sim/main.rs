@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use confman_sim::run::{Options, Report, run};
 
-/// How long faults are injected, in simulated time.
 const FAULT_DURATION: Duration = Duration::from_secs(20);
 
 fn run_seed(seed: u64) -> Report {

@@ -9,7 +9,6 @@ use crate::scenarios::restart_after_truncation;
 /// Each mutation must be detected within this many seeds.
 const MAX_SEEDS: u64 = 300;
 
-/// The invariant that must detect each mutation.
 const DETECTED_BY: [(Mutation, &str); 12] = [
     (Mutation::AcknowledgedBeforeSync, "acknowledged-writes-survive"),
     (Mutation::VoteNotKept, "votes-are-kept"),

@@ -44,12 +44,11 @@ fn partition(cluster: &Cluster, groups: &[&[NodeId]]) {
     });
 }
 
-/// Sends a no-op write through `member`. Returns true if it was acknowledged.
 async fn can_write(cluster: &Cluster, member: &Process) -> bool {
     write_noop(cluster, member).await.is_some()
 }
 
-/// Sends a no-op write through `member` and returns its verdict, or `None` if it was not acknowledged.
+/// `None` if the write was not acknowledged.
 async fn write_noop(cluster: &Cluster, member: &Process) -> Option<Verdict> {
     let proposal = Proposal {
         proposed_at: Timestamp::default(),

@@ -8,7 +8,6 @@ use confman_sim::run::Report;
 
 use crate::run_seed;
 
-/// Default number of seeds.
 const SEEDS: u64 = 200;
 /// Minimum counts per `SEEDS` runs. Runs in which nothing goes wrong would prove nothing.
 const MIN_COUNTS: [(&str, u64); 17] = [

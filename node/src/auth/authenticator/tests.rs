@@ -143,7 +143,6 @@ async fn anonymous_reads_require_cluster_setting() {
     assert!(caller.scope.read_only && !open.is_human(&caller.person.principal));
 }
 
-/// An `AuthSource` whose identity settings can be replaced.
 struct MutableAuthSource(Mutex<Arc<Identity>>);
 
 impl AuthSource for MutableAuthSource {

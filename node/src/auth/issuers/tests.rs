@@ -8,7 +8,6 @@ use super::*;
 use crate::auth::service_accounts::tests::mounted;
 use crate::time::now;
 
-/// A policy without a fetch rate limit.
 const UNTHROTTLED: RefreshPolicy = RefreshPolicy {
     min_fetch_interval: Duration::ZERO,
     ..DEFAULT_POLICY

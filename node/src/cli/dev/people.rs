@@ -17,7 +17,6 @@ use crate::time::now;
 
 /// The sample users' names, in lower case. Both are root admins.
 pub(super) const NAMES: [&str; 2] = ["ada", "bob"];
-/// Token lifetime in hours.
 pub(super) const TOKEN_HOURS: i64 = 8;
 
 const REALM: &str = "dev";
@@ -26,13 +25,12 @@ const URL: &str = "https://dev.confman.invalid";
 const AUDIENCE: &str = "confman";
 const KEY_ID: &str = "dev";
 
-/// Signs the tokens of Ada and Bob.
 pub struct DevUsers {
     key: Ed25519KeyPair,
 }
 
 impl DevUsers {
-    /// Loads the signing key from `dir`, generating one on first use.
+    /// Generates the signing key on first use.
     pub fn load(dir: &Path) -> anyhow::Result<Self> {
         let pkcs8 = read_or_create(dir, "people-key", || {
             let made = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
@@ -44,7 +42,6 @@ impl DevUsers {
         Ok(Self { key })
     }
 
-    /// Returns identity settings that trust these users' tokens.
     pub fn identity(&self) -> Identity {
         let public = URL_SAFE_NO_PAD.encode(self.key.public_key());
         let keys = json!({"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": KEY_ID, "alg": "EdDSA", "x": public}]});
@@ -66,7 +63,6 @@ impl DevUsers {
         }
     }
 
-    /// Returns the users as principals, for granting roles.
     pub fn principals() -> impl Iterator<Item = Principal> {
         NAMES.into_iter().map(|name| Principal {
             kind: PrincipalKind::User,
@@ -84,7 +80,6 @@ impl DevUsers {
         NAMES.map(user).into()
     }
 
-    /// Issues a token for `name`, valid for `TOKEN_HOURS`.
     pub fn token(&self, name: &str) -> String {
         let seconds = now().as_millis() / 1000;
         let expiry = seconds + TOKEN_HOURS * 3600;

@@ -162,7 +162,6 @@ pub(crate) fn peek_request<T: DeserializeOwned + Validate<Context = ()>>(
     parse_request(&to_utf8(ctx.headers(), bytes.clone())?)
 }
 
-/// Parses a JSON body of a `confman-api` type and validates it.
 pub fn parse_request<T: DeserializeOwned + Validate<Context = ()>>(bytes: &[u8]) -> Result<T, Problem> {
     parse_json(bytes).and_then(validated)
 }
@@ -198,7 +197,6 @@ pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     Ok(parsed)
 }
 
-/// Rejects a request whose `Content-Type` is not JSON.
 pub fn expect_json(headers: &HeaderMap) -> Result<(), Problem> {
     if media_type(headers).as_deref() == Some("application/json") {
         return Ok(());
@@ -267,7 +265,6 @@ fn check_depth(bytes: &[u8]) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Maps a `ValueError` to an HTTP problem.
 pub fn invalid_value(error: &ValueError) -> Problem {
     let problem = |kind| Problem::new(kind, error.to_string()).field("value");
     match error {

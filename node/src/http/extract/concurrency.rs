@@ -45,7 +45,6 @@ impl ConcurrencyLimiter {
         })
     }
 
-    /// Number of slots in use.
     pub fn taken(&self) -> usize {
         Self::HALF - self.first_come.available_permits() + self.per_address.taken()
     }
@@ -71,12 +70,11 @@ impl RequestSlot {
         })
     }
 
-    /// Releases the slot until [`Self::resume`].
     pub fn pause(&self) {
         drop(self.permit.lock().take());
     }
 
-    /// Reacquires a slot, or fails as overloaded.
+    /// Fails as overloaded if no slot is free.
     pub fn resume(&self) -> Result<(), Problem> {
         let permit = self.limiter.acquire(self.address, self.quota)?;
         *self.permit.lock() = Some(permit);

@@ -27,12 +27,10 @@ use crate::raft::read::ReadError;
 use crate::shares::Share;
 use crate::telemetry::trace::Trace;
 
-/// The caller of a request, authenticated as far as its route requires.
 #[derive(Clone, Debug)]
 pub enum Caller {
     /// The route needs no authentication.
     Anyone,
-    /// An authenticated caller and their credential.
     Known(Arc<AuthenticatedCaller>, Credential),
     /// No credential, on a cluster that allows anonymous reads.
     Anonymous(Arc<AuthenticatedCaller>),
@@ -42,10 +40,8 @@ pub enum Caller {
 
 /// Everything about an admitted request except its body.
 pub struct RequestContext {
-    /// The matched entry of the route table.
     pub route: &'static Route,
     pub caller: Caller,
-    /// The request's trace IDs and span.
     pub trace: Trace,
     #[doc(hidden)]
     pub work: Option<RequestSlot>,
@@ -121,7 +117,6 @@ impl RequestContext {
             .unwrap_or_default()
     }
 
-    /// The request's method, URI, headers and extensions.
     pub fn head(&self) -> &Parts {
         &self.head
     }
@@ -142,7 +137,7 @@ impl RequestContext {
         &self.query
     }
 
-    /// Parses a boolean query parameter, which defaults to `false`.
+    /// Defaults to `false`.
     pub fn flag(&self, name: &'static str) -> Result<bool, Problem> {
         match self.parameter(name) {
             None | Some("false") => Ok(false),
@@ -151,7 +146,7 @@ impl RequestContext {
         }
     }
 
-    /// Parses the `consistency` parameter, which defaults to stale reads.
+    /// Defaults to stale reads.
     pub fn consistency(&self) -> Result<Consistency, Problem> {
         match self.parameter("consistency") {
             None => Ok(Consistency::Stale),
@@ -202,7 +197,6 @@ impl RequestContext {
         self.head.extensions.get::<Connection>().map(Connection::park)
     }
 
-    /// Parses the `limit` parameter: the number of items per page.
     pub fn page_limit(&self) -> Result<usize, Problem> {
         let Some(text) = self.parameter("limit") else {
             return Ok(limits::PAGE_DEFAULT.value);

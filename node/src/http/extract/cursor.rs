@@ -10,12 +10,10 @@ use sha2::{Digest as _, Sha256};
 use super::context::{RequestContext, bad_parameter};
 pub use crate::compat::http_extract_cursor::*;
 
-/// Encodes `position` as a cursor for this request's query.
 pub fn encode(ctx: &RequestContext, position: &str) -> String {
     cursor::encode(&fingerprint(ctx), position)
 }
 
-/// Returns the position in the request's cursor, or `None` if it has no cursor.
 pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
     let Some(text) = ctx.parameter("cursor") else {
         return Ok(None);
@@ -28,7 +26,6 @@ pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
         .ok_or_else(invalid_cursor)
 }
 
-/// Like [`decode`], for listings whose position is a config key.
 pub fn decode_key(ctx: &RequestContext) -> Result<Option<ConfigKey>, Problem> {
     let key = |text: String| ConfigKey::parse(&text).map_err(|_| invalid_cursor());
     decode(ctx)?.map(key).transpose()

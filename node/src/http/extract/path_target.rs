@@ -15,10 +15,8 @@ pub struct PathTarget {
     key: Option<KeyTarget>,
 }
 
-/// The namespace or key that a path refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResolvedTarget<'t> {
-    /// A config namespace.
     Namespace(&'t NamespacePath),
     /// A key, which may not exist.
     Key(&'t KeyTarget),

@@ -18,7 +18,6 @@ pub fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
     })
 }
 
-/// Checks that the proof covers this body.
 pub fn check_body(caller: &Caller, body: &[u8]) -> Result<(), Problem> {
     check(caller, |token| token.check_body(body))
 }
@@ -33,7 +32,6 @@ fn check(caller: &Caller, check: impl FnOnce(LoginToken) -> Result<(), LoginToke
     LoginToken::parse(text).and_then(check).map_err(problem)
 }
 
-/// Builds the 401 for a rejected login token.
 pub fn problem(error: LoginTokenError) -> Problem {
     Problem::new(ProblemType::Unauthorized, error.to_string()).field(PROBLEM_FIELD)
 }

@@ -25,7 +25,6 @@ const API_KEY_FIELD: &str = "X-API-Key";
 const BEARER_FIELD: &str = "Authorization";
 const CERTIFICATE_FIELD: &str = "client certificate";
 
-/// Authenticates the caller of a route that requires a login.
 pub async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) -> Result<Caller, Problem> {
     let Some(credential) = extract_credential(head, route.is_spring())? else {
         // Anonymous access is limited to GET, and to clusters that allow anonymous reads.

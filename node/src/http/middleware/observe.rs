@@ -9,13 +9,11 @@ use http::{HeaderMap, Response};
 use crate::telemetry::metrics::Metrics;
 use crate::telemetry::trace::Trace;
 
-/// Requests that take at least this long are logged.
 const SLOW_REQUEST_THRESHOLD: Duration = Duration::from_secs(1);
 
 /// Measures one request, from receiving its headers to producing the response headers.
 pub(in crate::http) struct RequestObserver {
     method: &'static str,
-    /// The route's path pattern, as in the route table.
     route: &'static str,
     started: Instant,
     trace: Trace,
@@ -35,7 +33,6 @@ impl RequestObserver {
         &self.trace
     }
 
-    /// Records that the request failed with `problem`.
     pub(in crate::http) fn record_problem(&self, metrics: &Metrics, problem: &Problem) {
         tracing::debug!(
             status = problem.status,

@@ -10,7 +10,6 @@ use super::{negotiate, reply};
 use crate::http::run_blocking;
 use crate::raft::read::ReadPoint;
 
-/// Responds 200 with `listing` and the freshness headers.
 pub(crate) async fn respond(
     headers: &HeaderMap,
     read_point: ReadPoint,

@@ -10,12 +10,10 @@ use http::HeaderMap;
 use http::HeaderName;
 use http::header::{ACCEPT, IF_MATCH, IF_NONE_MATCH};
 
-/// Selects the client's preferred format for a single value.
 pub fn representation(headers: &HeaderMap) -> Result<Representation, Problem> {
     select_media_type(headers, Representation::ALL, Representation::media_type)
 }
 
-/// Selects the client's preferred format for an effective view.
 pub fn view_representation(headers: &HeaderMap) -> Result<ViewRepresentation, Problem> {
     select_media_type(headers, ViewRepresentation::ALL, ViewRepresentation::media_type)
 }
@@ -132,7 +130,6 @@ fn quality(accept: &str, media_type: &str) -> u32 {
     best.1
 }
 
-/// Returns the value of a `q=` parameter.
 fn quality_parameter(parameter: &str) -> Option<&str> {
     let (name, weight) = parameter.split_once('=')?;
     name.trim().eq_ignore_ascii_case("q").then(|| weight.trim())
@@ -211,7 +208,6 @@ pub fn expected_revision(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
     }
 }
 
-/// `ETag` of a value.
 pub fn etag(digest: &Digest) -> String {
     format!("\"{digest}\"")
 }

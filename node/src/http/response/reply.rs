@@ -16,7 +16,6 @@ use super::negotiate;
 pub use crate::compat::http_response_reply::*;
 use crate::raft::read::ReadPoint;
 
-/// The version number of the returned value.
 pub const VERSION: HeaderName = HeaderName::from_static("confman-version");
 /// The log index that a read reflects, or at which a write was applied.
 pub const INDEX: HeaderName = HeaderName::from_static("confman-index");
@@ -34,7 +33,6 @@ const HEADER_CAPACITY: usize = 11;
 /// `Cache-Control` for reads, which are specific to the caller and may change at any time.
 const PRIVATE: HeaderValue = HeaderValue::from_static("private, no-cache");
 
-/// JSON media type.
 pub const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
 pub fn with_body(status: StatusCode, content_type: HeaderValue, body: Vec<u8>) -> Response<Body> {
@@ -50,19 +48,16 @@ pub(crate) fn with_shared_body(status: StatusCode, content_type: HeaderValue, bo
     response
 }
 
-/// Builds an empty 304 response.
 pub fn not_modified() -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NOT_MODIFIED;
     response
 }
 
-/// Builds a 200 response with a JSON body.
 pub fn json(value: &impl Serialize) -> Result<Response<Body>, Problem> {
     Ok(with_body(StatusCode::OK, JSON, to_json(value)?))
 }
 
-/// Serializes `value`, and maps a failure to a 500.
 pub(crate) fn to_json(value: &impl Serialize) -> Result<Vec<u8>, Problem> {
     serde_json::to_vec(value).map_err(|error| {
         tracing::error!(%error, "an answer cannot be written as JSON");
@@ -70,7 +65,6 @@ pub(crate) fn to_json(value: &impl Serialize) -> Result<Vec<u8>, Problem> {
     })
 }
 
-/// Converts a JSON document to YAML.
 pub(crate) fn to_yaml(json: &[u8]) -> Result<Vec<u8>, Problem> {
     let failed = || Problem::new(ProblemType::Internal, "the answer cannot be written as YAML");
     let yaml = confman_api::yaml::from_json(&String::from_utf8_lossy(json)).ok_or_else(failed)?;
@@ -96,7 +90,6 @@ pub fn set_value_headers(response: &mut Response<Body>, number: u64, digest: &Di
     set_vary_accept(response);
 }
 
-/// Tells caches that the response depends on `Accept`.
 pub(crate) fn set_vary_accept(response: &mut Response<Body>) {
     response.headers_mut().insert(VARY, HeaderValue::from_static("accept"));
 }
@@ -119,14 +112,12 @@ pub fn set_freshness_headers(response: &mut Response<Body>, read_point: ReadPoin
     }
 }
 
-/// Sets the header that says that the value has been due for rotation since `since`.
 pub fn set_rotation_due(response: &mut Response<Body>, since: Timestamp) {
     if let Ok(since) = HeaderValue::try_from(since.to_string()) {
         response.headers_mut().insert(ROTATION_DUE, since);
     }
 }
 
-/// Sets the header with the deprecation advice for the returned key.
 pub fn set_deprecated(response: &mut Response<Body>, advice: &str) {
     let mut text = String::with_capacity(advice.len());
     for byte in advice.bytes() {
@@ -143,7 +134,6 @@ pub fn set_deprecated(response: &mut Response<Body>, advice: &str) {
     }
 }
 
-/// Builds the `application/problem+json` response for `problem`.
 pub fn problem(problem: &Problem) -> Response<Body> {
     let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let body = serde_json::to_vec(problem).unwrap_or_default();
@@ -168,7 +158,6 @@ pub fn problem(problem: &Problem) -> Response<Body> {
     response
 }
 
-/// Like [`json`], and also sets the freshness headers.
 pub(crate) fn json_with_freshness(read_point: ReadPoint, value: &impl Serialize) -> Result<Response<Body>, Problem> {
     let mut response = json(value)?;
     set_freshness_headers(&mut response, read_point);

@@ -34,7 +34,6 @@ pub(crate) struct ViewKey {
     pub(crate) accepts_gzip: bool,
 }
 
-/// An encoded view, or one page of it.
 #[derive(Debug)]
 pub(crate) struct RenderedView {
     pub(crate) body: Bytes,
@@ -76,7 +75,6 @@ impl Weighter<ViewKey, CachedView> for SizeWeighter {
     }
 }
 
-/// A size-bounded cache of rendered effective views.
 pub struct ViewCache {
     views: Cache<ViewKey, CachedView, SizeWeighter>,
     /// For each namespace, an applied log index and the revision of its view at that index.
@@ -86,7 +84,7 @@ pub struct ViewCache {
 }
 
 impl ViewCache {
-    /// Creates a cache with a capacity of `bytes`.
+    /// `bytes` is the capacity.
     pub fn new(bytes: usize) -> Self {
         let items = bytes / (16 << 10);
         // Use one shard, because the largest view would not fit in a fraction of the capacity.

@@ -66,7 +66,6 @@ pub(super) async fn change_members(
     Ok(response)
 }
 
-/// Transfers leadership to another voter.
 pub async fn transfer_leader(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     sync_roles(app, ctx).await?;
     let incoming = begin(app, ctx, body).await?;

@@ -77,7 +77,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     }
 }
 
-/// Responds with a key's value. The caller must already be authorized.
+/// The caller must already be authorized.
 fn read_value(
     app: &App,
     ctx: &RequestContext,
@@ -155,7 +155,6 @@ pub(super) fn value_response(
     Ok(reply::with_body(StatusCode::OK, content_type, body))
 }
 
-/// Value and metadata as JSON.
 fn json_document(version: &Version) -> Vec<u8> {
     let mut body = Vec::new();
     config::render(version, &mut body);

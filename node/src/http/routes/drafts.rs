@@ -125,7 +125,6 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     Ok(response)
 }
 
-/// Deletes a key's draft.
 pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let KeyTarget { namespace, key } = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected = negotiate::precondition(ctx.headers())?;

@@ -96,7 +96,6 @@ pub(super) fn layers(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Vec<
     access::layers(view.namespaces(), namespace)
 }
 
-/// Responds with the effective value of one key.
 async fn read_value(
     app: &App,
     ctx: &RequestContext,
@@ -142,7 +141,6 @@ async fn read_value(
     Ok(response)
 }
 
-/// The requested output format of a view.
 #[derive(Clone, Copy)]
 struct ViewFormat {
     representation: ViewRepresentation,

@@ -21,7 +21,6 @@ const LINEARIZABLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const OPENAPI_JSON: &str = include_str!("../../../api/openapi.json");
 
-/// The liveness probe, which succeeds whenever the process can respond.
 pub fn alive() -> Result<Response<Body>, Problem> {
     health_response(StatusCode::OK, "ok", None)
 }
@@ -65,7 +64,6 @@ fn health_response(status: StatusCode, word: &str, reason: Option<&str>) -> Resu
     Ok(response)
 }
 
-/// Returns the metrics in Prometheus format.
 pub fn metrics(app: &App) -> Result<Response<Body>, Problem> {
     match app.metrics.expose(app) {
         Ok(text) => {

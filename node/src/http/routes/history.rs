@@ -87,7 +87,6 @@ fn versions(
 /// One side of a comparison; `None` stands for version 0, before the key existed.
 type Side = Option<Version>;
 
-/// The result of loading the versions to compare.
 enum SidesLookup {
     /// The versions before and after.
     Sides(Box<(Side, Side)>),

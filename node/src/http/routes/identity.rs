@@ -16,7 +16,6 @@ use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, not_found};
 use crate::http::response::reply;
 
-/// Returns the current identity settings.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let read_point = write::authorize_read(app, ctx, Action::Govern, &NamespacePath::root()).await?;
     let cluster = app.reader.state().cluster().ok_or_else(not_found)?;

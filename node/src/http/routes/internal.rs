@@ -47,7 +47,6 @@ pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
     })
 }
 
-/// Bootstraps the cluster.
 pub async fn initialise(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: InitialiseRequest = body::read_request(ctx, body).await?;
@@ -84,7 +83,6 @@ pub async fn register_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> 
     propose(app, Command::RegisterStampKey(command), origin).await
 }
 
-/// Retires a stamp key before it expires.
 pub async fn retire_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: RetireStampKey = body::read_json(ctx, body).await?;
@@ -97,7 +95,6 @@ pub async fn stamp_keys(app: &App) -> Result<Response<Body>, Problem> {
     items_response(keys.map_err(|error| storage_problem(&error))?)
 }
 
-/// Changes the cluster-wide governance.
 pub async fn govern_cluster(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: GovernCluster = body::read_json(ctx, body).await?;
@@ -120,7 +117,6 @@ pub async fn cluster_status(app: &App) -> Result<Response<Body>, Problem> {
     })
 }
 
-/// Creates or updates a namespace.
 pub async fn declare_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: DeclareNamespace = body::read_json(ctx, body).await?;
@@ -144,14 +140,12 @@ pub async fn namespaces(app: &App, ctx: &RequestContext) -> Result<Response<Body
     items_response(found.collect::<Vec<_>>())
 }
 
-/// Releases a Kubernetes object's claim on a namespace.
 pub async fn release_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: ReleaseNamespace = body::read_json(ctx, body).await?;
     propose(app, Command::ReleaseNamespace(command), origin).await
 }
 
-/// Opens a publish request.
 pub async fn submit(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.origin()?;
     let command: SubmitRequest = body::read_json(ctx, body).await?;

@@ -75,7 +75,6 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     .await
 }
 
-/// Returns a namespace or one of its subresources.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     let actor = ctx.actor()?;
@@ -92,7 +91,6 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     Ok(response)
 }
 
-/// Creates the namespace named in the body.
 pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
     let CreateNamespaceBody { path, settings } = body::peek_request(ctx, &bytes)?;
@@ -212,7 +210,6 @@ async fn write_response(app: &App, result: AcceptedWrite, status: StatusCode) ->
     Ok(response)
 }
 
-/// Deletes an empty namespace.
 pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     if subresource != Subresource::Whole {

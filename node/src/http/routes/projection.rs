@@ -253,7 +253,6 @@ fn omitted_key(error: &RenderError) -> OmittedKey {
     }
 }
 
-/// Renders a JSON object with one line per key.
 fn json_object<'v>(values: impl Iterator<Item = Entry<'v>>) -> String {
     let lines: Vec<_> = values
         .map(|(key, value)| format!("  {}: {}", serde_json::Value::from(key.as_str()), value.to_json_text()))

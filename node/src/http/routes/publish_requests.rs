@@ -30,7 +30,6 @@ use crate::http::response::reply;
 
 const PREFIX: &str = "/api/v1/publish-requests/";
 
-/// Returns one request to a caller who may read its namespace.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let id = target::request_id(ctx.path().strip_prefix(PREFIX).unwrap_or(""))?;
     let (state, actor) = (app.reader.state(), ctx.actor()?);
@@ -146,7 +145,7 @@ fn may_read(view: &SnapshotView<'_>, caller: Option<&AuthenticatedCaller>, path:
     caller.is_some_and(|caller| is_allowed(view.namespaces(), caller, Action::ReadPublished, path))
 }
 
-/// Converts a request to its API form, without review details.
+/// Leaves out the review details.
 fn request_view(request: PublishRequest) -> Result<PublishRequestView, Problem> {
     let corrupt = || Problem::new(ProblemType::Internal, "the stored request cannot be shown");
     PublishRequestView::of(request).ok_or_else(corrupt)

@@ -22,7 +22,7 @@ use crate::http::response::{negotiate, reply};
 
 const PREFIX: &str = "/api/v1/schemas";
 
-/// Returns one revision of a schema, by default the latest.
+/// Defaults to the latest revision.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let revision = match ctx.parameter("revision").map(str::parse::<u64>) {
@@ -76,7 +76,6 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     Ok(response)
 }
 
-/// Sets the `ETag` to a revision number.
 pub fn set_revision_etag(response: &mut Response<Body>, revision: u64) {
     reply::set_etag(response, format!("\"{revision}\""));
 }

@@ -24,7 +24,6 @@ use crate::http::response::reply;
 use crate::http::{App, decrypt_version, run_blocking};
 use crate::secrets::Secrets;
 
-/// A namespace that supplies properties to the application.
 struct SourceNamespace {
     namespace: NamespacePath,
     profile: Option<String>,

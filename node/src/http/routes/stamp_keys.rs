@@ -17,7 +17,6 @@ use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::listing;
 
-/// Lists all stamp keys.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let read_point = write::authorize_read(app, ctx, Action::Govern, &NamespacePath::root()).await?;
     let keys = app.reader.state().read(|view| view.stamp_keys());

@@ -28,7 +28,6 @@ const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 /// Tells nginx and compatible proxies not to buffer the stream.
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 
-/// Opens an event stream for a namespace that the caller may read.
 pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     negotiate::require_accepted(ctx.headers(), EVENT_STREAM)?;

@@ -42,7 +42,6 @@ const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// A write request that passed the local authorization check, with its body read.
 #[derive(Clone)]
 pub struct IncomingWrite {
-    /// The caller's login and client address.
     pub actor: Actor,
     /// The size-limited body, converted to UTF-8 if it is text.
     pub bytes: Bytes,
@@ -60,7 +59,6 @@ impl IncomingWrite {
 
 /// A write's result once its errors and rejections have become HTTP problems.
 pub struct AcceptedWrite {
-    /// The change that the command made.
     pub outcome: Outcome,
     /// The log index of the command's entry.
     pub index: u64,
@@ -255,7 +253,6 @@ pub(super) async fn warnings(
     .await
 }
 
-/// Builds the response body for a direct write from its outcome.
 pub fn written_view(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView, Problem> {
     let KeyTarget { namespace, key } = target;
     let Outcome::EntryWritten {

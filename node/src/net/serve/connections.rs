@@ -110,7 +110,6 @@ struct Inner {
     is_over_limit: bool,
     /// Cancelled when the last watch has ended and no slot was free.
     evicted: CancellationToken,
-    /// Number of requests started.
     started: AtomicUsize,
     /// Number of requests whose responses have been sent.
     finished: AtomicUsize,
@@ -119,7 +118,6 @@ struct Inner {
 #[derive(Debug)]
 struct ConnectionSlot {
     share: Option<Share<IpAddr>>,
-    /// Number of active watches.
     watches: usize,
 }
 
@@ -166,7 +164,6 @@ impl Connection {
         self.0.peer.is_proxy && self.0.peer.address == address
     }
 
-    /// The connection limit of its port.
     pub fn limit(&self) -> Limit {
         Limit {
             value: self.0.pool.limits.total,
@@ -217,7 +214,6 @@ impl Drop for ParkGuard {
     }
 }
 
-/// Marks a request as in flight until it is dropped.
 #[derive(Debug)]
 pub(super) struct InFlightRequest(Connection);
 

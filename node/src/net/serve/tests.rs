@@ -11,7 +11,6 @@ use crate::auth::certificates::ClientCa;
 use crate::auth::certificates::tests::{Authority, authority};
 use crate::net::tls::PublicCertificate;
 
-/// A certificate with its key.
 struct ClientIdentity {
     certificate: CertificateDer<'static>,
     key: PrivateKeyDer<'static>,

@@ -14,7 +14,6 @@ const SHORT_TIMEOUT: Duration = Duration::from_millis(100);
 /// The client's flow control window: how much of a response it buffers without reading.
 const WINDOW: u32 = 1000;
 
-/// Serves `router` with short timeouts, and returns the client's end of the connection.
 fn connect(router: &Router) -> DuplexStream {
     let (near, far) = duplex(1 << 16);
     let address = std::net::Ipv4Addr::LOCALHOST.into();

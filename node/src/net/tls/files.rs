@@ -10,7 +10,6 @@ use x509_parser::prelude::{ASN1Time, FromDer as _, Validity, X509Certificate};
 
 use super::TlsError;
 
-/// The location of a node's certificate files.
 #[derive(Clone, Debug)]
 pub struct TlsDirectory {
     /// The directory with `ca.crt`, `NAME.crt` and `NAME.key`.
@@ -30,7 +29,6 @@ pub(super) struct TlsMaterial {
 }
 
 impl TlsMaterial {
-    /// Reads the CAs and this node's certificate and key.
     pub(super) fn read(dir: &TlsDirectory) -> Result<Self, TlsError> {
         let TlsDirectory { path, name } = dir;
         Ok(Self {
@@ -48,7 +46,7 @@ impl TlsMaterial {
         })
     }
 
-    /// Returns the leaf certificate's validity period, or `None` if it cannot be parsed.
+    /// `None` if the leaf certificate cannot be parsed.
     pub(super) fn validity(&self) -> Option<Range<Timestamp>> {
         let (_, leaf) = X509Certificate::from_der(self.chain.first()?).ok()?;
         let time = |time: ASN1Time| Timestamp::from_millis(time.timestamp().saturating_mul(1000));

@@ -27,11 +27,8 @@ pub struct NodeCertificate {
     dir: TlsDirectory,
     cluster_id: ClusterId,
     material: TlsMaterial,
-    /// For connections to peers.
     pub peer_client: Reloadable<ClientConfig>,
-    /// For the peer port.
     pub peer_server: Reloadable<ServerConfig>,
-    /// For the internal port, which the operator uses.
     pub internal_server: Reloadable<ServerConfig>,
 }
 
@@ -69,7 +66,6 @@ impl NodeCertificate {
     }
 }
 
-/// The server certificate of the public port.
 pub struct PublicCertificate {
     dir: PathBuf,
     client_ca: Arc<ClientCa>,
@@ -93,7 +89,6 @@ impl PublicCertificate {
         })
     }
 
-    /// Reloads changed files until `stop` is cancelled.
     pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
         let apply = move |material: &TlsMaterial| {
             self.server.store(public_server(material, Arc::clone(&self.client_ca))?);

@@ -23,7 +23,6 @@ const SETUP_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_WRITES_PER_FRAME: usize = 256;
 /// Limit on the total size of a frame's proposals.
 const MAX_BATCH_BYTES: usize = 1 << 20;
-/// Number of frames that may wait for the connection.
 const FRAME_QUEUE_LEN: usize = 16;
 
 /// Sends queued writes until `stop` is cancelled. Reopens a broken stream when there is something to send.

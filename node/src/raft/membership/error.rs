@@ -7,7 +7,6 @@ use tonic::{Code, Status};
 
 use crate::raft::wire::{MembershipResponse, MembershipState};
 
-/// Why a membership change failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MembershipError {
     /// The node is not the leader, and no other leader was found in time.
@@ -64,7 +63,6 @@ impl MembershipResponse {
     }
 }
 
-/// Converts an error from openraft.
 pub(super) fn from_raft_error(error: ClientWriteError<TypeConfig>) -> MembershipError {
     match error {
         ClientWriteError::ForwardToLeader(_)
@@ -91,7 +89,6 @@ impl From<MembershipError> for Status {
     }
 }
 
-/// Converts the gRPC status returned by the leader.
 pub(super) fn from_status(status: &Status) -> MembershipError {
     let detail = status.message().to_owned();
     match (status.code(), detail.parse()) {

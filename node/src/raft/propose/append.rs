@@ -21,7 +21,6 @@ use crate::validate::{ValidationError, Validator};
 
 pub(super) const MAX_BLOCKING_VALIDATIONS: usize = 2;
 
-/// Why a proposal is not ready to be appended.
 enum PrepareError {
     /// The write was rejected or failed; this is its result.
     Failed(WriteAttempt),

@@ -10,7 +10,6 @@ use tokio::time::timeout;
 
 use crate::raft::Raft;
 
-/// A write that is waiting for the next group.
 struct PendingWrite {
     proposal: EncodedProposal,
     responder: oneshot::Sender<WriteAttempt>,

@@ -10,7 +10,6 @@ use crate::auth::credential::Credential;
 
 /// What a follower sends to the leader for one write.
 pub(crate) struct ForwardedWrite {
-    /// The encoded proposal.
     pub(crate) proposal: Bytes,
     /// The caller's credential, which the leader authenticates again.
     pub(crate) credential: Credential,
@@ -19,7 +18,6 @@ pub(crate) struct ForwardedWrite {
 }
 
 impl ForwardItem {
-    /// Encodes `write`; `id` identifies it within its stream.
     pub(crate) fn new(id: u64, write: ForwardedWrite) -> Self {
         let ForwardedWrite {
             proposal,

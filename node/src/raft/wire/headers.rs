@@ -21,7 +21,6 @@ pub struct LocalPeer {
     pub node_id: NodeId,
 }
 
-/// Client interceptor that adds precomputed identity headers to each request to one peer.
 #[derive(Clone, Debug)]
 pub struct CallHeaders {
     cluster: MetadataValue<Ascii>,

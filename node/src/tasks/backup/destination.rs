@@ -26,9 +26,7 @@ const MAX_CONCURRENT_PARTS: usize = 2;
 /// A directory or bucket that stores backups. Cheap to clone.
 #[derive(Clone)]
 pub enum Destination {
-    /// A local directory.
     Folder(PathBuf),
-    /// A prefix in an object storage bucket.
     Bucket {
         store: Arc<dyn ObjectStore>,
         /// Object name prefix without leading or trailing `/`; may be empty.
@@ -46,7 +44,6 @@ impl fmt::Debug for Destination {
     }
 }
 
-/// An error parsing or accessing a backup destination.
 #[derive(Debug, thiserror::Error)]
 pub enum DestinationError {
     /// The URL, or the client configuration in the environment, is invalid.
@@ -55,7 +52,6 @@ pub enum DestinationError {
          az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX"
     )]
     Url { url: String, detail: String },
-    /// A file system operation failed.
     #[error("failed to {step} {}", path.display())]
     File {
         /// The failed operation, such as "read" or "sync".
@@ -64,7 +60,6 @@ pub enum DestinationError {
         #[source]
         source: io::Error,
     },
-    /// An object storage request failed.
     #[error("failed to {step} {place} in the bucket")]
     Bucket {
         /// The failed operation, such as "read" or "list".
@@ -160,7 +155,6 @@ impl Destination {
         }
     }
 
-    /// Streams the local file `from` to the destination and returns its size and checksums.
     pub(super) async fn put_file(&self, location: &str, from: &Path) -> Result<StoredFile, DestinationError> {
         let mut source = fs::File::open(from).await.map_err(file_error("open", from))?;
         let mut hasher = FileHasher::default();
@@ -207,7 +201,6 @@ impl Destination {
         })
     }
 
-    /// Reads a small file into memory. Returns `None` if it does not exist.
     pub(super) async fn get(&self, location: &str) -> Result<Option<Vec<u8>>, DestinationError> {
         match self {
             Self::Folder(dir) => {
@@ -287,7 +280,7 @@ impl Destination {
         Ok(names)
     }
 
-    /// Deletes a file. A missing file is not an error.
+    /// A missing file is not an error.
     pub(super) async fn delete(&self, location: &str) -> Result<(), DestinationError> {
         match self {
             Self::Folder(dir) => {
@@ -304,7 +297,6 @@ impl Destination {
         }
     }
 
-    /// Deletes a directory recursively.
     pub(super) async fn delete_dir(&self, location: &str) -> Result<(), DestinationError> {
         match self {
             Self::Folder(dir) => {
@@ -329,7 +321,6 @@ impl Destination {
     }
 }
 
-/// Uploads the parts after the first.
 async fn upload_remaining_parts(
     upload: &mut WriteMultipart,
     hasher: &mut FileHasher,
@@ -345,7 +336,6 @@ async fn upload_remaining_parts(
     Ok(())
 }
 
-/// Size and checksums of a stored file.
 pub(super) struct StoredFile {
     pub(super) bytes: u64,
     pub(super) crc32c: u32,
@@ -353,7 +343,6 @@ pub(super) struct StoredFile {
     pub(super) sha256: String,
 }
 
-/// Accumulates the size and checksums of a file as it is streamed.
 #[derive(Default)]
 struct FileHasher {
     bytes: u64,
@@ -362,7 +351,7 @@ struct FileHasher {
 }
 
 impl FileHasher {
-    /// Reads and hashes the next chunk. Only the last one is shorter than `CHUNK_BYTES`. Returns `None` at end of file.
+    /// Only the last chunk is shorter than `CHUNK_BYTES`. Returns `None` at end of file.
     async fn read_chunk(&mut self, source: &mut fs::File, path: &Path) -> Result<Option<Vec<u8>>, DestinationError> {
         let mut chunk = Vec::new();
         let limited = source.take(CHUNK_BYTES as u64).read_to_end(&mut chunk).await;
@@ -371,7 +360,7 @@ impl FileHasher {
         Ok((!chunk.is_empty()).then_some(chunk))
     }
 
-    /// Hashes `chunk`, yielding regularly because the same runtime threads serve requests.
+    /// Yields regularly, because the same runtime threads serve requests.
     async fn update(&mut self, chunk: &[u8]) {
         self.bytes += chunk.len() as u64;
         for part in chunk.chunks(HASH_STEP_BYTES) {
@@ -394,7 +383,7 @@ async fn create_parent_dir(path: &Path) -> Result<PathBuf, DestinationError> {
     Ok(parent)
 }
 
-/// Makes `output` durable. Tokio performs the last write in the background, and only `flush` reports its failure.
+/// Tokio performs the last write in the background, and only `flush` reports its failure.
 async fn flush_and_sync(mut output: fs::File, path: &Path) -> Result<(), DestinationError> {
     output.flush().await.map_err(file_error("write", path))?;
     output.sync_all().await.map_err(file_error("sync", path))

@@ -11,7 +11,6 @@ use super::manifest::{self, BackupManifest};
 use super::{LOG_FILE, SNAPSHOT_DIR};
 pub use crate::compat::tasks_backup_fetch::*;
 
-/// Selects the backup to restore.
 #[derive(Clone, Debug, Default)]
 pub struct BackupSelector {
     /// Required if the destination holds backups of several clusters.
@@ -30,12 +29,10 @@ impl BackupSelector {
     }
 }
 
-/// An error finding or downloading a backup.
 #[derive(Debug, thiserror::Error)]
 pub enum FetchError {
     #[error(transparent)]
     Destination(#[from] DestinationError),
-    /// No backup matches the selector.
     #[error("there is no such backup; there are: {there}")]
     NotFound {
         /// The available backups, formatted for the error message.
@@ -56,24 +53,18 @@ pub enum FetchError {
     )]
     Format {
         name: String,
-        /// The backup's format version.
         found: u32,
         /// Version of the binary that took the backup.
         version: String,
     },
-    /// A downloaded file does not match its checksum.
     #[error("the file {name} of the backup is damaged: its SHA-256 is {found}, not {expected}")]
     Damaged {
         name: String,
-        /// SHA-256 of the downloaded file.
         found: String,
-        /// SHA-256 recorded in the manifest.
         expected: String,
     },
-    /// The backup's snapshot cannot be loaded.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
-    /// The backup's log entries cannot be read.
     #[error(transparent)]
     Entries(#[from] BackupError),
 }
@@ -88,10 +79,6 @@ pub struct FetchedBackup {
 }
 
 impl FetchedBackup {
-    /// Iterates over the log entries after the snapshot.
-    ///
-    /// # Errors
-    /// Fails if the log file cannot be read.
     pub fn entries(
         &self,
     ) -> Result<impl Iterator<Item = Result<confman_store::types::Entry, BackupError>> + use<>, BackupError> {
@@ -141,10 +128,6 @@ pub async fn find(source: &Destination, selector: &BackupSelector) -> Result<Bac
     Ok(backup.clone())
 }
 
-/// Downloads `backup` into the new directory `to`.
-///
-/// # Errors
-/// Fails if a file is missing or corrupt.
 pub async fn fetch(source: &Destination, backup: BackupManifest, to: &Path) -> Result<FetchedBackup, FetchError> {
     for file in &backup.files {
         let found = source

@@ -32,22 +32,20 @@ pub struct BackupManifest {
     pub files: Vec<FileRecord>,
 }
 
-/// A file listed in a backup manifest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FileRecord {
     /// `/`-separated path relative to the backup's directory.
     pub name: String,
     pub bytes: u64,
-    /// Hex-encoded SHA-256 of the contents.
+    /// Hex-encoded.
     pub sha256: String,
 }
 
 impl BackupManifest {
-    /// The format version that this binary writes.
     pub const FORMAT: u32 = 1;
 
-    /// Returns the path of this backup's file `name`, relative to the destination.
+    /// Relative to the destination.
     pub(super) fn file_path(&self, name: &str) -> String {
         format!("{}/{}/{name}", self.cluster_id, self.name)
     }
@@ -64,7 +62,6 @@ impl BackupManifest {
         serde_json::to_vec_pretty(self).expect("a record of texts and numbers is JSON")
     }
 
-    /// Converts to the admin API's representation.
     pub(super) fn to_view(&self) -> BackupView {
         BackupView {
             name: self.name.clone(),
@@ -77,7 +74,7 @@ impl BackupManifest {
     }
 }
 
-/// Builds a backup name that sorts by time and ends with the last log index.
+/// The name sorts by time and ends with the last log index.
 pub(super) fn backup_name(taken_at: Timestamp, last_index: u64) -> String {
     let time: String = taken_at
         .to_string()

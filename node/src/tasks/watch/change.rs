@@ -25,7 +25,6 @@ pub struct Change {
     pub key: Option<ConfigKey>,
     /// The end-of-change-set event to send next, if this is the last value of a change set.
     pub end_of_set: Option<Bytes>,
-    /// The principal that made the change.
     actor: Principal,
     /// The version number that was published.
     version: Option<u64>,
@@ -67,12 +66,10 @@ impl Change {
         }
     }
 
-    /// Returns the serialized event without the value.
     pub fn frame(&self) -> Bytes {
         self.frame.clone()
     }
 
-    /// Returns the serialized event with an `actor` field.
     pub fn frame_with_actor(&self) -> Bytes {
         let head = self.frame.strip_suffix(FRAME_END).unwrap_or(&self.frame);
         let actor = serde_json::Value::from(self.actor.to_string()).to_string();
@@ -120,7 +117,6 @@ impl Change {
     }
 }
 
-/// Returns the position of `event` in the audit trail.
 pub(super) fn position(event: &AuditEvent) -> AuditPosition {
     AuditPosition {
         index: event.position.index,
@@ -128,7 +124,6 @@ pub(super) fn position(event: &AuditEvent) -> AuditPosition {
     }
 }
 
-/// A set of `ChangeKind`s.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ChangeKinds {
     pub values: bool,
@@ -152,7 +147,7 @@ impl ChangeKinds {
         ..Self::NONE
     };
 
-    /// Parses a list such as `values,workflow`. Returns `None` if any item is not a change kind.
+    /// Parses a list such as `values,workflow`.
     pub fn parse(text: &str) -> Option<Self> {
         let mut kinds = Self::NONE;
         for name in text.split(',') {
@@ -174,7 +169,6 @@ impl ChangeKinds {
     }
 }
 
-/// Selects changes by key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeySelector {
     /// Every key, and changes that concern no key.

@@ -24,11 +24,9 @@ const BUFFER_SIZES: BufferSizes = BufferSizes {
     recent: 4_096,
     per_scope: 32,
 };
-/// Maximum number of changes read and published per batch.
 const BATCH_SIZE: usize = 256;
-/// Maximum number of audit rows read by one catch-up scan for a lagging watcher.
 const MAX_SCAN_ROWS: usize = 256;
-/// Maximum number of changes returned by one scan, which bounds the memory that a stalled watcher holds.
+/// Bounds the memory that a stalled watcher holds.
 const MAX_SCAN_CHANGES: usize = 16;
 /// Shared by all lagging watchers, so that they cannot starve other requests of disk I/O.
 const MAX_CONCURRENT_SCANS: usize = 4;
@@ -49,7 +47,7 @@ struct Inner {
 
 /// The result of a catch-up scan of the store.
 pub(super) struct ScanResult {
-    /// The next matching changes, at most `MAX_SCAN_CHANGES`.
+    /// At most `MAX_SCAN_CHANGES`.
     pub(super) changes: VecDeque<Arc<Change>>,
     /// `changes` includes every match up to this position.
     pub(super) until: AuditPosition,
@@ -81,17 +79,16 @@ impl Feed {
         self.limits
     }
 
-    /// Reserves a watch for `principal`. Fails if the node's or the principal's limit is reached.
+    /// Fails if the node's or the principal's limit is reached.
     pub fn try_acquire_permit(&self, principal: &Principal) -> Result<WatchPermit, WatchLimitExceeded> {
         self.inner.permits.try_acquire(principal, self.limits)
     }
 
-    /// The number of open watches.
     pub fn watchers(&self) -> usize {
         self.inner.permits.in_use()
     }
 
-    /// Resolves a client's resume position to a start point. `None` starts at the current position.
+    /// `None` starts at the current position.
     pub async fn start(&self, requested: Option<AuditPosition>) -> Result<WatchStart, ReadError> {
         self.read_blocking(move |state| state.read(|view| WatchStart::find(view, requested)))
             .await
@@ -121,7 +118,6 @@ impl Feed {
         self.inner.table.lock().caught_up_position(scope, position)
     }
 
-    /// Reads the matching changes after position `after` from the store.
     pub(super) async fn scan(
         &self,
         scope: WatchScope,

@@ -23,7 +23,7 @@ pub(super) fn events(
     view.audit_below(namespace, range, |_| FilterAction::Keep)
 }
 
-/// Returns the last applied log index, or 0.
+/// 0 if nothing has been applied.
 pub(super) fn applied_index(view: &SnapshotView<'_>) -> u64 {
     view.applied().map_or(0, |position| position.index)
 }

@@ -9,7 +9,6 @@ use super::feed::Feed;
 use super::permits::WatchPermit;
 use super::table::WatchScope;
 
-/// A subscription to changes in a namespace and all its ancestors.
 pub struct Listener {
     feed: Feed,
     scopes: Vec<WatchScope>,

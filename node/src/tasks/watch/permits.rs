@@ -7,12 +7,9 @@ use confman_api::limits::{self, Limit};
 use confman_core::principal::Principal;
 use parking_lot::Mutex;
 
-/// The limit that prevented a new watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WatchLimitExceeded {
-    /// The node's total limit.
     Node,
-    /// The per-principal limit.
     Principal,
 }
 
@@ -33,7 +30,6 @@ impl Default for WatchLimits {
 }
 
 impl WatchLimits {
-    /// Returns the exceeded limit with its configured value, for the error response.
     pub fn limit_for(self, exceeded: WatchLimitExceeded) -> Limit {
         let (value, limit) = match exceeded {
             WatchLimitExceeded::Node => (self.total, limits::WATCHES),
@@ -53,7 +49,7 @@ struct WatchCounts {
 #[derive(Clone, Debug, Default)]
 pub(super) struct WatchPermits(Arc<Mutex<WatchCounts>>);
 
-/// Permission for one open watch, released on drop.
+/// Released on drop.
 #[derive(Debug)]
 pub struct WatchPermit {
     permits: WatchPermits,

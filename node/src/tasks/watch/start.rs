@@ -26,10 +26,8 @@ pub fn parse_position(text: &str) -> Option<AuditPosition> {
     }
 }
 
-/// The start point of a watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WatchStart {
-    /// Resumes after this position.
     After(AuditPosition),
     /// Sends a reset, since changes may have been missed, then continues after this log index.
     Reset(ResetReason, u64),
@@ -38,7 +36,6 @@ pub enum WatchStart {
 /// What the audit trail says about a requested position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct PositionInfo {
-    /// Last applied index.
     applied: u64,
     /// A change exists at exactly this position.
     exists: bool,
@@ -49,7 +46,7 @@ struct PositionInfo {
 }
 
 impl WatchStart {
-    /// Resolves a resume position against the audit trail. `None` starts at the current position.
+    /// `None` starts at the current position.
     pub fn find(view: &SnapshotView<'_>, requested: Option<AuditPosition>) -> Result<Self, ReadError> {
         let applied = history::applied_index(view);
         let Some(requested) = requested else {
@@ -97,7 +94,6 @@ impl WatchStart {
     }
 }
 
-/// Returns the position after all changes of log entry `index`.
 pub(super) fn end_of_entry(index: u64) -> AuditPosition {
     AuditPosition { index, seq: u32::MAX }
 }

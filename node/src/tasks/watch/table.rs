@@ -16,18 +16,15 @@ use super::change::Change;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WatchScope {
     pub namespace: NamespacePath,
-    /// Whether descendant namespaces are included.
     pub recursive: bool,
 }
 
 impl WatchScope {
-    /// Whether `namespace` is within this scope.
     pub fn covers(&self, namespace: &NamespacePath) -> bool {
         self.namespace == *namespace || self.recursive && namespace.is_below(&self.namespace)
     }
 }
 
-/// Capacity limits of a `SubscriptionTable`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct BufferSizes {
     /// Maximum number of buffered changes across all scopes.
@@ -36,7 +33,6 @@ pub(super) struct BufferSizes {
     pub(super) per_scope: usize,
 }
 
-/// The result of polling the table for a watcher's next change.
 #[derive(Debug)]
 pub(super) enum NextChange {
     Change(Arc<Change>),
@@ -44,7 +40,6 @@ pub(super) enum NextChange {
     Lagged,
     /// The watcher is up to date.
     Pending,
-    /// The feed has shut down.
     Closed(ClosedReason),
 }
 
@@ -59,7 +54,6 @@ struct WatcherGroup {
     complete_after: AuditPosition,
 }
 
-/// The subscribed scopes and the buffer of recent changes.
 #[derive(Debug)]
 pub(super) struct SubscriptionTable {
     sizes: BufferSizes,
@@ -71,7 +65,7 @@ pub(super) struct SubscriptionTable {
 }
 
 impl SubscriptionTable {
-    /// Creates an empty table. Changes up to `head` are available only from the store.
+    /// Changes up to `head` are available only from the store.
     pub(super) fn new(sizes: BufferSizes, head: AuditPosition) -> Self {
         Self {
             sizes,
@@ -82,12 +76,10 @@ impl SubscriptionTable {
         }
     }
 
-    /// The position up to which all changes have been published.
     pub(super) fn head(&self) -> AuditPosition {
         self.head
     }
 
-    /// Whether there are no watchers.
     pub(super) fn is_idle(&self) -> bool {
         self.groups.is_empty()
     }
@@ -96,7 +88,7 @@ impl SubscriptionTable {
         self.closed.is_some()
     }
 
-    /// Adds a watcher. The returned receiver signals when to call `next` again.
+    /// The returned receiver signals when to call `next` again.
     pub(super) fn subscribe(&mut self, scope: &WatchScope) -> watch::Receiver<()> {
         let head = self.head;
         let group = self.groups.entry(scope.clone()).or_insert_with(|| WatcherGroup {
@@ -197,7 +189,7 @@ impl SubscriptionTable {
         }
     }
 
-    /// Closes all watches. Returns the notifiers to signal.
+    /// Returns the notifiers to signal.
     pub(super) fn close(&mut self, reason: ClosedReason) -> Vec<watch::Sender<()>> {
         self.closed.get_or_insert(reason);
         self.groups.values().map(|group| group.notifier.clone()).collect()

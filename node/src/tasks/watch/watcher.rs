@@ -14,13 +14,11 @@ use super::feed::Feed;
 use super::permits::WatchPermit;
 use super::table::{NextChange, WatchScope};
 
-/// The result of `Watcher::next`.
 #[derive(Debug)]
 pub enum WatcherEvent {
     Change(Arc<Change>),
     /// Woken without a change to deliver. The watcher's permissions may have changed.
     Woken,
-    /// The watch has ended.
     Closed(ClosedReason),
 }
 
@@ -39,7 +37,6 @@ pub struct Watcher {
 }
 
 impl Feed {
-    /// Starts a watch that yields the changes after `position`.
     pub fn watch(&self, permit: WatchPermit, scope: WatchScope, filter: Filter, position: AuditPosition) -> Watcher {
         Watcher::new(self.clone(), permit, scope, filter, position)
     }
@@ -84,7 +81,7 @@ impl Watcher {
         }
     }
 
-    /// Waits for the next event. Cancel safe: dropping the future loses no change.
+    /// Cancel safe: dropping the future loses no change.
     pub async fn next(&mut self) -> WatcherEvent {
         loop {
             if let Some(change) = self.backlog.pop_front() {

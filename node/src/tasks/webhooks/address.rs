@@ -6,19 +6,17 @@ use std::net::{IpAddr, Ipv6Addr};
 
 use confman_core::webhook::{AddressClass, Network, classify};
 
-/// The addresses that webhooks may connect to.
 #[derive(Clone, Debug, Default)]
 pub struct AddressRules {
     /// Internal networks to allow, e.g. for receivers in the same Kubernetes cluster. Overrides `own`.
     pub allowed: Vec<Network>,
     /// Public ranges that belong to the cluster and are treated as internal, e.g. its machines' public addresses.
     pub own: Vec<Network>,
-    /// Allows loopback addresses. Set only in `dev` mode.
+    /// Set only in `dev` mode.
     pub allow_loopback: bool,
 }
 
 impl AddressRules {
-    /// Whether a webhook may connect to `address`.
     pub fn permit(&self, address: IpAddr) -> bool {
         let (address, reach) = classify(address);
         let is_in = |networks: &[Network]| networks.iter().any(|network| network.contains(address));

@@ -23,33 +23,27 @@ use crate::raft::read::Reader;
 /// Maximum number of a request's changed keys shown in a message.
 const MAX_CHANGE_LINES: usize = 10;
 
-/// An error reading the outbox or recording a result.
 #[derive(Debug, thiserror::Error)]
 pub enum OutboxError {
     #[error("the state cannot be read")]
     Read(#[from] ReadError),
-    /// The delivery's audit event does not exist.
     #[error("event {event_id} of a delivery is not in the audit trail")]
     NoEvent { event_id: String },
     #[error("the cluster is not initialised")]
     NoCluster,
-    /// Proposing the result failed.
     #[error("the result is not written")]
     Propose(#[from] ProposeError),
     /// Generating the retry jitter failed.
     #[error("there is no randomness")]
     Random(#[from] getrandom::Error),
-    /// The runtime is shutting down.
     #[error("the process is stopping")]
     Stopping,
 }
 
-/// A summary of the pending deliveries.
 #[derive(Default)]
 pub struct PendingDeliveries {
     /// The earliest delivery of each target. Only one is needed, since a target has one attempt in flight at a time.
     pub first: BTreeMap<Target, Delivery>,
-    /// Total number of pending deliveries.
     pub count: u64,
     /// Time of the latest audit event. Deliveries are scheduled by that clock, which may be ahead of this node's.
     pub latest: Timestamp,
@@ -70,7 +64,7 @@ impl PendingDeliveries {
         }
     }
 
-    /// Returns the deliveries due at `now`, most overdue first.
+    /// Most overdue first.
     pub fn due(self, now: Timestamp) -> Vec<Delivery> {
         let now = now.max(self.latest);
         let first = self.first.into_values();
@@ -104,7 +98,7 @@ impl Outbox {
         }
     }
 
-    /// Watches the applied log position, since any entry may add a delivery.
+    /// Any applied entry may add a delivery.
     pub fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
         self.state.watch_applied()
     }
@@ -126,17 +120,13 @@ impl Outbox {
         reading.await.map_err(|_| OutboxError::Stopping)?
     }
 
-    /// Returns the current configuration of the delivery's target, or `None` if it was removed.
+    /// The target's current configuration, or `None` if it was removed.
     pub fn target(&self, delivery: &Delivery) -> Option<WebhookTarget> {
         let namespace = self.state.namespace(&delivery.namespace)?;
         let mut targets = namespace.settings.webhooks.iter();
         targets.find(|target| target.name == delivery.target).cloned()
     }
 
-    /// Loads the details of the event that `delivery` announces.
-    ///
-    /// # Errors
-    /// Fails if the state cannot be read or lacks the event.
     pub fn facts(&self, delivery: &Delivery) -> Result<EventFacts, OutboxError> {
         let cluster = self.state.cluster().ok_or(OutboxError::NoCluster)?;
         let audit_event = self.event(&delivery.event_id)?;

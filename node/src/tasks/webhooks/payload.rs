@@ -20,9 +20,8 @@ const LINK_TEXT: &str = "Open the request";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventFacts {
     pub event: WebhookEvent,
-    /// ID of the corresponding audit event.
     pub event_id: String,
-    /// RFC 3339 timestamp.
+    /// RFC 3339.
     pub time: String,
     pub cluster_id: String,
     pub namespace: String,
@@ -34,7 +33,6 @@ pub struct EventFacts {
     pub request_id: Option<String>,
     /// The request's state after the event.
     pub state: Option<String>,
-    /// The principal that caused the event.
     pub actor: String,
     /// The request's digest, which reviewers approve, or the value's digest if there was no request.
     pub digest: Option<String>,
@@ -45,7 +43,6 @@ pub struct EventFacts {
 }
 
 impl EventFacts {
-    /// Extracts the details of `audit_event`, to be announced as `event`.
     pub fn of(event: WebhookEvent, audit_event: &AuditEvent, cluster_id: &ClusterId) -> Self {
         let workflow = audit_event.workflow.as_ref();
         let keys = workflow.and_then(|workflow| workflow.set_size);

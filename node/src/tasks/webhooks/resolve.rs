@@ -12,11 +12,9 @@ use tokio::sync::Semaphore;
 /// Bounded because a lookup that hangs in the system resolver occupies a thread regardless of any timeout.
 const MAX_CONCURRENT_LOOKUPS: usize = 16;
 
-/// Resolves host names to IP addresses.
 #[derive(Clone)]
 pub enum DnsResolver {
     System(SystemResolver),
-    /// A static table, for tests.
     Fixed(BTreeMap<String, Vec<IpAddr>>),
 }
 
@@ -33,7 +31,7 @@ impl DnsResolver {
         })
     }
 
-    /// Resolves `host`. An unknown name yields an error or an empty list.
+    /// An unknown name yields an error or an empty list.
     pub async fn addresses(&self, host: WebhookHost<'_>) -> io::Result<Vec<IpAddr>> {
         match (host, self) {
             (WebhookHost::Address(address), _) => Ok(vec![address]),

@@ -11,17 +11,14 @@ use confman_core::ids::NamespacePath;
 use confman_core::webhook::{Delivery, TargetName};
 
 pub const MAX_CONCURRENT_ATTEMPTS: usize = 64;
-/// Maximum number of concurrent attempts for the targets of one namespace.
 pub const MAX_PER_NAMESPACE: usize = 8;
 /// Backoff after the first failure; doubles with each consecutive one. A success that takes at least this long is
 /// followed by a backoff of the same duration.
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_mins(5);
 
-/// Identifies a webhook target by namespace and name.
 pub type Target = (NamespacePath, TargetName);
 
-/// Tracks the targets that have an attempt in flight or are backing off.
 #[derive(Debug, Default)]
 pub struct DeliveryScheduler {
     /// Start time of each attempt in flight.

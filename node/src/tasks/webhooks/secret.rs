@@ -39,10 +39,9 @@ pub enum WebhookSecretError {
     Read(#[from] std::io::Error),
     #[error("the file has more than {MAX_FILE_BYTES} bytes")]
     TooLong,
-    /// A line is malformed.
     #[error("line {line}: {detail}")]
     Line {
-        /// 1-based line number.
+        /// 1-based.
         line: usize,
         detail: &'static str,
     },
@@ -96,10 +95,6 @@ impl WebhookSecrets {
         }
     }
 
-    /// Parses the contents of a secret file.
-    ///
-    /// # Errors
-    /// Fails on a malformed line, or if there is no `namespace:` or `only:` line.
     pub fn parse(text: &str) -> Result<Self, WebhookSecretError> {
         let (mut namespace, mut keys, mut token, mut roots) = (None, Vec::new(), None, RootCertStore::empty());
         for (index, line) in text.lines().map(str::trim).enumerate() {

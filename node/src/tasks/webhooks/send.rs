@@ -28,7 +28,6 @@ pub use crate::compat::tasks_webhooks_send::*;
 use crate::egress::EgressProxy;
 use crate::net::tls::TlsError;
 
-/// Timeout for a whole attempt.
 pub const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Timeout for the DNS lookup, and separately for connecting.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -47,19 +46,16 @@ const WEBHOOK_SIGNATURE: HeaderName = HeaderName::from_static("webhook-signature
 /// An outgoing webhook request. Does not implement `Debug`, since it may contain a token.
 pub struct Message<'a> {
     pub url: &'a WebhookUrl,
-    /// Custom headers configured on the target.
     pub headers: &'a WebhookHeaders,
     /// Replaces `{secret}` in the URL and headers.
     pub token: Option<&'a str>,
     /// CAs to trust for this receiver instead of the default roots.
     pub roots: Option<&'a RootCertStore>,
-    /// The delivery ID, which is the same for every attempt.
+    /// The delivery ID; the same for every attempt.
     pub id: &'a str,
-    /// The current Unix time in seconds.
     pub timestamp_s: i64,
-    /// The `webhook-signature` header, which is omitted if empty.
+    /// The `webhook-signature` header; omitted if empty.
     pub signature: String,
-    /// The JSON payload.
     pub body: Vec<u8>,
 }
 
@@ -73,10 +69,8 @@ pub struct Sender {
     proxy: Option<EgressProxy>,
 }
 
-/// How to connect to a receiver.
 #[derive(Debug)]
 enum Route<'a> {
-    /// Directly, to one of these addresses.
     Direct(Vec<IpAddr>),
     /// Through a proxy tunnel, to one of these `host:port` targets.
     Tunnel(&'a EgressProxy, Vec<String>),
@@ -85,10 +79,6 @@ enum Route<'a> {
 type Stream = TokioIo<Either<TcpStream, tokio_rustls::client::TlsStream<TcpStream>>>;
 
 impl Sender {
-    /// Creates a sender that connects only to addresses allowed by `rules` and verifies receivers against `roots`.
-    ///
-    /// # Errors
-    /// Fails if rustls rejects the TLS configuration.
     pub fn new(resolver: DnsResolver, rules: AddressRules, roots: RootCertStore) -> Result<Self, TlsError> {
         Ok(Self {
             resolver,
@@ -105,7 +95,6 @@ impl Sender {
         Self { proxy, ..self }
     }
 
-    /// Overrides the default `ATTEMPT_TIMEOUT`.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
@@ -212,7 +201,6 @@ impl Sender {
     }
 }
 
-/// Builds a TLS client configuration that trusts `roots`.
 fn tls_config(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut tls = ClientConfig::builder_with_provider(provider)
@@ -223,7 +211,7 @@ fn tls_config(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
     Ok(Arc::new(tls))
 }
 
-/// Connects to the first address that accepts. All addresses share one `CONNECT_TIMEOUT`.
+/// All addresses share one `CONNECT_TIMEOUT`.
 async fn connect_any(addresses: &[IpAddr], port: u16) -> Result<TcpStream, FailureCause> {
     let candidates = &addresses[..addresses.len().min(MAX_ADDRESSES)];
     let per_address_timeout = CONNECT_TIMEOUT / u32::try_from(candidates.len().max(1)).unwrap_or(1);
@@ -243,7 +231,7 @@ async fn connect_any(addresses: &[IpAddr], port: u16) -> Result<TcpStream, Failu
     Err(cause)
 }
 
-/// Opens a tunnel to the first target that the proxy can reach, allowing `CONNECT_TIMEOUT` for each.
+/// Tries `targets` in order, allowing `CONNECT_TIMEOUT` for each.
 async fn tunnel_any(proxy: &EgressProxy, targets: &[String]) -> Result<TcpStream, FailureCause> {
     let mut cause = FailureCause::ConnectFailed;
     for target in targets {

@@ -55,7 +55,7 @@ impl HttpMetrics {
 }
 
 impl super::Metrics {
-    /// Records a completed request. `route` is a route pattern, never a concrete path.
+    /// `route` is a route pattern, never a concrete path.
     pub fn request(&self, method: &'static str, route: &'static str, status: u16, elapsed: Duration) {
         self.inner.http.requests.inc([method, route, status_class(status)]);
         self.inner.http.duration.observe([method, route], elapsed);

@@ -153,7 +153,6 @@ fn state_name(state: ServerState) -> &'static str {
 }
 
 impl super::Metrics {
-    /// Counts leader changes until `stop` is cancelled.
     pub(crate) async fn watch_leader(self, raft: Raft, stop: CancellationToken) {
         let mut metrics = raft.server_metrics();
         let mut last_leader = None;

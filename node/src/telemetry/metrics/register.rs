@@ -10,49 +10,42 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
-/// Prefix of every metric name.
 const PREFIX: &str = "confman";
-/// Upper bucket bounds of every latency histogram, in seconds.
+/// Upper bounds, in seconds.
 const LATENCY_BUCKETS: [f64; 16] = [
     0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0,
 ];
 
 pub(crate) type IntGauge = Gauge<i64, AtomicI64>;
-/// A gauge that holds a duration in seconds.
 pub(crate) type DurationGauge = Gauge<f64, AtomicU64>;
 type Labels<const N: usize> = [(&'static str, &'static str); N];
 
-/// The description of one metric in the generated reference page.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MetricDescription {
     /// The name as Prometheus shows it, without a histogram's `_bucket`, `_sum` or `_count` suffix.
     pub name: String,
-    /// The metric type: `counter`, `gauge`, `histogram` or `info`.
+    /// `counter`, `gauge`, `histogram` or `info`.
     pub kind: &'static str,
     pub labels: Vec<&'static str>,
     /// The help text.
     pub about: &'static str,
 }
 
-/// Builds the registry together with the metric descriptions.
 pub(crate) struct RegistryBuilder {
     pub(crate) registry: Registry,
     pub(crate) rows: Vec<MetricDescription>,
 }
 
-/// A family of counters with `N` labels.
 pub(crate) struct CounterVec<const N: usize> {
     names: [&'static str; N],
     family: Family<Labels<N>, Counter>,
 }
 
-/// A family of integer gauges with `N` labels.
 pub(crate) struct GaugeVec<const N: usize> {
     names: [&'static str; N],
     family: Family<Labels<N>, IntGauge>,
 }
 
-/// A family of latency histograms with `N` labels.
 pub(crate) struct HistogramVec<const N: usize> {
     names: [&'static str; N],
     family: Family<Labels<N>, Histogram>,
@@ -68,7 +61,7 @@ impl<const N: usize> CounterVec<N> {
         drop(self.family.get_or_create(&labels(&self.names, values)));
     }
 
-    /// Increments the series. `values` must be in the order of the label names.
+    /// `values` must be in the order of the label names.
     pub(crate) fn inc(&self, values: [&'static str; N]) {
         self.family.get_or_create(&labels(&self.names, values)).inc();
     }
@@ -87,12 +80,12 @@ impl<const N: usize> HistogramVec<N> {
     }
 }
 
-/// Sets an integer gauge, saturating at `i64::MAX`.
+/// Saturates at `i64::MAX`.
 pub(crate) fn set(gauge: &IntGauge, value: u64) {
     gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
 }
 
-/// Sets a duration gauge. `None` becomes NaN, which no alert threshold matches.
+/// `None` becomes NaN, which no alert threshold matches.
 pub(crate) fn set_age(gauge: &DurationGauge, age: Option<std::time::Duration>) {
     gauge.set(age.map_or(f64::NAN, |age| age.as_secs_f64()));
 }
@@ -154,7 +147,6 @@ impl RegistryBuilder {
         counter
     }
 
-    /// Registers the gauge `confman_NAME`.
     pub(crate) fn gauge(&mut self, name: &str, help: &'static str) -> IntGauge {
         self.describe(name, "gauge", &[], help);
         let gauge = IntGauge::default();
@@ -162,7 +154,6 @@ impl RegistryBuilder {
         gauge
     }
 
-    /// Registers the gauge family `confman_NAME{…}`.
     pub(crate) fn gauge_vec<const N: usize>(
         &mut self,
         name: &str,

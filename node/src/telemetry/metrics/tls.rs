@@ -44,7 +44,6 @@ impl TlsMetrics {
 }
 
 impl super::Metrics {
-    /// Records the validity period of the certificate served on `port`.
     pub(crate) fn set_certificate_validity(&self, port: &'static str, validity: &Range<Timestamp>) {
         let seconds = |at: Timestamp| u64::try_from(at.as_millis() / 1000).unwrap_or(0);
         self.inner.tls.not_before.set([port], seconds(validity.start));

@@ -38,18 +38,15 @@ impl WebhookMetrics {
 }
 
 impl super::Metrics {
-    /// Counts one webhook delivery attempt.
     pub fn webhook_attempt(&self, result: DeliveryResult) {
         self.inner.webhooks.attempts.inc([result_label(result)]);
     }
 
-    /// Sets the number of pending deliveries and of failing targets.
     pub fn webhook_outbox(&self, pending: u64, failing: usize) {
         set(&self.inner.webhooks.pending_deliveries, pending);
         set(&self.inner.webhooks.failing_targets, failing as u64);
     }
 
-    /// Sets the number of live values that are overdue for rotation.
     pub fn rotation_due(&self, keys: usize) {
         set(&self.inner.webhooks.rotation_due, keys as u64);
     }

@@ -13,7 +13,6 @@ use prometheus_client::metrics::histogram::Histogram;
 
 use super::register::{CounterVec, HistogramVec, IntGauge, RegistryBuilder, set};
 
-/// Maximum length of a variant name used as a label value.
 const MAX_LABEL_BYTES: usize = 64;
 const NO_LEADER: &str = "no-leader";
 const OVERLOADED: &str = "overloaded";
@@ -120,12 +119,10 @@ impl super::Metrics {
         label
     }
 
-    /// Records the latency of a write forwarded to the leader.
     pub(crate) fn record_forward(&self, elapsed: Duration) {
         self.inner.writes.forward.observe(elapsed.as_secs_f64());
     }
 
-    /// Records the commit latency of an entry that this leader proposed.
     pub(crate) fn record_commit(&self, elapsed: Duration) {
         self.inner.writes.commit.observe(elapsed.as_secs_f64());
     }
@@ -135,7 +132,6 @@ impl super::Metrics {
         self.inner.writes.apply.observe([command], elapsed);
     }
 
-    /// Records the time taken to apply and write a batch of commands.
     pub(crate) fn record_apply_batch(&self, elapsed: Duration) {
         self.inner.writes.batch.observe(elapsed.as_secs_f64());
     }
@@ -146,7 +142,6 @@ impl super::Metrics {
     }
 }
 
-/// Returns the name used for `command` in metrics and logs.
 pub fn command_name(command: &Command) -> &'static str {
     command.into()
 }

@@ -71,7 +71,6 @@ fn display_name(view: &ViewEffect, effect: &Effect, may_read: MayRead<'_>) -> St
 }
 
 impl Validator {
-    /// Returns the advisory warnings for `request`, given its `edit` and the resulting `effect`.
     pub(super) fn advisory_warnings(
         &self,
         state: &SnapshotView<'_>,

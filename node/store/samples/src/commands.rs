@@ -164,7 +164,6 @@ fn submit_request() -> SubmitRequest {
     }
 }
 
-/// Samples of the key and publish request commands that are submitted over HTTP.
 fn key_commands() -> Vec<(&'static str, Command)> {
     let (namespace, config_key) = (path("/teams/payments"), key("MAX_RETRIES"));
     let expected = Precondition::Digest(digest(4));
@@ -243,7 +242,6 @@ fn key_commands() -> Vec<(&'static str, Command)> {
     ]
 }
 
-/// Samples of the commands that manage namespaces, schemas, identity and credentials.
 fn governance_commands() -> Vec<(&'static str, Command)> {
     let (namespace, config_key) = (path("/teams/payments"), key("MAX_RETRIES"));
     vec![

@@ -230,7 +230,6 @@ fn terms() -> Terms {
     }
 }
 
-/// A scheduled request that was undone.
 pub fn undone_request() -> PublishRequest {
     PublishRequest {
         subject: Subject::Key(RequestSpec {
@@ -249,7 +248,6 @@ pub fn undone_request() -> PublishRequest {
     }
 }
 
-/// The audit event that records the undo of [`undone_request`].
 pub fn undo_event() -> AuditEvent {
     let event = audit_event("/teams/payments", 30, 0);
     AuditEvent {
@@ -559,7 +557,6 @@ pub fn idempotency() -> IdempotencyRecord {
     }
 }
 
-/// A governance change that is pending review, with an optional stamp time and list of loosenings.
 pub fn governance_request(stamped_at: Option<Timestamp>, loosened: Vec<Loosening>) -> PublishRequest {
     PublishRequest {
         object: None,

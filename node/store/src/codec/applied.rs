@@ -14,9 +14,8 @@ use crate::replica_hash::ReplicaHash;
 /// The state machine's progress, written atomically with the changes of the entries that it covers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AppliedRow {
-    /// The last applied entry, or `None` for an empty state.
+    /// `None` for an empty state.
     pub last_applied: Option<LogId>,
-    /// Membership as of that entry.
     pub membership: StoredMembership,
     /// The hash that detects divergence from other replicas.
     pub replica_hash: ReplicaHash,

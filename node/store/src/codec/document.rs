@@ -17,13 +17,12 @@ impl DocumentBody {
         }
     }
 
-    /// Deserializes the JSON. `field` names the field in errors.
+    /// `field` names the field in errors.
     pub(super) fn read<T: DeserializeOwned>(&self, field: &'static str) -> Result<T, CodecError> {
         super::field::map_field_error(serde_json::from_str(&self.json), field)
     }
 }
 
-/// Deserializes an optional JSON field.
 pub(super) fn read_optional<T: DeserializeOwned>(
     body: Option<&DocumentBody>,
     field: &'static str,

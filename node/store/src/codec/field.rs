@@ -6,7 +6,6 @@ use confman_core::ids::{ClusterId, ConfigKey, IdError, LogPosition, NamespacePat
 use super::CodecError;
 use super::proto::PositionBody;
 
-/// Unwraps a required field, or fails with an error that names it.
 pub(super) fn required<T>(value: Option<T>, field: &'static str) -> Result<T, CodecError> {
     value.ok_or_else(|| CodecError::Field {
         field,
@@ -14,7 +13,6 @@ pub(super) fn required<T>(value: Option<T>, field: &'static str) -> Result<T, Co
     })
 }
 
-/// Converts the error of `result` into one that names `field`.
 pub(super) fn map_field_error<T, E: std::fmt::Display>(
     result: Result<T, E>,
     field: &'static str,
@@ -25,12 +23,10 @@ pub(super) fn map_field_error<T, E: std::fmt::Display>(
     })
 }
 
-/// Converts an optional message field.
 pub(super) fn optional<M, T: TryFrom<M, Error = CodecError>>(value: Option<M>) -> Result<Option<T>, CodecError> {
     value.map(T::try_from).transpose()
 }
 
-/// Converts a repeated message field.
 pub(super) fn repeated<M, T: TryFrom<M, Error = CodecError>, C: FromIterator<T>>(
     values: Vec<M>,
 ) -> Result<C, CodecError> {
@@ -61,7 +57,7 @@ pub(super) fn optional_id<T: TextId>(text: Option<&str>, field: &'static str) ->
     text.map(|text| id(text, field)).transpose()
 }
 
-/// Parses a digest, which must be exactly 32 bytes.
+/// A digest must be exactly 32 bytes.
 pub(super) fn digest(bytes: &[u8], field: &'static str) -> Result<Digest, CodecError> {
     let bytes = <[u8; 32]>::try_from(bytes).map_err(|_| CodecError::Field {
         field,
@@ -78,12 +74,11 @@ pub(super) fn digest_bytes(digest: Digest) -> Vec<u8> {
     digest.as_bytes().to_vec()
 }
 
-/// Converts milliseconds since the Unix epoch.
 pub(super) fn time(millis: i64) -> Timestamp {
     Timestamp::from_millis(millis)
 }
 
-/// Narrows a `u8` field, which protobuf carries as `u32`.
+/// Protobuf carries a `u8` as `u32`.
 pub(super) fn narrow_u8(value: u32, field: &'static str) -> Result<u8, CodecError> {
     map_field_error(u8::try_from(value), field)
 }

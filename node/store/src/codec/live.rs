@@ -95,14 +95,12 @@ impl Record for VersionHead {
 /// A [`LiveRow`] decoded without its value: only the version number, digest and position that the rules need.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LiveRowHead {
-    /// The metadata of a small version.
     Inline(VersionHead),
     /// The number of a large version, which is stored only in the history.
     Stored(u64),
 }
 
 impl LiveRowHead {
-    /// Number of the live version.
     pub fn number(&self) -> u64 {
         match self {
             Self::Inline(head) => head.number,

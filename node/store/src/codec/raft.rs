@@ -182,9 +182,7 @@ impl Record for Entry {
 pub struct FloorRecord {
     /// Incremented on each write. Of the file's two slots, the one with the higher sequence is current.
     pub sequence: u64,
-    /// Last acknowledged entry.
     pub last: Option<LogId>,
-    /// The last saved vote.
     pub vote: Option<Vote>,
 }
 

@@ -36,7 +36,7 @@ impl CacheEpoch {
 }
 
 impl LiveValueCache {
-    /// Returns the cached version for a row key. On a miss, returns the epoch to pass to `insert`.
+    /// On a miss, returns the epoch to pass to `insert`.
     pub(crate) fn get(&self, key: &[u8]) -> Result<Arc<Version>, CacheEpoch> {
         let inner = self.0.read();
         inner.versions.get(key).cloned().ok_or(CacheEpoch(inner.epoch))

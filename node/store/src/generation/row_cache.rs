@@ -23,7 +23,7 @@ impl RowCache {
         self.rows.get(key).map(Option::as_deref)
     }
 
-    /// Caches `row` for `key`. A row that is too large evicts the old one instead.
+    /// A row that is too large evicts the old one instead of being cached.
     pub(super) fn set(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
         let size = |row: &Option<Vec<u8>>| row.as_ref().map_or(0, Vec::len);
         let key_bytes = ROW_OVERHEAD_BYTES + key.len();

@@ -14,7 +14,6 @@ use crate::model::{Entry, LogId, Vote};
 use crate::options::{Options, common_db_options};
 use crate::record_headers::{self, DamagedHeader};
 
-/// An error while opening or reading the log database.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
     /// RocksDB failed to open the database: a file is corrupt, missing or inaccessible.
@@ -26,12 +25,10 @@ pub enum LogError {
     /// A file has a corrupt record header, on which RocksDB would hang.
     #[error(transparent)]
     Header(#[from] DamagedHeader),
-    /// A RocksDB read or write failed.
     #[error(
         "failed to access the log; if it is damaged, empty the data directory, so that this node joins as a new member"
     )]
     Access(#[source] rocksdb::Error),
-    /// A record cannot be decoded.
     #[error("failed to decode {row} of the log")]
     Decode {
         /// A description of the row, such as `entry 7`.
@@ -39,13 +36,11 @@ pub enum LogError {
         #[source]
         source: CodecError,
     },
-    /// The database has a format that this binary does not support.
     #[error(
         "the log has format {found}, this binary supports format {}; run the Confman version that wrote it",
         keys::FORMAT
     )]
     Format { found: u32 },
-    /// The log has a gap.
     #[error(
         "entry {index} of the log is missing; empty the data directory of this node, so that it joins as a new member"
     )]
@@ -95,7 +90,7 @@ fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 2] {
     ]
 }
 
-/// Opens or creates the database in `dir`. Also returns its options, which hold RocksDB's statistics.
+/// Also returns the options, which hold RocksDB's statistics.
 pub(super) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<(DB, rocksdb::Options), LogError> {
     record_headers::check(dir)?;
     let options = options(settings);
@@ -132,7 +127,6 @@ pub(super) fn meta_family(database: &DB) -> &ColumnFamily {
     database.cf_handle(keys::META).expect("opened with this family")
 }
 
-/// Reads the vote, the commit index and the bounds of the log.
 pub(super) fn recover(database: &DB) -> Result<RecoveredLog, LogError> {
     let purged: Option<LogId> = meta_row(database, keys::PURGED)?;
     let mut entries = database.raw_iterator_cf(log_family(database));

@@ -59,7 +59,6 @@ impl DurabilityFloor {
     }
 }
 
-/// The open `floor` file and its current value.
 #[derive(Debug)]
 pub(crate) struct FloorFile {
     file: File,
@@ -105,7 +104,6 @@ impl FloorFile {
         })
     }
 
-    /// Returns the floor as last written.
     pub(crate) fn get(&self) -> DurabilityFloor {
         self.floor
     }

@@ -25,7 +25,6 @@ use crate::{codec, crash_point, keys};
 /// After this much idle time the commit index is synced on its own. A busy log writes it along with its appends.
 const COMMIT_INDEX_SAVE_DELAY: Duration = Duration::from_millis(250);
 
-/// A request on the flusher's queue.
 pub(super) enum LogWrite {
     Append {
         entries: Vec<Entry>,
@@ -90,7 +89,6 @@ impl WriteGroup {
     }
 }
 
-/// The state of the flusher thread.
 pub(super) struct Flusher {
     pub(super) database: Arc<DB>,
     pub(super) queue: Receiver<LogWrite>,
@@ -102,7 +100,6 @@ pub(super) struct Flusher {
     pub(super) batch_bytes: usize,
     /// The last entry and the vote that are synced in the log database.
     pub(super) durable: DurabilityFloor,
-    /// The commit index that was last written to disk.
     pub(super) saved_committed: Option<LogId>,
     /// When the floor must be raised to `durable`; `None` if it is up to date.
     pub(super) floor_deadline: Option<Instant>,

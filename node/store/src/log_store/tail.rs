@@ -34,7 +34,6 @@ pub(super) struct TailCache {
     counters: Arc<Counters>,
 }
 
-/// Returns the approximate memory of `entry`, in bytes.
 pub(super) fn entry_bytes(entry: &Entry) -> usize {
     ENTRY_OVERHEAD_BYTES
         + match &entry.payload {
@@ -44,7 +43,6 @@ pub(super) fn entry_bytes(entry: &Entry) -> usize {
         }
 }
 
-/// The result of looking up a log index in the cache.
 pub(super) enum Lookup {
     /// The cached entries, starting at the requested index.
     Cached(Vec<Entry>),
@@ -52,7 +50,6 @@ pub(super) enum Lookup {
     OnDiskUntil(u64),
     /// The entry has been purged; the log begins at the given index.
     BeginsAt(u64),
-    /// The requested index is past the end of the log.
     End,
 }
 
@@ -100,7 +97,6 @@ impl TailCache {
         self.evict();
     }
 
-    /// Removes every entry after `last`.
     pub(super) fn truncate_after(&mut self, last: Option<LogId>) {
         let keep = last.map_or(0, |last| last.index + 1);
         while self

@@ -18,7 +18,6 @@ use crate::Store;
 use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig, Vote};
 use crate::test_store::{child_dir, log_id, open, run_crashing_child};
 
-/// One step of the test script.
 #[derive(Clone, Copy, Debug)]
 enum LogOp {
     /// Appends entries: first index, last index, term.
@@ -102,7 +101,7 @@ impl LogContents {
     }
 }
 
-/// Appends the entries `first..=last` in `term`. The returned receiver completes once they are durable.
+/// The returned receiver completes once the entries are durable.
 async fn append(store: &mut Store, first: u64, last: u64, term: u64) -> OneshotReceiverOf<TypeConfig, io::Result<()>> {
     let entries: Vec<Entry> = (first..=last).map(|index| Entry::new_blank(id(term, index))).collect();
     let (flushed, done) = TypeConfig::oneshot();

@@ -18,7 +18,6 @@ use crate::snapshot_dir::{FILES, Snapshot, SnapshotDir, SnapshotError, dir_name,
 use crate::state::SharedState;
 use crate::{crash_point, durable};
 
-/// Builds one snapshot for openraft.
 pub struct SnapshotBuilder {
     shared: Arc<SharedState>,
 }

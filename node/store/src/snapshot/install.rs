@@ -113,7 +113,6 @@ fn set_current_generation(state_dir: &Path, number: u64) -> Result<(), SnapshotE
         .map_err(SnapshotError::file("write CURRENT in", state_dir))
 }
 
-/// Reads the number of the live generation from `CURRENT`.
 fn current_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
     let path = state_dir.join(CURRENT);
     let content = fs::read_to_string(&path).map_err(SnapshotError::file("read", &path))?;

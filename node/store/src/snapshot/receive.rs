@@ -96,7 +96,7 @@ impl SnapshotInbox {
     }
 }
 
-/// Two files are considered equal if their name, length and checksum match.
+/// Files with the same name, length and checksum are considered equal.
 fn file_identity(file: &SnapshotFile) -> (&str, u64, u32) {
     (&file.name, file.length, file.crc32c)
 }

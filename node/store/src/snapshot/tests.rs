@@ -210,7 +210,6 @@ async fn corrupt_or_out_of_order_transfer_is_rejected() {
     assert_eq!(list_names(&follower_dir.path().join("snapshots")), ["incoming-2"]);
 }
 
-/// Counts the SST files among the given file indexes.
 fn count_sst_files(snapshot: &SnapshotDir, numbers: &[u32]) -> usize {
     let files = &snapshot.manifest().files;
     let names = numbers.iter().map(|number| &files[*number as usize].name);
@@ -339,7 +338,6 @@ async fn snapshot_with_mismatched_metadata_is_rejected() {
     );
 }
 
-/// The crash points of building a snapshot.
 const BUILD_CRASH_POINTS: [&str; 4] = [
     "build-after-checkpoint",
     "snapshot-before-manifest",

@@ -25,11 +25,11 @@ use crate::view::rows::{Rows, View, descendants};
 /// The visible state with the current batch's changes layered on top.
 pub(crate) struct Overlay {
     base: Arc<VisibleState>,
-    /// The staged rows. Sorted by key, because RocksDB inserts them fastest in order.
+    /// Sorted by key, because RocksDB inserts rows fastest in order.
     rows: RowChanges,
     /// Total size of all staged writes, including overwritten ones.
     bytes: usize,
-    /// The changed namespaces. `None` is a deletion.
+    /// `None` is a deletion.
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
     cluster: Option<Arc<ClusterRecord>>,
     changes_api_keys: bool,
@@ -100,7 +100,6 @@ impl Rows for Overlay {
 }
 
 impl View<Overlay> {
-    /// Starts an empty batch on top of `base`.
     pub(crate) fn with_overlay(base: Arc<VisibleState>) -> Self {
         Self(Overlay {
             cluster: base.cluster.clone(),
@@ -114,7 +113,6 @@ impl View<Overlay> {
         })
     }
 
-    /// Returns the size of the writes staged so far.
     pub(super) fn batch_bytes(&self) -> usize {
         self.0.bytes
     }
@@ -303,7 +301,7 @@ impl View<Overlay> {
         self.set(key, Some(codec::encode(record)));
     }
 
-    /// Stages an index row, which has an empty value.
+    /// An index row has an empty value.
     fn put_index_row(&mut self, key: Vec<u8>) {
         self.set(key, Some(Vec::new()));
     }
@@ -361,7 +359,7 @@ impl View<Overlay> {
     }
 }
 
-/// Builds the live row for `version`: inline if its value is small, otherwise only its number.
+/// Inline if the value is small, otherwise only the version number.
 fn live_row(version: Version) -> LiveRow {
     let bytes = version.value.as_ref().map_or(0, |value| value.canonical_bytes().len());
     if bytes < LARGE_VALUE_BYTES {

@@ -8,18 +8,14 @@ use super::{ApplyBatch, ApplyError};
 use crate::model::{Entry, LogId, StoredMembership, Verdict};
 use crate::state::SharedState;
 
-/// An error while replaying an entry.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplayError {
-    /// The entry does not directly follow the last applied one.
     #[error("log entry {found} does not follow {before}: a part of the log is missing")]
     Gap {
         /// Last applied index.
         before: u64,
-        /// Index of the entry.
         found: u64,
     },
-    /// The state machine failed on the entry.
     #[error("failed to apply log entry {index}: {detail}")]
     Apply { index: u64, detail: String },
 }

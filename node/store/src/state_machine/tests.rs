@@ -9,7 +9,6 @@ use crate::Store;
 use crate::keys::Family;
 use crate::test_store::{child_dir, dump, open, run_crashing_child, write};
 
-/// Number of entries that the child process applies if it does not crash.
 const ENTRIES: u64 = 3;
 
 /// Applies entry `index`, which publishes a version, and flushes it to disk.

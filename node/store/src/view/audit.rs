@@ -14,7 +14,6 @@ use crate::keys::{self, Family};
 /// Size charged to the page budget for an event that is found through the subtree index.
 const INDEXED_EVENT_BYTES: usize = 512;
 
-/// The position of an event in the audit log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AuditPosition {
     /// Index of the log entry that produced the event.
@@ -31,7 +30,6 @@ pub struct AuditRange {
     /// The bound at the new end.
     pub to: Bound<AuditPosition>,
     pub order: Order,
-    /// Maximum number of events on the page.
     pub limit: usize,
     /// Maximum number of events to scan. A page may therefore be short or empty without being the last.
     pub walk: usize,
@@ -40,9 +38,7 @@ pub struct AuditRange {
 /// A filter's decision on one audit event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FilterAction {
-    /// Include the event.
     Keep,
-    /// Skip the event.
     PassOver,
     /// Skip the event and stop; this is the last page.
     End,

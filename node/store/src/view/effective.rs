@@ -60,7 +60,6 @@ impl<'r> View<SnapshotRows<'r>> {
         Ok(last.or_else(|| after.cloned()).filter(|_| more))
     }
 
-    /// Returns the effective value of `key` in the first namespace of `layers`, if it has one.
     pub fn effective_version(&self, layers: &[NamespacePath], key: &ConfigKey) -> Result<Option<Version>, ReadError> {
         let mut found = Vec::new();
         for (layer, namespace) in layers.iter().enumerate() {

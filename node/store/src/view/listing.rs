@@ -18,17 +18,16 @@ pub(super) const PAGE_IS_FULL: usize = usize::MAX;
 /// The remaining capacity of a page. Several scans that fill one page share one budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PageBudget {
-    /// Remaining number of items.
     pub items: usize,
     /// Remaining bytes. The last row may exceed this.
     pub bytes: usize,
 }
 
 impl PageBudget {
-    /// The default byte budget, which bounds the memory of one page.
+    /// The default, which bounds the memory of one page.
     pub const BYTES: usize = 4 << 20;
 
-    /// Creates a budget of `items` with the default byte limit.
+    /// Uses the default byte limit.
     pub const fn for_items(items: usize) -> Self {
         Self {
             items,
@@ -36,7 +35,6 @@ impl PageBudget {
         }
     }
 
-    /// Returns true if the page is full.
     pub const fn is_used_up(&self) -> bool {
         self.items == 0 || self.bytes == 0
     }
@@ -47,17 +45,13 @@ impl PageBudget {
     }
 }
 
-/// Selects a range of live keys in a namespace.
 #[derive(Clone, Copy, Debug)]
 pub struct LiveRange<'a> {
     pub namespace: &'a NamespacePath,
-    /// Only keys that start with this prefix.
     pub prefix: &'a str,
-    /// Start after this key.
     pub after: Option<&'a ConfigKey>,
 }
 
-/// One page of a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Page<T, C> {
     pub items: Vec<T>,
@@ -65,14 +59,12 @@ pub struct Page<T, C> {
     pub next: Option<C>,
 }
 
-/// The sort order of a list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
     OldestFirst,
     NewestFirst,
 }
 
-/// A key range in one column family, and the direction in which to scan it.
 pub(super) struct Scan {
     family: Family,
     /// Inclusive lower bound.
@@ -92,7 +84,6 @@ impl Scan {
         }
     }
 
-    /// Starts the scan after `key`, if given.
     pub(super) fn after(mut self, key: Option<Vec<u8>>) -> Self {
         if let Some(mut key) = key {
             key.push(0);
@@ -158,7 +149,6 @@ impl View<super::SnapshotRows<'_>> {
 }
 
 impl SnapshotView<'_> {
-    /// Counts the keys in `namespace` that have a live value, up to `limit`.
     pub fn count_live(&self, namespace: &NamespacePath, limit: usize) -> Result<usize, ReadError> {
         let rows = self.0.keys(Family::State, &keys::live_prefix(namespace, ""), limit)?;
         Ok(rows.len())
@@ -169,7 +159,6 @@ impl SnapshotView<'_> {
         self.filter_entry_keys(namespace, limit, |entry| entry.live.is_none())
     }
 
-    /// Returns the live keys in `namespace` that are marked final.
     pub fn final_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
         self.filter_entry_keys(namespace, usize::MAX, |entry| {
             entry.live.is_some() && entry.meta.is_final
@@ -260,8 +249,7 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    /// Passes every unfinished webhook delivery to `visit`, ordered by ID. Not paged, so the time grows with their
-    /// number.
+    /// Ordered by ID. Not paged, so the time grows with the number of unfinished deliveries.
     pub fn deliveries(&self, mut visit: impl FnMut(Delivery)) -> Result<(), ReadError> {
         let scan = Scan::prefix(Family::State, vec![keys::DELIVERIES]);
         let mut budget = PageBudget {

@@ -10,19 +10,17 @@ use crate::generation::ReadError;
 use crate::keys::{self, Family};
 use crate::view::rows::Rows as _;
 
-/// Selects the requests in a namespace subtree.
 #[derive(Clone, Copy, Debug)]
 pub struct RequestRange<'a> {
     /// The root of the subtree.
     pub below: &'a NamespacePath,
-    /// Whether to include only requests that are not in a final state.
     pub only_open: bool,
     /// Start before this request, given as the log index of its submission and its ID.
     pub before: Option<&'a (u64, RequestId)>,
 }
 
 impl SnapshotView<'_> {
-    /// Returns a page of the requests in `state`, ordered by ID.
+    /// Ordered by ID.
     pub fn requests_by_state(
         &self,
         state: RequestState,
@@ -49,7 +47,6 @@ impl SnapshotView<'_> {
         rows.iter().map(|row| parse_request_id(&row[prefix.len()..])).collect()
     }
 
-    /// Counts the requests in `state`, up to `limit`.
     pub fn count_requests(&self, state: RequestState, limit: usize) -> Result<usize, ReadError> {
         let scan = Scan::prefix(Family::State, keys::requests_by_state(state));
         let mut found = 0;
@@ -60,13 +57,12 @@ impl SnapshotView<'_> {
         Ok(found)
     }
 
-    /// Counts the open requests in `namespace`, up to `limit`.
     pub fn count_open_requests(&self, namespace: &NamespacePath, limit: usize) -> Result<usize, ReadError> {
         let rows = self.0.keys(Family::State, &keys::open_requests(namespace), limit)?;
         Ok(rows.len())
     }
 
-    /// Returns the first `limit` open requests in `namespace`, ordered by ID.
+    /// Ordered by ID.
     pub fn open_requests(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<PublishRequest>, ReadError> {
         let prefix = keys::open_requests(namespace);
         let rows = self.0.keys(Family::State, &prefix, limit)?;

@@ -22,13 +22,12 @@ use crate::state::NamespaceMap;
 
 /// A source of database rows and in-memory namespaces for a [`View`].
 pub trait Rows {
-    /// Reads and decodes the row at `key`.
     fn record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError>;
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>>;
     /// Namespaces strictly below `path`, in path order.
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>>;
     fn cluster(&self) -> Option<Arc<ClusterRecord>>;
-    /// Returns the head of the audit chain, or `None` before the first event.
+    /// `None` before the first event.
     fn audit_head(&self) -> Result<Option<AuditHead>, ReadError> {
         self.record(Family::State, keys::AUDIT_HEAD)
     }
@@ -47,7 +46,6 @@ pub(crate) fn descendants<'m>(
         .filter(|(candidate, _)| candidate.is_below(path))
 }
 
-/// Extracts the config key from the key of a live row.
 pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> Result<ConfigKey, ReadError> {
     let prefix = keys::live_prefix(namespace, "").len();
     let text = row_key.get(prefix..).and_then(|key| std::str::from_utf8(key).ok());
@@ -59,13 +57,12 @@ pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> 
 pub struct View<R>(pub(crate) R);
 
 impl<R: Rows> View<R> {
-    /// Returns a key's live version, or `None` if it is deleted or never existed. One lookup, or two for a large value.
+    /// `None` if the key is deleted or never existed. One lookup, or two for a large value.
     pub fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, ReadError> {
         let row: Option<LiveRow> = self.0.record(Family::State, &keys::live(namespace, key))?;
         row.map(|row| self.resolve_live_row(namespace, key, row)).transpose()
     }
 
-    /// Returns the first `limit` keys in `namespace` that have a live value and start with `prefix`.
     pub fn live_keys(
         &self,
         namespace: &NamespacePath,
@@ -96,7 +93,7 @@ impl<R: Rows> View<R> {
 }
 
 impl<R: Rows> View<R> {
-    /// Returns the API key whose token has the digest `hash`, even if it is expired or revoked.
+    /// Includes expired and revoked keys.
     pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<ApiKeyRecord>, ReadError> {
         match self.first_key_suffix(&keys::api_keys_by_hash(hash))? {
             Some(name) => self.api_key(&name),

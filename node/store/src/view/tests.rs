@@ -84,7 +84,6 @@ fn audit(at: &str, index: u64, seq: u32) -> Change {
     Change::AppendAudit(Box::new(audit_event(at, index, seq)))
 }
 
-/// Lists the live versions in `/a` by prefix, and returns the cursor of the next page.
 fn list_live(
     store: &Store,
     prefix: &str,

@@ -46,7 +46,7 @@ fn lazy_floor() -> Options {
     }
 }
 
-/// Returns the log's WAL files, oldest first.
+/// Oldest first.
 fn wal_files(dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir.join("log")).expect("the log's folder");
     let mut files: Vec<PathBuf> = entries

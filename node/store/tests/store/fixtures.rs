@@ -8,7 +8,6 @@ use confman_store::{OpenError, Options, Store, TypeConfig};
 use openraft::storage::{IOFlushed, RaftLogStorage as _};
 use openraft::type_config::TypeConfigExt as _;
 
-/// Opens the store in `dir` with default options.
 pub(crate) fn open(dir: &Path) -> Store {
     try_open(dir).expect("the folder opens")
 }
@@ -32,7 +31,6 @@ pub(crate) fn entry(term: u64, index: u64, payload: Payload) -> Entry {
     }
 }
 
-/// Appends `entries` and waits until they are on disk.
 pub(crate) async fn append_durably(store: &mut Store, entries: Vec<Entry>) {
     let (flushed, done) = TypeConfig::oneshot();
     let appended = store.log.append(entries, IOFlushed::signal(flushed));
@@ -40,12 +38,10 @@ pub(crate) async fn append_durably(store: &mut Store, entries: Vec<Entry>) {
     done.await.expect("an answer").expect("durable");
 }
 
-/// Formats an error with all its causes.
 pub(crate) fn error_chain(error: &OpenError) -> String {
     confman_core::causes::with_causes(error)
 }
 
-/// Recursively copies the contents of `from` into `to`.
 pub(crate) fn copy_dir(from: &Path, to: &Path) {
     for entry in fs::read_dir(from).expect("a folder") {
         let path = entry.expect("an entry").path();

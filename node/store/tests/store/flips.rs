@@ -31,13 +31,11 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use crate::fixtures::{append_durably, copy_dir, entry, error_chain, log_id, try_open};
 
-/// Default number of corruptions to try.
 const DEFAULT_CASES: u64 = 200;
 const LAST_INDEX: u64 = 400;
 /// Index of the volume's snapshot. Most of the log before it is purged.
 const SNAPSHOT_INDEX: u64 = 200;
 
-/// What a node recovered from a volume.
 #[derive(Debug)]
 struct RecoveredVolume {
     vote: Option<Vote>,
@@ -193,7 +191,6 @@ fn read_contents(view: &SnapshotView<'_>) -> Result<StateContents, ReadError> {
     })
 }
 
-/// Lists the non-empty files under `dir` recursively, with their lengths.
 fn files(dir: &Path) -> Vec<(PathBuf, u64)> {
     let mut found = Vec::new();
     for entry in fs::read_dir(dir).expect("a folder") {

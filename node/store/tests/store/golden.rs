@@ -42,7 +42,6 @@ use openraft::raft::StreamAppendError;
 
 use crate::fixtures::{entry, log_id};
 
-/// Returns the file name stem of the golden files for `kind`.
 fn stem(kind: Kind) -> &'static str {
     match kind {
         Kind::Proposal => "proposal",
@@ -109,7 +108,6 @@ impl Golden {
         self.check_file(&name, &encode(sample))
     }
 
-    /// Asserts that the golden file `name` contains `bytes`, and returns them.
     fn check_file(&mut self, name: &str, bytes: &[u8]) -> Vec<u8> {
         let file = golden_dir().join(name);
         if !file.exists() && std::env::var_os("CONFMAN_UPDATE_GOLDEN").is_some() {
@@ -233,7 +231,6 @@ fn encrypted_value() -> Result<ConfigValue, ValueError> {
     ConfigValue::from_text("five")?.with_envelope(vec![1, 2, 3], "2026", Digest::of(b"five"))
 }
 
-/// An audit event that records the approval policy of its request.
 fn event_with_policy() -> AuditEvent {
     let mut event = audit_event("/teams/payments", 21, 1);
     if let Some(workflow) = &mut event.workflow {

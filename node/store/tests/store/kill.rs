@@ -23,7 +23,7 @@ const DIR_VARIABLE: &str = "CONFMAN_STORE_CHILD";
 const TERM_VARIABLE: &str = "CONFMAN_STORE_TERM";
 const ROUNDS: u64 = 25;
 
-/// Builds entry `index` with deterministic content, so that it can be verified later.
+/// The content is deterministic, so that it can be verified later.
 fn entry_at(term: u64, index: u64) -> Entry {
     let value = "v".repeat(usize::try_from(index * 37 % 3000).expect("small"));
     let proposal = proposal(put("/a", &format!("K{index}"), &value));

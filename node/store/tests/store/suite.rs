@@ -79,7 +79,6 @@ impl ReopeningStore {
         self.store.lock().await
     }
 
-    /// Reopens the store for a read.
     async fn reopen(&self) -> MutexGuard<'_, Option<Store>> {
         let mut store = self.store.lock().await;
         // Drop the old store first, to release the directory lock.

@@ -97,7 +97,6 @@ impl Tree {
         self.approve_if_pending(self.update(path, fields).await).await;
     }
 
-    /// Sets or clears `final` on a key of the parent, as Ada.
     pub(super) async fn set_final(&self, key: &str, is_final: bool) -> HttpResponse {
         let path = format!("/config{}/{key}:meta", self.parent);
         self.user("ada").patch(&path, json!({"final": is_final})).await
@@ -150,7 +149,6 @@ impl Tree {
         self.user("eve").post("/publish-requests?dryRun=true", body).await
     }
 
-    /// Submits `body`, and returns the request with its review.
     pub(super) async fn open(&self, namespace: &str, body: Value) -> Value {
         let response = self.submit(namespace, body).await;
         response.assert_status(201);
@@ -201,7 +199,6 @@ impl Tree {
         self.decide("eve", request, "undo").await
     }
 
-    /// Waits until the request is neither pending review nor approved and waiting to be published.
     pub(super) async fn wait_finished(&self, request: &Value) -> Value {
         eventually("the request is finished", async || {
             let found = self.read(request).await;
@@ -211,7 +208,7 @@ impl Tree {
         .await
     }
 
-    /// Returns the effective value of `key`, or JSON null if there is none.
+    /// JSON null if there is none.
     pub(super) async fn effective(&self, namespace: &str, key: &str) -> Value {
         let response = self.user("ada").get(&format!("/effective{namespace}/{key}")).await;
         if response.status == 404 {
@@ -288,7 +285,6 @@ pub(super) fn encrypted(key: &str) -> Value {
     schema(json!({"properties": {key: {"x-confman-encrypted": true}}}))
 }
 
-/// Returns the string field `member` of each item in `list`, which may be absent.
 pub(super) fn field_values<'a>(list: &'a Value, member: &str) -> Vec<&'a str> {
     let items = list.as_array().into_iter().flatten();
     items.map(|item| item[member].as_str().unwrap_or("")).collect()

@@ -25,7 +25,7 @@ pub(super) const KEY: &str = "bm90LW11Y2gtb2YtYS1zZWNyZXQ=";
 /// Content of the projected service account token.
 const FEDERATED_TOKEN: &str = "projected-token";
 
-/// A running Azurite server, stopped on drop.
+/// Stopped on drop.
 pub(super) struct Azurite {
     address: SocketAddr,
     entra_url: String,

@@ -21,7 +21,7 @@ use super::Environment;
 use crate::http::streaming_client;
 use crate::s3::{ACCESS_KEY_ID, S3Server, SECRET_ACCESS_KEY};
 
-/// A running gateway, stopped on drop.
+/// Stopped on drop.
 pub(super) struct Gateway {
     pub(super) url: String,
     state: Arc<GatewayState>,
@@ -43,7 +43,6 @@ pub(super) async fn serve(router: Router) -> (String, AbortOnDropHandle<()>) {
 }
 
 impl Gateway {
-    /// Starts a gateway with an empty `backups` bucket.
     pub(super) async fn start() -> Self {
         let state = Arc::new(GatewayState {
             server: S3Server::start().await,
@@ -60,7 +59,6 @@ impl Gateway {
         }
     }
 
-    /// Returns the environment that routes an S3 client through this gateway.
     pub(super) fn s3_environment(&self) -> Environment {
         let mut environment = self.state.server.environment("s3://backups/confman");
         environment.push(("AWS_ENDPOINT", self.url.clone()));
@@ -77,7 +75,6 @@ impl Gateway {
         self.state.authorizations.lock().clone()
     }
 
-    /// Sends a request without a body directly to the S3 server.
     pub(super) async fn request_upstream(&self, method: Method, path: &str) -> StatusCode {
         self.state.forward(method, path, Bytes::new()).await.status()
     }

@@ -12,7 +12,6 @@ use crate::cluster::Cluster;
 use crate::http::{ApiClient, HttpResponse};
 use crate::recovery::value;
 
-/// Name of the recorded file that lists the requests for [`finish`].
 pub(super) const REQUESTS_FILE: &str = "requests.json";
 const FAR_FUTURE: &str = "2200-01-01T00:00:00Z";
 
@@ -45,7 +44,6 @@ impl Team {
         self.approve(&self.submit(body).await).await
     }
 
-    /// Approves the governance request named in a 202 response.
     async fn approve_governance(&self, accepted: HttpResponse) {
         accepted.assert_status(202);
         let request = json!({"id": accepted.json()["requestId"]});

@@ -72,7 +72,6 @@ async fn send_with(more: &str, sender: &Sender, url: &WebhookUrl) -> DeliveryRes
     sender.send(message).await
 }
 
-/// Returns the result of one attempt against a receiver with the given behaviour.
 async fn attempt_result(behaviour: Behaviour) -> DeliveryResult {
     let receiver = Receiver::tls(behaviour).await;
     let sender =

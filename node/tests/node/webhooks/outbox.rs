@@ -50,7 +50,6 @@ pub(super) async fn set_webhooks(node: &Node, webhooks: Value) {
     put_settings(node, json!({"governance": {"inherit": true}, "webhooks": webhooks})).await;
 }
 
-/// Replaces the settings of `/teams`.
 pub(super) async fn put_settings(node: &Node, settings: Value) {
     let command = Command::PutNamespace(PutNamespace {
         actor: Actor::new(Principal::api_key("dev")),

@@ -14,7 +14,6 @@ use tokio_util::task::AbortOnDropHandle;
 /// The host name in every receiver's certificate.
 pub(crate) const HOST_NAME: &str = "hooks.test";
 
-/// How a receiver responds to each request.
 #[derive(Clone, Debug)]
 pub(crate) enum Behaviour {
     /// Writes these bytes and closes the connection.
@@ -34,7 +33,6 @@ impl Behaviour {
     }
 }
 
-/// A request that the receiver recorded.
 #[derive(Clone, Debug)]
 pub(crate) struct ReceivedRequest {
     /// The request line, such as `POST /in HTTP/1.1`.
@@ -45,19 +43,19 @@ pub(crate) struct ReceivedRequest {
 }
 
 impl ReceivedRequest {
-    /// Returns the header `name`, or an empty string if it is absent.
+    /// Empty if the header is absent.
     pub(crate) fn header(&self, name: &str) -> &str {
         let found = self.headers.iter().find(|(given, _)| given == name);
         found.map_or("", |(_, value)| value.as_str())
     }
 }
 
-/// A running receiver, stopped on drop.
+/// Stopped on drop.
 pub(crate) struct Receiver {
     pub(crate) address: SocketAddr,
-    /// A root store that trusts the receiver's certificate. Empty without TLS.
+    /// Trusts the receiver's certificate. Empty without TLS.
     pub(crate) roots: RootCertStore,
-    /// The certificate in DER. Empty without TLS.
+    /// DER. Empty without TLS.
     pub(crate) certificate: Vec<u8>,
     state: Arc<ReceiverState>,
     _serving: AbortOnDropHandle<()>,
@@ -86,7 +84,6 @@ impl Receiver {
         Self::start(behaviour, Some(TlsAcceptor::from(Arc::new(config))), der).await
     }
 
-    /// Starts a receiver without TLS.
     pub(crate) async fn plain(behaviour: Behaviour) -> Self {
         Self::start(behaviour, None, Vec::new()).await
     }
@@ -115,12 +112,10 @@ impl Receiver {
         *self.state.behaviour.lock() = behaviour;
     }
 
-    /// Returns the requests received so far.
     pub(crate) fn requests(&self) -> Vec<ReceivedRequest> {
         self.state.requests.lock().clone()
     }
 
-    /// Returns the number of connections accepted so far.
     pub(crate) fn connections(&self) -> usize {
         *self.state.connections.lock()
     }

@@ -18,7 +18,6 @@ use crate::suggestion::KUBECTL_CONFMAN;
 use crate::text::{comma_separated, sanitize};
 use crate::warnings;
 
-/// How often `--wait` polls the request.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<PublishRequestView, Failure> {
@@ -32,7 +31,7 @@ pub(crate) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<Pu
     })
 }
 
-/// Lists the open requests that match `filter`, oldest first.
+/// Oldest first.
 pub(crate) async fn list_open(
     nodes: &NodeConnection,
     mut filter: RequestFilter,
@@ -120,7 +119,6 @@ pub(crate) async fn send_decision(
     print_outcome(options, &decided, Some(decision))
 }
 
-/// Returns the ID of the only open request that `decision` can apply to.
 pub(crate) async fn only_candidate(nodes: &NodeConnection, decision: Decision) -> Result<String, Failure> {
     if decision == Decision::Undo {
         return Err(FailureKind::Usage.with_message("without Kubernetes, name the request to undo, such as pr-12"));

@@ -24,7 +24,7 @@ pub(crate) struct Compare {
     exit_code: bool,
 }
 
-/// Prints the differences. For a sensitive key, it only says that the values differ.
+/// For a sensitive key, only says that the values differ.
 pub(crate) async fn run(connection: &Connection, args: &Compare) -> Result<(), Failure> {
     let (first, second) = (
         EffectiveView::read(connection, &args.a).await?,

@@ -17,7 +17,6 @@ use crate::failure::{Failure, FailureKind};
 use crate::nodes::NodeConnection;
 use crate::user::KubernetesUser;
 
-/// Prints all findings, and fails if any check failed.
 pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     // Without the API server nothing else can be checked.
     let user = KubernetesUser::current(connection).await?;

@@ -27,7 +27,7 @@ pub(crate) struct Edit {
 
 type Values = BTreeMap<ConfigKey, ConfigValue>;
 
-/// Opens the editor, and submits what changed. If that fails, the edited file is kept.
+/// Keeps the edited file if the submission fails.
 pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Failure> {
     let view = EffectiveView::read(connection, &args.name).await?;
     view.object_name()?;
@@ -81,7 +81,7 @@ fn render_document(view: &EffectiveView, withheld: &BTreeSet<ConfigKey>) -> Resu
     ))
 }
 
-/// Writes `text` to a new temporary file that only the caller can read.
+/// Only the caller can read the file.
 fn write_temp_file(text: &str) -> Result<PathBuf, Failure> {
     let file = tempfile::Builder::new()
         .prefix("confman-edit-")

@@ -28,11 +28,9 @@ pub(crate) struct Explain {
     name: Option<String>,
 }
 
-/// The output of `explain`.
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Explanation {
-    /// The reason for the request's current state.
     why: String,
     /// The request's history: recorded steps, rejected reviews and delivery status.
     facts: Vec<String>,

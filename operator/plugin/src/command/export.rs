@@ -56,7 +56,6 @@ pub(crate) struct Export {
     effective: bool,
 }
 
-/// Exports the namespace's own values, plus inherited ones with `--effective`.
 pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure> {
     let view = if backend::is_direct(options, Target::Namespace(&args.name)).await {
         EffectiveView::from_nodes(&NodeConnection::direct(options)?, backend::parse_namespace(&args.name)?).await?

@@ -28,7 +28,6 @@ pub(crate) struct History {
     key: String,
 }
 
-/// Prints the versions, newest first.
 pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), Failure> {
     let location = ConfigLocation::find(connection, &args.key).await?;
     let key = location.key()?;
@@ -79,7 +78,6 @@ async fn find_requesters(
     Ok(requesters)
 }
 
-/// Returns the submitter of each request that matches `query`.
 async fn query_submitters(
     nodes: &NodeConnection,
     namespace: &NamespacePath,

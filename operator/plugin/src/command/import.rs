@@ -42,10 +42,9 @@ pub(crate) struct Import {
     change_set: ChangeSetArgs,
 }
 
-/// New values by key; `None` deletes the key.
+/// `None` deletes the key.
 type Changes = BTreeMap<ConfigKey, Option<ConfigValue>>;
 
-/// Prints the diff against the namespace and submits it.
 pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure> {
     if !args.files.has_source() {
         return Err(FailureKind::Usage.with_message("give --from-file or --from-configmap"));

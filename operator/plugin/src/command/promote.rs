@@ -25,7 +25,6 @@ pub(crate) struct Promote {
     change_set: ChangeSetArgs,
 }
 
-/// Submits the values that differ.
 pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), Failure> {
     let (from, to) = (
         EffectiveView::read(connection, &args.from).await?,

@@ -35,7 +35,7 @@ pub(crate) struct Render {
     name: Option<String>,
 }
 
-/// Prints the manifest. Contacts Kubernetes only to resolve an absolute path or read a `ConfigMap`.
+/// Contacts Kubernetes only to resolve an absolute path or read a `ConfigMap`.
 pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure> {
     if args.files.has_source() {
         return print(options, &build_config_set(options, args).await?);

@@ -35,7 +35,6 @@ pub(crate) struct Restore {
     change_set: ChangeSetArgs,
 }
 
-/// Submits the inverse of a request.
 pub(crate) async fn revert(connection: &Connection, args: &Revert) -> Result<(), Failure> {
     let object = connection.get_request(&args.request).await?;
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
@@ -51,7 +50,6 @@ pub(crate) async fn revert(connection: &Connection, args: &Revert) -> Result<(),
     .map_err(|failure| failure.kind.with_message(failure.message.replace(&uid, &args.request)))
 }
 
-/// Submits the changes that restore a namespace.
 pub(crate) async fn restore(connection: &Connection, args: &Restore) -> Result<(), Failure> {
     let location = ConfigLocation::find(connection, &args.name).await?;
     let (Some((name, _)), None) = (&location.object, &location.key) else {

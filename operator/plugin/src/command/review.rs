@@ -83,7 +83,6 @@ async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
     })
 }
 
-/// Shows the governance loosening that is pending on an object.
 async fn show_governance<K: Governed>(connection: &Connection, name: &str) -> Result<(), Failure> {
     let object = connection.get::<K>(name).await?;
     let GovernanceState { path, pending, .. } = object.governance_state();

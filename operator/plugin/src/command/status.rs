@@ -19,7 +19,6 @@ use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::{BAD, Cell, DIM, GOOD, Table, WAITING};
 use crate::text::{format_bytes, sanitize};
 
-/// The output of `status` for one Kubernetes namespace.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct StatusReport {
@@ -28,7 +27,6 @@ struct StatusReport {
     open_requests: Vec<PublishRequest>,
 }
 
-/// A `ConfmanCluster` together with the status that its nodes report.
 #[derive(Serialize)]
 struct ClusterReport {
     object: ConfmanCluster,

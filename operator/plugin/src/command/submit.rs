@@ -52,7 +52,6 @@ pub(crate) struct ChangeSetArgs {
 }
 
 impl ChangeSetArgs {
-    /// Returns the request's reason and terms, using `default_reason` if `--reason` is absent.
     pub(super) fn to_request_args(&self, default_reason: Option<&str>) -> RequestArgs {
         RequestArgs {
             reason: self.reason.as_deref().or(default_reason).map(str::to_owned),
@@ -170,7 +169,6 @@ pub(super) async fn open(
     accepted
 }
 
-/// Waits until the cluster has accepted or rejected request `name`.
 async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<WaitOutcome<PublishRequest>, Failure> {
     outcome::wait_for_request(connection, name, Some(ACCEPT_TIMEOUT), |object| {
         let waiting = || {

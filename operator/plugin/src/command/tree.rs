@@ -23,7 +23,6 @@ pub(crate) struct Tree {
     root: Option<String>,
 }
 
-/// Prints the namespaces and keys that the caller may read.
 pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Failure> {
     let location = ConfigLocation::find_or_default(connection, args.root.as_deref()).await?;
     let root = location.as_namespace()?;

@@ -59,7 +59,6 @@ struct Server {
     login: Login,
 }
 
-/// Serves until Ctrl-C.
 pub(crate) async fn run(connection: Connection, args: &Ui) -> Result<(), Failure> {
     let options = &connection.options;
     let context = options.context.clone();
@@ -90,7 +89,7 @@ pub(crate) async fn run(connection: Connection, args: &Ui) -> Result<(), Failure
     LocalSet::new().run_until(accept(listener, server)).await
 }
 
-/// Tries to open `url` in a browser. Errors are ignored, because the printed link still works.
+/// Errors are ignored, because the printed link still works.
 fn open_browser(url: &str) {
     let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     let mut command = Command::new(opener);

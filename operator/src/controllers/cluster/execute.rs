@@ -26,11 +26,10 @@ use crate::runtime::context::Context;
 use crate::secret;
 use crate::uid_map::Forget as _;
 
-/// Entry of the CA Secret that holds the private key.
 const CA_KEY_ENTRY: &str = "ca.key";
 const TOKEN_BYTES: usize = 32;
 
-/// Runs the steps of `plan` in order, stopping at the first error.
+/// Stops at the first error.
 pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context) -> Result<ExecutionResult, Error> {
     let mut result = ExecutionResult::default();
     let secrets = ClusterSecrets::new(observed, context);
@@ -127,7 +126,6 @@ async fn register_stamp_key(
     Ok(())
 }
 
-/// Creates and updates the operator-managed Secrets of one cluster.
 struct ClusterSecrets {
     api: Api<Secret>,
     names: ClusterNames,

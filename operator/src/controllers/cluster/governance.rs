@@ -32,7 +32,6 @@ pub(super) const GOVERNANCE_PENDING: &str = "GovernancePending";
 /// Condition type: the governance in effect differs from the spec.
 pub(super) const GOVERNANCE_DIFFERS: &str = "GovernanceDiffers";
 
-/// The action to take, from comparing the spec with the governance in effect.
 #[derive(Clone, Debug, PartialEq)]
 enum Plan {
     /// The spec is already in effect, or is invalid.
@@ -45,7 +44,6 @@ enum Plan {
     Submit(Box<GovernCluster>),
 }
 
-/// The result of relaying governance in one reconcile.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct GovernanceResult {
     live: ClusterGovernanceStatus,
@@ -105,7 +103,6 @@ async fn read_live_governance(client: &OperatorClient) -> Result<ClusterGovernan
     live.map_err(Error::node("read the cluster's governance"))
 }
 
-/// Submits the spec and the reviews to the nodes, and records the outcome in `result`.
 async fn relay_spec_and_reviews(
     cluster: &ConfmanCluster,
     client: &OperatorClient,
@@ -183,7 +180,6 @@ fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
     }
 }
 
-/// Lists the fields in which `desired` differs from the `live` governance, for a condition message.
 fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> String {
     let admins: Vec<_> = live.root_admins.iter().map(ToString::to_string).collect();
     let admins = format!("rootAdmins ({} in force)", admins.join(", "));
@@ -200,7 +196,6 @@ fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> St
 }
 
 impl GovernanceResult {
-    /// Records that the nodes rejected `command`.
     fn record_rejection(&mut self, command: &GovernCluster, cause: Cause) {
         // A stamp that follows the active one can be stale only because governance was changed elsewhere since.
         let follows_active = command.stamp.statement.previous == self.live.governance_stamp;
@@ -270,7 +265,6 @@ impl GovernanceResult {
         pending.into_iter().chain(applied).collect()
     }
 
-    /// Returns the `IdentityRules` condition, and `GovernancePending` or `GovernanceDiffers` if one applies.
     pub(super) fn conditions(&self, cluster: &ConfmanCluster) -> impl Iterator<Item = ConditionSpec> {
         let rules = identity::condition(cluster, &self.live);
         self.pending_or_differs_condition(cluster).into_iter().chain([rules])

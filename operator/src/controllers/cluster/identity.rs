@@ -10,7 +10,6 @@ use crate::runtime::conditions::ConditionSpec;
 
 pub(super) const IDENTITY_RULES: &str = "IdentityRules";
 
-/// Returns the `IdentityRules` condition for the governance in effect.
 pub(super) fn condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> ConditionSpec {
     let Some(preset) = live.governance.identity.preset else {
         let first = if live.cluster_version < 2 {

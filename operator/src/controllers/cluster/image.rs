@@ -55,7 +55,6 @@ mod tests {
         serde_json::from_value(object).expect("a cluster")
     }
 
-    /// Builds a `StatefulSet` that runs `image` and is owned by the UID `owner`.
     fn stateful_set(image: &str, owner: &str) -> StatefulSet {
         let digest = settings::digest(&cluster(Some(image), None).spec);
         let owner =

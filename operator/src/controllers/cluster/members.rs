@@ -51,7 +51,6 @@ impl<'a> Membership<'a> {
         follows && lag <= MAX_REPLICATION_LAG
     }
 
-    /// Returns the URL of the leader's internal API.
     pub(crate) fn leader_url(&self) -> Option<&'a str> {
         let is_leader = |ordinal: &usize| self.is_leader(*ordinal);
         let ordinal = (0..self.observed.nodes.len()).find(is_leader)?;

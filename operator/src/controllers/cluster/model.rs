@@ -15,9 +15,7 @@ use crate::reason::{Cause, Reason};
 use crate::runtime::context::EventSpec;
 use crate::runtime::service_accounts::TokenIssuer;
 
-/// Annotation on the operator's Secrets with the ID of the cluster that they belong to.
 pub(crate) const CLUSTER_ID_ANNOTATION: &str = "confman.io/cluster-id";
-/// Entry of the bootstrap Secret that holds the single-use token.
 pub(crate) const TOKEN_ENTRY: &str = "token";
 /// Entry of the bootstrap Secret with a JSON list of the stamp keys that a restored cluster must trust.
 pub(crate) const STAMP_KEYS_ENTRY: &str = "stamp-keys.json";
@@ -42,11 +40,10 @@ pub(crate) struct Observed {
     pub id: String,
     /// Set if this cluster was recovered from one that lost quorum.
     pub recovery: Option<Recovery>,
-    /// The addresses of the nodes, by pod ordinal.
+    /// By pod ordinal.
     pub nodes: Vec<NodeAddress>,
     pub ca_secret: SecretState,
     pub node_certificates: SecretState,
-    /// State of the Secret with the operator's client certificate.
     pub client_certificate: SecretState,
     /// Ownerless Secrets with a label that would make Argo CD prune them.
     pub prunable_secrets: Vec<PrunableObject>,
@@ -66,18 +63,15 @@ pub(crate) struct Observed {
     pub stamp_keys_to_retire: Vec<Signed<KeyRetirementStatement>>,
     /// Whether admission is enforced, or why not; `None` if that is not checked.
     pub admission: Option<Result<(), String>>,
-    /// Whether the operator runs on Amazon EKS.
     pub is_eks: bool,
-    /// Secrets that the spec references but that do not exist.
     pub missing_secrets: Vec<MissingSecret>,
-    /// State of the certificate that the nodes serve to HTTP clients.
     pub serving_certificate: ServingCertificate,
     /// A new `spec.tls` that is deferred until its certificate exists, and the state of that certificate.
     pub deferred_tls: Option<(Tls, ServingCertificate)>,
     pub stateful_set: Option<StatefulSet>,
-    /// The pods, by ordinal.
+    /// By pod ordinal.
     pub pods: Vec<Option<ObservedPod>>,
-    /// The volume claims, by pod ordinal.
+    /// By pod ordinal.
     pub claims: Vec<Option<ObservedClaim>>,
     /// How long each node has been unreachable, by pod ordinal; `None` if it responds.
     pub unreachable_for: Vec<Option<Duration>>,
@@ -88,7 +82,6 @@ pub(crate) struct Observed {
 }
 
 impl Observed {
-    /// Returns the UID of the `ConfmanCluster`.
     pub(crate) fn uid(&self) -> String {
         self.cluster.uid().unwrap_or_default()
     }
@@ -153,16 +146,13 @@ impl ServingCertificate {
     }
 }
 
-/// What a user-provided Secret contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SecretPurpose {
     /// Hashes of the API keys that clients authenticate with.
     ApiKeys,
-    /// Encryption keys for secret values.
     EncryptionKeys,
 }
 
-/// A Secret that the spec references but that does not exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct MissingSecret {
     pub purpose: SecretPurpose,
@@ -179,13 +169,11 @@ pub(crate) enum PrunableObject {
 /// The origin of a cluster that was recovered after quorum loss.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Recovery {
-    /// ID of the cluster that lost quorum.
     pub lost_cluster_id: String,
     /// The pod whose volume the new cluster starts from.
     pub pod: String,
 }
 
-/// The fields of a node's pod that planning needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ObservedPod {
     pub uid: String,
@@ -193,7 +181,6 @@ pub(crate) struct ObservedPod {
     pub settings_digest: Option<String>,
     /// The cluster ID in the pod's environment.
     pub cluster_id: Option<String>,
-    /// The Kubernetes node that the pod is scheduled on.
     pub kubernetes_node: Option<String>,
     pub is_running: bool,
     pub is_terminating: bool,
@@ -201,7 +188,6 @@ pub(crate) struct ObservedPod {
     pub startup_problem: Option<StartupProblem>,
 }
 
-/// A reason why a pod does not run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct StartupProblem {
     /// The message from Kubernetes, or a hint with the command that gives details.
@@ -210,10 +196,9 @@ pub(crate) struct StartupProblem {
     pub is_permanent: bool,
 }
 
-/// The fields of a node's `PersistentVolumeClaim` that planning needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ObservedClaim {
-    /// The requested size, as a Kubernetes quantity.
+    /// A Kubernetes quantity.
     pub requested: String,
     pub storage_class: Option<String>,
     /// The provisioned size; `None` until the claim is bound.
@@ -238,7 +223,6 @@ pub(crate) enum NodeLoss {
 }
 
 impl NodeLoss {
-    /// Describes the loss for a condition message about `pod`.
     pub(crate) fn describe(&self, pod: &str) -> String {
         match self {
             Self::VolumeLost => format!("the volume of {pod} is lost"),
@@ -253,9 +237,7 @@ impl NodeLoss {
 /// The inputs, besides the spec, from which a cluster's child resources are built.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ResourceInputs<'a> {
-    /// Replicas of the `StatefulSet`.
     pub replicas: i32,
-    /// Size and class for the volume claim template.
     pub storage: &'a Storage,
     /// Kubernetes namespace of the operator, which the `NetworkPolicy` allows to reach the nodes.
     pub operator_namespace: &'a str,
@@ -270,10 +252,8 @@ pub(crate) struct ResourceInputs<'a> {
     pub recovery_source: Option<(&'a Recovery, &'a str)>,
 }
 
-/// The output of the planner.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
-    /// The steps to execute, in order.
     pub steps: Vec<Step>,
     pub phase: ClusterPhase,
 }
@@ -283,14 +263,12 @@ pub(crate) struct Plan {
 pub(crate) enum Step {
     CreateCa,
     IssueNodeCertificates,
-    /// Issue the operator's client certificate.
     IssueClientCertificate,
     CreateBootstrapToken,
     /// Patch an ownerless object so that Argo CD does not prune it.
     ProtectFromPruning(PrunableObject),
     /// Server-side apply these child resources.
     Apply(Vec<DynamicObject>),
-    /// Bootstrap the Raft cluster.
     Initialise(Box<InitialiseRequest>),
     /// Register a new stamp key, vouched for by a key that the cluster already trusts.
     RegisterStampKey(Signed<StampKeyStatement>),
@@ -304,14 +282,12 @@ pub(crate) enum Step {
         /// ID of the new cluster.
         next: String,
     },
-    /// Change the membership, a pod or a volume.
     Change(Operation),
 }
 
 /// The lifecycle phase of a cluster, as the planner sees it before any step has run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ClusterPhase {
-    /// The `ConfmanCluster` is being deleted.
     Deleting,
     /// A user must intervene.
     Stalled(Cause),
@@ -336,7 +312,6 @@ pub(crate) enum Operation {
     },
     /// Remove a member. If it is the leader, it transfers leadership first.
     RemoveMember { pod: String, node_id: String },
-    /// Transfer leadership away from the node in `pod`.
     TransferLeadership { pod: String },
     /// Delete a pod, so that the `StatefulSet` recreates it from the current template.
     ReplacePod {
@@ -348,12 +323,10 @@ pub(crate) enum Operation {
     RenewVolume {
         pod: String,
         uid: String,
-        /// Name of the `PersistentVolumeClaim`.
         claim: String,
         /// The node ID on the volume if it belongs to a removed member, which is re-checked before deleting.
         removed_node_id: Option<String>,
     },
-    /// Expand the claim `claim` to `size`.
     GrowVolume { claim: String, size: String },
     /// Delete the `StatefulSet` but orphan its pods, so that it can be recreated with a new, immutable claim template.
     RecreateStatefulSet,
@@ -381,7 +354,6 @@ impl PendingChange {
     }
 }
 
-/// The result of executing a plan, for the status step.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExecutionResult {
     /// Whether this reconcile bootstrapped the cluster.
@@ -390,11 +362,9 @@ pub(crate) struct ExecutionResult {
     pub node_error: Option<String>,
     /// Set if a step cannot succeed until a user intervenes.
     pub stalled: Option<Cause>,
-    /// Events to publish on the `ConfmanCluster`.
     pub events: Vec<EventSpec>,
 }
 
-/// Returns `spec.replicas` of `set`, or 0 if it is unset.
 pub(crate) fn replicas(set: &StatefulSet) -> usize {
     let replicas = set.spec.as_ref().and_then(|spec| spec.replicas);
     replicas

@@ -37,7 +37,7 @@ use crate::{secret, stamp_keys};
 /// Short, because a node serves its status from memory.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Collects everything that the planner needs. Unreachable nodes are part of the result, not an error.
+/// Unreachable nodes are part of the result, not an error.
 pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Result<Observed, Error> {
     let names = ClusterNames::for_cluster(cluster);
     let secrets = context.namespaced_api::<Secret>(&names.namespace);
@@ -236,7 +236,6 @@ async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
     }
 }
 
-/// Whether the cluster version supports retiring stamp keys.
 async fn can_retire_keys(client: &OperatorClient) -> bool {
     let response = tokio::time::timeout(STATUS_TIMEOUT, client.governance_status()).await;
     matches!(response, Ok(Ok(live)) if live.cluster_version >= RetireStampKey::CLUSTER_VERSION)

@@ -311,7 +311,6 @@ fn prepare_bootstrap(observed: &Observed) -> Result<BootstrapBuilder, String> {
     }))
 }
 
-/// Returns the cluster's Secrets and claims that Argo CD could prune.
 pub(crate) fn prunable_objects(observed: &Observed) -> Vec<PrunableObject> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     let claims = observed.claims.iter().enumerate();

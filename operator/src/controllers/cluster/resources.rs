@@ -27,7 +27,7 @@ use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::service_accounts::TokenIssuer;
 
-/// Builds all of the cluster's child resources except its Secrets.
+/// Excludes Secrets.
 pub(crate) fn desired_resources(
     cluster: &ConfmanCluster,
     inputs: &ResourceInputs<'_>,
@@ -69,7 +69,6 @@ pub(crate) fn is_kind(object: &DynamicObject, kind: &str) -> bool {
     object.types.as_ref().is_some_and(|types| types.kind == kind)
 }
 
-/// Returns the `Api` for the kind and namespace of `object`.
 pub(crate) fn api_for(object: &DynamicObject, client: &Client) -> Result<Api<DynamicObject>, Error> {
     let types = object.types.clone().unwrap_or_default();
     let kind = GroupVersionKind::try_from(&types).map_err(|_| Error::Incomplete("kind"))?;

@@ -48,7 +48,6 @@ pub(super) fn stalled_status(cluster: &ConfmanCluster, cause: &Cause, now: &Time
     }
 }
 
-/// Computes the new status from the observed state, the plan and its results.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -110,7 +109,7 @@ pub(super) fn compute_status(
     next
 }
 
-/// Writes `status` if it differs from the stored one.
+/// Skipped if `status` equals the stored one.
 pub(super) async fn write(
     cluster: &ConfmanCluster,
     status: &ConfmanClusterStatus,

@@ -17,7 +17,6 @@ use kube::{Resource as _, ResourceExt as _};
 use crate::names::{FIELD_MANAGER, is_reserved_config_map_name};
 use crate::reason::{Cause, Reason};
 
-/// The write that brings a projected `ConfigMap` up to date.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::controllers) enum ConfigMapWrite {
     UpToDate,
@@ -85,7 +84,6 @@ pub(in crate::controllers) fn content_digest(files: &Projection) -> String {
     Digest::of_canonical(&(&files.data, &files.binary_data)).to_string()
 }
 
-/// Converts the contents of `map` back to a `Projection`.
 pub(in crate::controllers) fn to_projection(map: &ConfigMap) -> Projection {
     let binary = map.binary_data.iter().flatten();
     Projection {

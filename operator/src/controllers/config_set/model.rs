@@ -36,14 +36,12 @@ pub(super) struct Observed {
 }
 
 impl Observed {
-    /// Whether the spec has a value for `key`.
     pub(super) fn has_key(&self, key: &str) -> bool {
         let (keys, key) = (self.keys.as_ref().ok(), ConfigKey::parse(key).ok());
         keys.zip(key).is_some_and(|(keys, key)| keys.contains(&key))
     }
 }
 
-/// The state of a `ConfigSet`'s latest edit.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum EditState {
     /// Waiting for another object.
@@ -64,14 +62,12 @@ pub(super) enum EditState {
     RequestDeleted,
 }
 
-/// Identifies a `PublishRequest` object of the set.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct RequestRef {
     pub(super) name: String,
     pub(super) uid: String,
 }
 
-/// The output of the planner.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Plan {
     pub(super) edit_state: EditState,
@@ -97,7 +93,6 @@ pub(super) fn is_final(request: &PublishRequest) -> bool {
     stored.is_some() && request_state::parse(stored).is_none_or(RequestState::is_final)
 }
 
-/// Returns the keys that a published request changed.
 pub(super) fn changed_keys(request: &PublishRequest) -> Vec<String> {
     match request.status.as_ref().and_then(|status| status.base_versions.as_ref()) {
         Some(changed) => changed.keys().cloned().collect(),

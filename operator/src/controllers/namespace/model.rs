@@ -7,7 +7,6 @@ use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::ConfigNamespace;
 use confman_translate::mac::signed_digest;
 
-/// The input of the planner.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
     pub object: ConfigNamespace,
@@ -45,7 +44,6 @@ impl ClusterView {
     }
 }
 
-/// The result of reading a schema from its `ConfigMap`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SchemaText {
     /// The `ConfigMap` or its entry does not exist, or the spec references none.
@@ -55,7 +53,6 @@ pub(crate) enum SchemaText {
     Found(String),
 }
 
-/// The output of the planner.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Plan {
     /// The object is terminating; the sweep task releases its path afterwards.
@@ -70,7 +67,6 @@ pub(crate) enum Plan {
     Declare(Vec<ReleaseNamespace>, Box<DeclareNamespace>),
 }
 
-/// The result of executing a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DeclareResult {
     NotSent,

@@ -16,7 +16,7 @@ use crate::runtime::conditions::is_true;
 use crate::runtime::connect;
 use crate::runtime::context::Context;
 
-/// Collects the planner's input. The client is `None` if the cluster cannot be reached yet.
+/// The client is `None` if the cluster cannot be reached yet.
 pub(super) async fn observe(
     object: &ConfigNamespace,
     context: &Context,

@@ -18,7 +18,7 @@ pub(super) const PROJECTED: &str = "Projected";
 /// Per `ConfigMap`; further omitted keys are only counted.
 const MAX_KEYS_IN_MESSAGE: usize = 10;
 
-/// Updates every projection of `object`, and returns the `Projected` condition; `None` if there are no projections.
+/// Returns the `Projected` condition; `None` if there are no projections.
 pub(super) async fn sync_projections(
     object: &ConfigNamespace,
     client: &OperatorClient,

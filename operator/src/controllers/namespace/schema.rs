@@ -17,7 +17,6 @@ use crate::runtime::context::{Context, PROJECTOR_ROLE, missing_rbac_message};
 
 const FIELD_PATH: &str = "spec.schema.configMapRef";
 
-/// Reads the entry that `spec.schema.configMapRef` names.
 pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<SchemaText, Error> {
     let schema = object.spec.schema.as_ref();
     let Some(reference) = schema.and_then(|schema| schema.config_map_ref.as_ref()) else {

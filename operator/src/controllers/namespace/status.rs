@@ -19,7 +19,7 @@ use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
 
-/// Computes the new status, or returns `None` if the stored one should be left unchanged.
+/// `None` if the stored status should be left unchanged.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -95,7 +95,6 @@ fn set_stamp_digests(active: Option<Digest>, object: &ConfigNamespace, status: &
     (status.governance_stamp, status.signed_governance_stamp) = status_digests(object.annotations(), active);
 }
 
-/// Copies the pending governance, the counts and the settings in effect from the sync step into `status`.
 fn apply_sync_result(
     synced: &SyncResult,
     result: &DeclareResult,
@@ -193,7 +192,7 @@ pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespa
     })
 }
 
-/// Writes `status` if it differs from the stored one.
+/// Skipped if `status` equals the stored one.
 pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, context: &Context) -> Result<(), Error> {
     let namespace = observed.object.namespace().unwrap_or_default();
     let api = context.namespaced_api::<ConfigNamespace>(&namespace);

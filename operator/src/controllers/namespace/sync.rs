@@ -21,7 +21,6 @@ use crate::runtime::conditions::{ConditionSpec, DeliveryReason, SCHEMA_VALID};
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
 
-/// The condition types that this step produces.
 pub(super) const SYNC_CONDITIONS: [&str; 7] = [
     PROJECTED,
     DELIVERED,
@@ -39,7 +38,6 @@ const ROTATION_DUE: &str = "RotationDue";
 const DELEGATED: &str = "Delegated";
 const MAX_KEYS_IN_MESSAGE: usize = 10;
 
-/// The output of the sync step, from which the status is computed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SyncResult {
     /// The namespace's status in the cluster; `None` if it was not read.
@@ -49,13 +47,12 @@ pub(super) struct SyncResult {
     pub is_adopting: bool,
     /// Whether the spec's projections and watch are in effect, rather than earlier ones.
     pub is_spec_in_effect: bool,
-    /// The `Projected` condition; `None` without projections.
+    /// `None` without projections.
     pub projected: Option<ConditionSpec>,
-    /// The `Delivered` condition; `None` without rollouts or a watch.
+    /// `None` without rollouts or a watch.
     pub delivered: Option<ConditionSpec>,
     /// The `WebhooksReady` condition; `None` without webhooks.
     pub webhooks: Option<ConditionSpec>,
-    /// Governance reviews that the cluster rejected.
     pub refused_reviews: Vec<RefusedReview>,
     /// The open publish request for a governance loosening, if any.
     pub request: Option<Box<PublishRequestView>>,
@@ -63,7 +60,7 @@ pub(super) struct SyncResult {
     pub has_unsigned_reviews: bool,
 }
 
-/// Runs the sync step. Does nothing unless the object has claimed its path or is waiting for approval to do so.
+/// Does nothing unless the object has claimed its path or is waiting for approval to do so.
 pub(super) async fn sync_namespace(
     observed: &Observed,
     result: &DeclareResult,
@@ -211,7 +208,6 @@ impl SyncResult {
         conditions.any(|condition| condition.status == "False")
     }
 
-    /// Returns the conditions for projections, delivery, webhooks, schemas, rotation, delegation and freezes.
     pub(super) fn conditions(&self) -> Vec<ConditionSpec> {
         let Some(live) = &self.live else {
             return Vec::new();

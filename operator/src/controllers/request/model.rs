@@ -8,7 +8,6 @@ use confman_crds::{PublishRequest, RefusedReview, Review, Violation};
 use crate::node_client::result_cache::CachedResults;
 use crate::reason::Cause;
 
-/// The input of the planner.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
     pub object: PublishRequest,
@@ -18,11 +17,9 @@ pub(crate) struct Observed {
     pub view: RequestLookup,
     /// Revision of the config namespace, from its status.
     pub revision: Option<i64>,
-    /// Cached results of recent commands for this request.
     pub cached_results: CachedResults,
 }
 
-/// The result of looking up a request in its cluster.
 #[derive(Clone, Debug)]
 pub(crate) enum RequestLookup {
     Found(Box<PublishRequestView>),
@@ -33,7 +30,6 @@ pub(crate) enum RequestLookup {
     Unavailable(Cause),
 }
 
-/// The output of the planner.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Plan {
     /// The object is terminating; the sweep task withdraws the request afterwards.
@@ -48,18 +44,15 @@ pub(crate) enum Plan {
     Relay(Vec<ReviewAction>),
 }
 
-/// What to do with one review from `status.reviews`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum ReviewAction {
     /// Send an approval, rejection, publish or undo to the cluster.
     Review(Review, Box<ReviewRequest>),
-    /// Send the requester's withdrawal to the cluster.
     Withdraw(Review, Box<WithdrawRequest>),
     /// Only report the review: it was rejected before, or has no valid stamp.
     Rejected(RefusedReview),
 }
 
-/// The result of executing a plan.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RelayResult {
     /// The cluster's view of the request after the commands.

@@ -15,7 +15,6 @@ use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::connect::{self, ClusterConnection};
 use crate::runtime::context::Context;
 
-/// The result of the observe step.
 pub(super) enum Observation {
     /// The object was deleted, or replaced by another of the same name.
     Deleted,

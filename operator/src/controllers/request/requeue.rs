@@ -12,7 +12,7 @@ pub(crate) const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 /// Polling is needed because neither a trigger nor a log entry marks the end of a descendant's freeze.
 const FROZEN_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
 
-/// Returns the requeue delay for the request `view`, or `None` once it can no longer change.
+/// `None` once the request can no longer change.
 pub(super) fn delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
     let before = |end: Timestamp| Some(delay_until(end, now)?.min(RESYNC_INTERVAL));
     if view.state.is_final() {

@@ -29,7 +29,7 @@ const MAX_VIOLATIONS: usize = 50;
 pub(super) const NOT_LIVE_MESSAGE: &str = "its value was changed since and is not live. Reverting a PublishRequest in Git publishes nothing; \
                                    keep the value in a ConfigSet";
 
-/// Computes the new status, or returns `None` if the stored one should be left unchanged.
+/// `None` if the stored status should be left unchanged.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -242,7 +242,6 @@ fn outdated_message(request: &PublishRequestView) -> Option<String> {
     })
 }
 
-/// Returns the `Approved` condition of an open request, which says what it is waiting for.
 fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
     let is_approved = request.state == RequestState::Approved;
     let held = request.review.as_ref().and_then(|review| review.waiting.as_ref());

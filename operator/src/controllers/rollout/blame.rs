@@ -9,7 +9,6 @@ use super::health::other_cause;
 /// Why nothing is undone when an earlier change already failed here and is still in effect.
 pub(super) const EARLIER_FAILURE_MESSAGE: &str = "an earlier change has failed here and was not undone";
 
-/// A failed workload or check.
 pub(super) struct HealthFailure {
     pub(super) message: String,
     /// An explanation other than the change. If set, the failure is not blamed on the change.

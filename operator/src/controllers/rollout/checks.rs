@@ -26,7 +26,6 @@ const NO_RESULT_GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(20);
 /// A longer gap between two evaluations, as when the operator was down, restarts the soak.
 const MAX_EVALUATION_GAP: SignedDuration = SignedDuration::from_mins(1);
 
-/// The combined result of all checks of a stage or watch.
 pub(super) struct ChecksOutcome {
     pub(super) signal: HealthSignal,
     /// Describes the first check that failed because of the change.

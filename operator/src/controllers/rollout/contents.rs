@@ -22,7 +22,6 @@ fn referenced_contents(status: &RolloutStatus) -> BTreeMap<&String, i64> {
         .collect()
 }
 
-/// Returns the names of the snapshots that `status` needs.
 pub(super) fn required_snapshots(status: &RolloutStatus) -> BTreeSet<String> {
     let digests = referenced_contents(status).into_keys();
     digests

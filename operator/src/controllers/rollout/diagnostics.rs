@@ -40,7 +40,7 @@ pub(super) async fn add_causes_from_events(workload: &mut Workload, events: &Api
     }
 }
 
-/// Lists the Events about the object `uid`, oldest first.
+/// Oldest first.
 async fn list_events(events: &Api<Event>, uid: &str) -> Vec<Event> {
     let about = ListParams::default().fields(&format!("involvedObject.uid={uid}"));
     let found = events.list(&about).await;

@@ -51,7 +51,6 @@ pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Ev
     events
 }
 
-/// Returns an Event if the watch has newly failed or become blocked.
 pub(super) fn watch_event(old: &WatchProgress, new: &WatchProgress) -> Option<EventSpec> {
     let action = format!("Watch revision {}", new.revision);
     if let (Some(failure), None) = (&new.failure, &old.failure) {

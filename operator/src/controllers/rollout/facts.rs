@@ -24,7 +24,6 @@ pub(super) struct Facts {
     pub(super) now: Timestamp,
 }
 
-/// The fields of a `Deployment`, `StatefulSet` or `DaemonSet` that rollouts need.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Workload {
     pub(super) uid: String,
@@ -48,7 +47,6 @@ pub(super) struct Workload {
     pub(super) total: i32,
     pub(super) updated: i32,
     pub(super) available: i32,
-    /// Label selector of the pods.
     pub(super) selector: String,
     /// `None` until a plan has asked for the pods and they were listed.
     pub(super) pods: Option<Vec<Pod>>,
@@ -62,7 +60,6 @@ impl Workload {
     }
 }
 
-/// The fields of a workload's pod that health assessment needs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pod {
     pub(super) name: String,
@@ -98,7 +95,6 @@ pub(super) enum PodState {
     Terminating,
 }
 
-/// The termination of one run of a container.
 #[derive(Clone, Debug)]
 pub(super) struct ContainerExit {
     /// When that run started, and therefore read its configuration.
@@ -154,7 +150,6 @@ pub(super) enum Step {
         name: String,
         uid: String,
     },
-    /// Ask the nodes to undo a request.
     Undo {
         id: RequestId,
         digest: Digest,
@@ -162,7 +157,6 @@ pub(super) enum Step {
     },
 }
 
-/// Parses an optional timestamp from the status.
 pub(super) fn parse_time(text: Option<&String>) -> Option<Timestamp> {
     text?.parse().ok()
 }

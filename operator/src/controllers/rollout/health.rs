@@ -20,7 +20,6 @@ const INTERRUPTION_WINDOW: SignedDuration = SignedDuration::from_secs(30);
 const BLOCKED_GRACE_PERIOD: Period = Period::from_secs(120);
 /// A pod may be unready for this long without making its workload unhealthy.
 const UNREADY_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(1);
-/// Poll interval while pods are being replaced.
 const ROLLING_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Poll interval during a soak or bake.
 pub(super) const SOAK_POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -100,7 +99,6 @@ pub(super) fn grace_period(deadline: Period) -> SignedDuration {
     to_duration(deadline.min(BLOCKED_GRACE_PERIOD))
 }
 
-/// Returns the stored status of the workload `name`, or a fresh one.
 pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -> WorkloadStatus {
     let found = all.iter().find(|it| it.kind == name.kind && it.name == name.name);
     found.cloned().unwrap_or_else(|| WorkloadStatus {

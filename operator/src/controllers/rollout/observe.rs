@@ -24,7 +24,6 @@ use crate::reason::Cause;
 use crate::rollout_phase::last_good_revision;
 use crate::runtime::context::{Context, ROLLOUT_ROLE, role_binding_command};
 
-/// A `ConfigNamespace` that has claimed its path, with the clients that its rollouts need.
 pub(super) struct RolloutOwner<'a> {
     /// The object, with the settings in effect substituted into its spec.
     pub(super) object: &'a ConfigNamespace,

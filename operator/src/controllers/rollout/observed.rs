@@ -9,7 +9,6 @@ use confman_crds::{ConfigNamespace, RolloutStatus};
 use confman_translate::rollout::Stage;
 use k8s_openapi::api::core::v1::ConfigMap;
 
-/// The settings, content and stored progress of one projection's rollout.
 #[derive(Clone, Debug)]
 pub(super) struct Observed<'a> {
     pub(super) owner: &'a ConfigNamespace,

@@ -24,7 +24,6 @@ const MAX_SOAK_WITH_UNDO: Period = Period::from_secs(30);
 /// Poll interval for a rollout that has failed or is blocked.
 pub(super) const STOPPED_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
-/// Returns the next status of a rollout, and the actions to take once it is stored.
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Actions) {
     let contents = contents::available_contents(observed);
     let mut status = target::starting_status(observed, &contents);
@@ -201,7 +200,6 @@ pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef,
     }
 }
 
-/// Records the result of undoing the request `id`.
 pub(super) fn record_undo(status: &mut RolloutStatus, id: &str, rejection: Option<&str>) {
     for stage in &mut status.stages {
         super::blame::record_undo(&mut stage.pending_undos, &mut stage.failure, id, rejection);

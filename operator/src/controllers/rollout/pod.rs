@@ -16,7 +16,7 @@ const BACK_OFF_RESET: SignedDuration = SignedDuration::from_mins(10);
 const MIN_RECOVERY_UPTIME: SignedDuration = SignedDuration::from_mins(1);
 /// Exit reasons for which the container is not at fault, such as a reboot of its node.
 const NODE_FAULT_REASONS: [&str; 2] = ["Unknown", "ContainerStatusUnknown"];
-/// Messages from the kubelet, the scheduler or a controller are truncated to this length.
+/// Applies to messages from the kubelet, the scheduler or a controller.
 const MAX_DETAIL_BYTES: usize = 400;
 
 /// Converts `pod`. Returns `None` if it terminated for an external reason, or if `workload` does not own it: a main
@@ -236,7 +236,6 @@ mod tests {
     use super::PodState::{Crashing, LostReadiness, Ready, Starting, Terminating, Waiting};
     use super::*;
 
-    /// Returns the time `seconds` before the tests' fixed "now".
     fn ago(seconds: i64) -> Timestamp {
         Timestamp::from_second(1_800_000_000 - seconds).expect("in range")
     }

@@ -27,7 +27,6 @@ impl RolloutProgress {
         }
     }
 
-    /// Returns the rollout status of the projection `name`.
     pub(super) fn rollout(&self, name: &str) -> Option<&RolloutStatus> {
         self.rollouts.iter().find(|found| found.config_map_name == name)
     }

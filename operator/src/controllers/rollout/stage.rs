@@ -34,7 +34,6 @@ use crate::rollout_phase::to_revision;
 /// common.
 const MIN_COOL_DOWN_TIMEOUT: SignedDuration = SignedDuration::from_mins(7);
 
-/// The rollout planner's instructions to one stage.
 pub(super) struct StageTarget<'a> {
     /// Digest of the content that is being rolled out.
     pub(super) digest: &'a str,
@@ -236,7 +235,6 @@ impl StagePlanner<'_> {
             && checks::is_baseline_failing(&self.spec.checks, self.facts, actions)
     }
 
-    /// Makes the stage active with the new content.
     fn activate(&self, status: &mut StageStatus) {
         let (history, target) = (self.history(), self.target);
         let is_from_previous_attempt = |found: &Publication| to_revision(found.index) <= status.revision;
@@ -391,7 +389,6 @@ impl StagePlanner<'_> {
         probes.fold(self.spec.soak, Period::max)
     }
 
-    /// Assesses the pods and checks, and records any failure.
     fn assess(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         let (mut signal, has_ready_pod) = self.assess_pods(status, true, actions);
         let has_soaking_workload = status

@@ -19,9 +19,7 @@ use crate::rollout_phase::to_revision;
 /// If a publish is noticed later than this, the pod templates from the last poll before it serve as the baseline.
 const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);
 
-/// The settings and stored progress of a watch.
 pub(super) struct Observed<'a> {
-    /// Path of the config namespace.
     pub(super) path: &'a str,
     pub(super) settings: &'a WatchSettings,
     pub(super) stored: WatchProgress,
@@ -29,7 +27,6 @@ pub(super) struct Observed<'a> {
     pub(super) publications: Vec<Publication>,
 }
 
-/// Returns the progress of a watch that was first configured at the log index `revision`.
 pub(super) fn initial_progress(cluster_id: &str, revision: i64) -> WatchProgress {
     WatchProgress {
         cluster_id: cluster_id.to_owned(),
@@ -41,7 +38,6 @@ pub(super) fn initial_progress(cluster_id: &str, revision: i64) -> WatchProgress
     }
 }
 
-/// Returns the next progress of a watch, and the actions to take once it is stored.
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Actions) {
     let (mut progress, mut actions) = (observed.stored.clone(), Actions::default());
     let names = &observed.settings.workloads;
@@ -187,7 +183,6 @@ impl WatchPlanner<'_> {
         !self.workloads.is_empty() && self.workloads.iter().all(is_empty)
     }
 
-    /// Assesses the pods and checks, and records any failure.
     fn assess(&self, progress: &mut WatchProgress, actions: &mut Actions) -> HealthSignal {
         let (settings, now) = (self.observed.settings, self.facts.now);
         let scope = ChangeScope {

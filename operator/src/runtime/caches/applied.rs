@@ -26,7 +26,6 @@ impl AppliedCache {
         !self.by_uid.get_with(uid, same).unwrap_or(false)
     }
 
-    /// Records that `objects` were applied.
     pub fn record(&self, uid: &str, objects: &[DynamicObject]) {
         self.by_uid.set(uid, (digest_of(objects), Instant::now()));
     }

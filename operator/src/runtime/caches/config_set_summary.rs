@@ -48,7 +48,6 @@ impl ConfigSetSummary {
         is_for_same && self.metadata.name != other.metadata.name
     }
 
-    /// Returns the keys that the spec has values for.
     pub fn keys(&self) -> impl Iterator<Item = &String> {
         let spec = &self.spec;
         let maps = [&spec.values, &spec.json_values, &spec.secret_refs, &spec.binary_values];

@@ -9,18 +9,16 @@ use crate::error::{Error, NodeClientError};
 use crate::telemetry::metrics::ControllerKind;
 use crate::uid_map::UidMap;
 
-/// The current and last reconcile of one object.
 #[derive(Clone, Debug)]
 pub(crate) struct ReconcileState {
     pub(crate) kind: ControllerKind,
     pub(crate) namespace: String,
     pub(crate) name: String,
-    /// When the running reconcile started; `None` if none is running.
+    /// `None` if no reconcile is running.
     pub(crate) running_since: Option<Instant>,
     pub(crate) last: Option<LastReconcile>,
 }
 
-/// The outcome of an object's last finished reconcile.
 #[derive(Clone, Debug)]
 pub(crate) struct LastReconcile {
     pub(crate) finished_at: Instant,
@@ -35,7 +33,6 @@ pub struct ReconcileLog {
 }
 
 impl ReconcileLog {
-    /// Records the start of a reconcile of `object`.
     pub fn begin<K: Resource<DynamicType = ()>>(&self, kind: ControllerKind, object: &K) {
         let uid = object.uid().unwrap_or_default();
         let last = self.by_uid.get_with(&uid, |state| state.last.clone()).flatten();
@@ -53,7 +50,7 @@ impl ReconcileLog {
         );
     }
 
-    /// Records the end of a reconcile. Does nothing if the object was evicted meanwhile.
+    /// Does nothing if the object was evicted meanwhile.
     pub fn end(&self, uid: &str, error: Option<&Error>) {
         self.by_uid.with(|all| {
             let state = all.get_mut(uid)?;

@@ -60,22 +60,18 @@ impl<'de> Deserialize<'de> for RequestSummary {
     }
 }
 
-/// The references and the key from a request's spec.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SpecSummary {
-    /// The `ConfigNamespace` that the request targets.
     #[serde(default)]
     pub namespace_ref: ReferenceSummary,
-    /// The key to change; empty for a change set.
+    /// Empty for a change set.
     #[serde(default)]
     pub key: String,
-    /// The `ConfigSet` that the request was created for, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_set_ref: Option<ReferenceSummary>,
 }
 
-/// A reference to an object in the same Kubernetes namespace.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ReferenceSummary {
     #[serde(default)]
@@ -86,7 +82,7 @@ pub struct ReferenceSummary {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StatusSummary {
-    /// The request's state, such as `PendingReview`; `None` until it has been submitted.
+    /// `None` until the request has been submitted.
     #[serde(default)]
     pub state: Option<String>,
     /// The steps that the cluster has recorded, oldest first.
@@ -109,7 +105,6 @@ pub struct StatusSummary {
     undone: Option<IgnoredAny>,
 }
 
-/// The time and log index of a step in `status.recorded`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct StepSummary {
     /// RFC 3339 timestamp.
@@ -153,7 +148,6 @@ impl RequestSummary {
         self.whole.as_ref()?.parse()
     }
 
-    /// Returns when the request reached its terminal state, if it has.
     pub fn finished_at(&self) -> Option<jiff::Timestamp> {
         let last = self.status.recorded.last().filter(|_| self.is_final())?;
         last.time.parse().ok()

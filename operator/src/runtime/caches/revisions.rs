@@ -29,7 +29,6 @@ pub(crate) enum DeclarationChange {
 }
 
 impl Revisions {
-    /// Stores the namespace's current declaration and returns how it changed.
     pub(crate) fn record(&self, config_namespace: &ConfigNamespace) -> DeclarationChange {
         let status = config_namespace.status.as_ref();
         let declared = status.map_or((None, None, false), |status| {

@@ -21,7 +21,6 @@ impl SyncedRequests {
         self.by_uid.set(uid, (version, hash(view)));
     }
 
-    /// Whether the object is still at the recorded resource version.
     pub fn is_unchanged(&self, uid: &str, version: Option<&str>) -> bool {
         self.by_uid
             .get_with(uid, |(at, _)| Some(at.as_str()) == version)

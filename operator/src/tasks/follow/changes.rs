@@ -57,7 +57,6 @@ impl ChangeBatch {
         self.paths.is_empty()
     }
 
-    /// Whether the batch contains a change to the request with this UID.
     pub(super) fn affects_request(&self, uid: Option<&str>) -> bool {
         uid.is_some_and(|uid| self.requests.contains(uid))
     }

@@ -32,7 +32,6 @@ const MAX_STREAM_AGE: Duration = Duration::from_mins(10);
 /// Delay before reconnecting after an error, or to a cluster that is not ready.
 const RECONNECT_DELAY: Duration = Duration::from_secs(5);
 
-/// Identifies a cluster whose change stream is watched.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct WatchedCluster {
     pub(super) names: ClusterNames,

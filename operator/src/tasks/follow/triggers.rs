@@ -7,7 +7,6 @@ use kube::runtime::reflector::ObjectRef;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;
 
-/// Senders that trigger a reconcile of an object, one for each controller.
 #[derive(Clone)]
 pub struct Triggers {
     pub namespaces: UnboundedSender<ObjectRef<ConfigNamespace>>,

@@ -3,7 +3,6 @@
 
 use serde_json::Value;
 
-/// The schema field that holds the CEL rules.
 const RULES_FIELD: &str = "x-kubernetes-validations";
 
 /// Returns the path and message of the first security rule of `installed` that a served version of `found` lacks.

@@ -121,7 +121,6 @@ pub(crate) fn create<V: StateView>(
     open_request(context, journal, desired.caller, &lineage_of(&namespace), change)
 }
 
-/// Rejects a path that is already the full path of a live key.
 fn check_path_is_not_key<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> ApplyResult<(), V> {
     let Some((above, name)) = path.split_last() else {
         return Ok(());
@@ -273,7 +272,6 @@ pub(crate) fn write_namespace(journal: &mut Journal, namespace: ConfigNamespace)
     journal.put(Change::PutNamespace(Box::new(namespace)));
 }
 
-/// Opens a governance request for `change` in the first namespace of `lineage`.
 pub(crate) fn open_request<V: StateView>(
     context: &Context<'_, V>,
     journal: Journal,

@@ -34,7 +34,6 @@ pub(crate) fn check_may_declare<V: StateView>(
     }
 }
 
-/// Rejects delegations that exceed a limit or list no paths.
 pub(crate) fn check_delegations(delegations: &Delegations) -> Result<(), Rejection> {
     let (given, limit) = (delegations.iter().count(), Delegations::MAX_KUBERNETES_NAMESPACES);
     if given > limit {

@@ -20,13 +20,12 @@ use super::delegation::check_may_declare;
 use super::rules::{self, check_workflow_in_hierarchy};
 use super::stamp_key::is_registered;
 
-/// The audit action and digests of an applied governance change.
 pub(crate) struct GovernanceAudit {
     pub(crate) action: AuditAction,
     pub(crate) change: AuditChange,
 }
 
-/// Applies approved namespace settings, recording the requester as their author.
+/// Records the requester as the author of the settings.
 pub(crate) fn apply_settings<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -63,7 +62,6 @@ pub(crate) fn apply_settings<V: StateView>(
     })
 }
 
-/// Applies approved key metadata.
 pub(crate) fn apply_entry_meta<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -130,7 +128,6 @@ pub(crate) fn write_entry_meta<V: StateView>(
     change
 }
 
-/// Applies approved identity settings.
 pub(crate) fn apply_identity<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -152,7 +149,6 @@ pub(crate) fn apply_identity<V: StateView>(
     })
 }
 
-/// Applies the root admins, identity settings and delegations of a `ConfmanCluster`.
 pub(crate) fn apply_cluster_governance<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -193,7 +189,7 @@ pub(crate) fn apply_cluster_governance<V: StateView>(
     })
 }
 
-/// Adds an approved stamp key, after checking that it is still valid and its ID is not taken by another key.
+/// Checks that the approved key is still valid and that no other key has taken its ID.
 pub(crate) fn apply_stamp_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -212,7 +208,6 @@ pub(crate) fn apply_stamp_key<V: StateView>(
     })
 }
 
-/// The settings of `/` with its admins replaced by those of `desired`.
 pub(crate) fn with_admins(root: &ConfigNamespace, desired: &ClusterGovernance) -> NamespaceSettings {
     let mut settings = root.settings.clone();
     settings

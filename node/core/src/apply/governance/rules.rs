@@ -33,7 +33,6 @@ pub(crate) fn settings_audit_change(before: Option<&NamespaceSettings>, after: &
     }
 }
 
-/// The audit record of deleting a namespace with these settings.
 pub(crate) fn deletion_audit_change(settings: &NamespaceSettings) -> AuditChange {
     AuditChange {
         new_digest: None,
@@ -41,7 +40,6 @@ pub(crate) fn deletion_audit_change(settings: &NamespaceSettings) -> AuditChange
     }
 }
 
-/// Validates the sizes, counts and ranges in `settings`.
 pub(crate) fn check_settings<V: StateView>(
     context: &Context<'_, V>,
     settings: &NamespaceSettings,
@@ -103,7 +101,6 @@ fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {
     }
 }
 
-/// Rejects a retention that keeps fewer than the minimum number of versions.
 pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) -> Result<(), Rejection> {
     let min = HistoryRetention::MIN_VERSIONS;
     if retention.is_some_and(|retention| retention.versions < min) {
@@ -118,7 +115,7 @@ fn governs_safeguards<V: StateView>(context: &Context<'_, V>) -> bool {
     cluster.is_some_and(|cluster| cluster.version >= GOVERNED_SAFEGUARDS)
 }
 
-/// The safeguards in `settings`. Empty before cluster version 3, when their label had no meaning.
+/// Empty before cluster version 3, when their label had no meaning.
 pub(crate) fn safeguards<V: StateView>(context: &Context<'_, V>, settings: &NamespaceSettings) -> Safeguards {
     if governs_safeguards(context) {
         settings.safeguards()
@@ -173,7 +170,7 @@ pub(crate) fn check_new_schema<V: StateView>(
     check_schema_exists(context, governance)
 }
 
-/// Rejects a schema that exceeds the size limit of the current cluster version.
+/// The limit depends on the cluster version.
 pub(crate) fn check_schema_length<V: StateView>(
     context: &Context<'_, V>,
     field: &str,
@@ -217,7 +214,6 @@ fn schema_not_found(reference: &SchemaReference) -> Rejection {
     }
 }
 
-/// Rejects a binding to a stored schema revision that does not exist.
 pub(crate) fn check_schema_exists<V: StateView>(
     context: &Context<'_, V>,
     governance: &Governance,
@@ -231,7 +227,6 @@ pub(crate) fn check_schema_exists<V: StateView>(
     }
 }
 
-/// Validates a workflow's channels, key limit, undo windows and number of approvers.
 pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Rejection> {
     let limit = Workflow::MAX_APPROVERS;
     if workflow
@@ -352,7 +347,6 @@ fn below_floor(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection 
     }
 }
 
-/// Lists the ways in which replacing the settings of `old` with `new` loosens governance.
 pub(crate) fn find_loosenings<V: StateView>(
     context: &Context<'_, V>,
     old: &ConfigNamespace,

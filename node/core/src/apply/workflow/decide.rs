@@ -17,7 +17,6 @@ use crate::state::{Change, StateView};
 
 use super::review::Review;
 
-/// The result of counting a request's approvals.
 pub(crate) struct Tally {
     pub(crate) approvals: Approvals,
     /// True if the request still needs a manual publish once it has enough approvals.

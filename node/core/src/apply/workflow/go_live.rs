@@ -49,7 +49,6 @@ impl<'a> Publisher<'a> {
         new_step(context, StepKind::Published, self.principal(), comment)
     }
 
-    /// Starts the audit event for publishing `request`.
     fn audit_event(self, action: AuditAction, request: &PublishRequest, lineage: &Lineage) -> AuditEventBuilder {
         let event = AuditEventBuilder::new(action, self.principal(), &request.namespace).for_request(request);
         match self {
@@ -72,7 +71,6 @@ pub(crate) struct Publication<'a> {
     pub(crate) effect: Option<&'a Effect>,
 }
 
-/// Publishes the request's keys, or applies its governance change.
 pub(crate) fn publish_request<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,

@@ -36,7 +36,7 @@ use super::publish::check_not_final;
 use super::spec::check_key_count;
 use super::terms::{self, check_terms};
 
-/// The inputs for opening a request. The caller must already be authorized to submit.
+/// The caller must already be authorized to submit.
 pub(crate) struct Submission<'a> {
     pub(crate) id: RequestId,
     pub(crate) object: Option<RequestObject>,
@@ -58,7 +58,7 @@ struct ProposedChange {
 }
 
 impl ProposedChange {
-    /// The value to publish; `None` for a deletion.
+    /// `None` for a deletion.
     fn value(&self) -> Option<&ConfigValue> {
         self.change.value.as_ref().or(self.state.value.as_ref())
     }
@@ -71,7 +71,6 @@ impl ProposedChange {
 /// The state in which a request is opened. Manifests from Git are applied repeatedly, so an object whose change is
 /// already done is not reviewed again, whatever version it expects.
 enum InitialState {
-    /// The request needs review.
     Pending,
     /// Every value is already live, and every key to delete is already gone.
     AlreadyPublished,
@@ -79,7 +78,6 @@ enum InitialState {
     AlreadyApplied(Box<PublishRequest>),
 }
 
-/// Resolves and validates the changes, then stores the request and its audit event.
 pub(crate) fn open_request<V: StateView>(
     context: &Context<'_, V>,
     submission: Submission<'_>,

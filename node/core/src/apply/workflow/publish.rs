@@ -16,7 +16,6 @@ use crate::value::ConfigValue;
 const MAX_PRUNED_VERSIONS: u64 = 16;
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
-/// The version of a key that is about to be published.
 pub(crate) struct NewVersion<'a> {
     pub(crate) namespace: &'a NamespacePath,
     pub(crate) key: &'a ConfigKey,

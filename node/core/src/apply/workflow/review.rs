@@ -29,18 +29,16 @@ use super::terms::check_not_held;
 pub(crate) struct Review<'a> {
     pub(crate) request: PublishRequest,
     pub(crate) reviewer: Caller,
-    /// Digest that the reviewer saw.
     digest: Digest,
     pub(crate) comment: Option<&'a str>,
     /// The request's namespace and its ancestors, nearest first.
     pub(crate) lineage: Vec<Arc<ConfigNamespace>>,
-    /// The cluster's identity settings, which resolve logins to people.
     identity: &'a Identity,
 }
 
 type Check = fn(&Review<'_>) -> Result<(), Rejection>;
 
-/// The checks that an approval must pass, in order. The first failure is returned.
+/// Run in order; the first failure is returned.
 const APPROVAL_CHECKS: &[Check] = &[
     check_request_is_open,
     check_reviewer_is_human,
@@ -102,7 +100,6 @@ impl<'a> Review<'a> {
         REJECTION_CHECKS.iter().try_for_each(|check| check(self))
     }
 
-    /// Rejects a review whose digest is not the request's.
     pub(crate) fn check_digest(&self) -> Result<(), Rejection> {
         check_reviewed_digest(self)
     }
@@ -141,7 +138,6 @@ impl<'a> Review<'a> {
         Ok(granting_groups(actor, action, &self.lineage))
     }
 
-    /// The action that a reviewer of this request must be authorized for.
     pub(crate) fn action(&self) -> Action {
         review_action(&self.request)
     }
@@ -172,7 +168,6 @@ impl<'a> Review<'a> {
         has_approved(&self.request, &self.lineage, self.identity, self.reviewer.principal())
     }
 
-    /// Returns whether the request's history has a step of `kind` by this person.
     pub(crate) fn is_recorded(&self, kind: StepKind) -> bool {
         let reviewer = self.reviewer.principal();
         let mut steps = self.request.steps.iter().filter(|step| step.kind == kind);

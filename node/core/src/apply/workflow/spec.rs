@@ -7,7 +7,7 @@ use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{KeyChangeRef, Operation, RequestSpec};
 
-/// Rejects a spec whose fields do not match its operations, or that exceeds a limit. `max_bytes` applies to each value.
+/// `max_bytes` applies to each value.
 pub(crate) fn check_spec(spec: &RequestSpec, max_bytes: usize) -> Result<(), Rejection> {
     let (given, limit) = (spec.keys().count(), RequestSpec::MAX_KEYS);
     if given > limit {
@@ -45,7 +45,7 @@ pub(crate) fn check_spec(spec: &RequestSpec, max_bytes: usize) -> Result<(), Rej
     names.try_for_each(|name| check_length("onBehalfOf", Some(name), Principal::MAX_NAME_BYTES))
 }
 
-/// Validates one change. The error is the invalid field and the reason.
+/// The error is the invalid field and the reason.
 fn check_change(change: &KeyChangeRef<'_>, max_bytes: usize) -> Result<(), (&'static str, String)> {
     let (operation, to_version) = (change.operation, change.to_version);
     let (has_value, has_draft) = (change.value.is_some(), change.draft.is_some());
@@ -68,7 +68,6 @@ fn check_change(change: &KeyChangeRef<'_>, max_bytes: usize) -> Result<(), (&'st
     }
 }
 
-/// Rejects a request that changes more keys than the namespace's workflow allows.
 pub(crate) fn check_key_count(lineage: &Lineage, keys: usize) -> Result<(), Rejection> {
     match effective_workflow(iter_lineage(lineage)).max_keys_per_request {
         Some(limit) if keys > usize::from(limit) => Err(invalid_field(

@@ -7,7 +7,7 @@ use crate::namespace::{SOAK_LABEL, effective_workflow, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::Terms;
 
-/// Returns `requested` with the namespace's default undo window filled in.
+/// Fills in the namespace's default undo window.
 pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage) -> Terms {
     let workflow = effective_workflow(iter_lineage(lineage));
     let default = workflow

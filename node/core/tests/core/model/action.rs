@@ -43,7 +43,6 @@ pub(super) enum Action {
 }
 
 impl Action {
-    /// Returns whether the action can create a version.
     pub(super) fn may_publish(self) -> bool {
         match self {
             Self::Approve { .. } | Self::Publish { .. } => true,
@@ -51,7 +50,6 @@ impl Action {
         }
     }
 
-    /// Builds the command, taking request digests from `oracle`.
     pub(super) fn command(self, oracle: &Oracle) -> Command {
         let digest_of = |request: usize| {
             oracle

@@ -9,7 +9,6 @@ use confman_testing::builders::{cluster_id, key, path, value};
 use super::action::Action;
 use super::{ROBOT, person};
 
-/// A request as the oracle tracks it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct TrackedRequest {
     pub(super) value: u8,
@@ -39,7 +38,6 @@ impl Oracle {
         self.requests.windows(2).all(|pair| pair[0].digest == pair[1].digest)
     }
 
-    /// Records an accepted action.
     pub(super) fn record(&mut self, action: Action) {
         match action {
             Action::Draft { login, value } => {

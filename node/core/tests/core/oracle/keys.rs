@@ -45,12 +45,10 @@ impl Keys {
         last.is_some_and(Option::is_some)
     }
 
-    /// Returns whether the key is live and marked as final.
     pub(super) fn is_final(&self, location: &KeyPath) -> bool {
         self.is_live(location) && self.meta.get(location).is_some_and(|meta| meta.is_final)
     }
 
-    /// Returns whether setting `meta` needs no approval.
     pub(super) fn only_tightens(&self, location: &KeyPath, meta: &EntryMeta) -> bool {
         let empty = EntryMeta::default();
         let current = self.meta.get(location).unwrap_or(&empty);

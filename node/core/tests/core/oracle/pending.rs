@@ -24,7 +24,6 @@ enum PendingChange {
     Aliases(BTreeMap<Principal, Principal>),
 }
 
-/// A pending change and the login that requested it.
 pub(super) struct Pending {
     by: Principal,
     change: PendingChange,

@@ -135,7 +135,6 @@ impl Oracle {
         self.requests.insert(id.to_owned(), tracked);
     }
 
-    /// Marks a request as rejected or withdrawn.
     pub(super) fn on_close(&mut self, id: &str) {
         self.requests.get_mut(id).expect("it was submitted").is_closed = true;
     }

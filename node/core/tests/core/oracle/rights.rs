@@ -25,7 +25,6 @@ impl Rights {
         self.persons = persons;
     }
 
-    /// Resolves a login under the current aliases.
     pub(super) fn person(&self, login: &Principal) -> Principal {
         self.persons.get(login).unwrap_or(login).clone()
     }
@@ -94,19 +93,16 @@ impl Rights {
         strictest.expect("the top says something")
     }
 
-    /// Returns whether approved requests need a manual publish.
     pub(super) fn is_manual(&self, namespace: &str) -> bool {
         self.workflow(namespace).publish == Some(PublishMode::Manual)
     }
 
-    /// The approvals that a request by `requester` needs.
     pub(super) fn required(&self, namespace: &str, requester: &Principal) -> usize {
         let by_machine = !self.is_human(requester);
         usize::from(self.workflow(namespace).min_approvers) + usize::from(by_machine)
     }
 }
 
-/// The login with this Kubernetes user name.
 pub(super) fn login_of(username: &str) -> Principal {
     match username.strip_prefix("system:serviceaccount:") {
         Some(account) => subject(&format!("serviceaccount:{}", account.replacen(':', "/", 1))),

@@ -104,7 +104,6 @@ impl Step<'_> {
         })
     }
 
-    /// The namespace and the key of the target.
     fn key_path(&self) -> (NamespacePath, ConfigKey) {
         let (namespace, name) = self.target.rsplit_once('/').expect("a path and a key");
         let namespace = if namespace.is_empty() { "/" } else { namespace };
@@ -229,7 +228,6 @@ impl Step<'_> {
         self.list("hooks").into_iter().map(target).collect()
     }
 
-    /// The verdict for the key of the targeted request.
     pub(super) fn request_verdict(&self, world: &World) -> Option<Verdict> {
         let request = world.request(self.target)?;
         let key = request.key()?.clone();

@@ -146,7 +146,6 @@ impl<'a> Step<'a> {
         })
     }
 
-    /// The governance fields that the line gives.
     pub(super) fn governance(&self) -> Governance {
         let mut governance = Governance {
             owner: self.option("owner").map(str::to_owned),

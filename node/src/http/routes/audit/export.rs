@@ -23,7 +23,6 @@ use crate::http::response::reply;
 
 /// Media types that request an export. The response uses the first.
 const EXPORT_MEDIA_TYPES: [&str; 2] = ["application/x-ndjson", "application/jsonl"];
-/// Number of events read per chunk.
 const BATCH_SIZE: usize = 64;
 
 /// Selects the events that an export shows in full.
@@ -69,7 +68,6 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
     Ok(requested)
 }
 
-/// Returns `true` for a `q=0` parameter.
 fn is_zero_quality(part: &str) -> bool {
     part.strip_prefix("q=")
         .is_some_and(|quality| quality.starts_with('0') && quality.trim_end_matches(['0', '.']).is_empty())
@@ -121,7 +119,6 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     Ok(response)
 }
 
-/// The state of an export in progress.
 struct AuditExporter {
     state: StateReader,
     permits: Arc<Semaphore>,

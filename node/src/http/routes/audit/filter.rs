@@ -40,7 +40,6 @@ impl AuditFilter {
         }
     }
 
-    /// Returns `true` if no filter is set.
     pub(super) fn is_empty(&self) -> bool {
         *self == Self::default()
     }

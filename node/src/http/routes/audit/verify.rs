@@ -20,10 +20,8 @@ use crate::http::extract::context::RequestContext;
 use crate::http::extract::cursor;
 use crate::http::response::reply;
 
-/// Number of events read per batch.
 const BATCH_SIZE: usize = 256;
 
-/// The state of a verification in progress.
 #[derive(Default)]
 struct ChainVerifier {
     chain: Chain,

@@ -29,7 +29,6 @@ const MAX_READ_BYTES: usize = 8 * PageBudget::BYTES;
 /// Maximum audit pages searched for a change set. A listing that is further behind must restart.
 const MAX_AUDIT_PAGES: usize = 100;
 
-/// The parameters of a key listing.
 struct Listing {
     caller: AuthenticatedCaller,
     namespace: NamespacePath,
@@ -52,7 +51,7 @@ struct PartialPage {
     next: Option<ListPosition>,
 }
 
-/// Responds with one page of `namespace`. The caller must already be authorized.
+/// The caller must already be authorized.
 pub(super) async fn list(
     app: &App,
     ctx: &RequestContext,

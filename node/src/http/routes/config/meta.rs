@@ -25,7 +25,6 @@ pub const SUFFIX: &str = target::META;
 /// Maximum read-modify-write attempts when concurrent requests change the same key.
 const MAX_ATTEMPTS: u32 = 8;
 
-/// Returns a key's metadata.
 pub fn read(app: &App, target: &KeyTarget) -> Result<Response<Body>, Problem> {
     reply::json(&load_meta(app, target)?)
 }

@@ -13,7 +13,7 @@ use crate::http::extract::cursor;
 use crate::http::response::listing;
 use crate::raft::read::ReadPoint;
 
-/// Responds with one page of the namespace's drafts. The caller must already be authorized.
+/// The caller must already be authorized.
 pub(super) async fn list(
     app: &App,
     ctx: &RequestContext,

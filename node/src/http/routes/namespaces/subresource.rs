@@ -21,13 +21,10 @@ use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
 use crate::validate::ValidationError;
 
-/// The part of a namespace selected by the path's `:suffix`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Subresource {
-    /// All settings.
     Whole,
     Roles,
-    /// The schema binding.
     Schema,
     Workflow,
     Freeze,
@@ -43,7 +40,6 @@ impl Subresource {
         }
     }
 
-    /// Parses the suffix after the colon.
     pub(super) fn parse(text: &str) -> Result<Self, Problem> {
         match text {
             "settings" => Ok(Self::Whole),
@@ -60,7 +56,6 @@ impl Subresource {
     }
 }
 
-/// Responds with one subresource of `namespace`.
 pub(super) fn show(
     app: &App,
     subresource: Subresource,

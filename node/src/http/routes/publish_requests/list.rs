@@ -30,7 +30,6 @@ const MAX_READ_BYTES: usize = 8 * PageBudget::BYTES;
 /// A position in the listing: the submission's log index and the request ID.
 type ListPosition = (u64, RequestId);
 
-/// The caller and filters of a listing.
 struct Listing {
     actor: AuthenticatedCaller,
     below: NamespacePath,
@@ -95,7 +94,6 @@ impl Listing {
         is_allowed(namespaces, &self.actor, Action::ReadPublished, path)
     }
 
-    /// Whether the filters match only open requests.
     fn is_open_only(&self) -> bool {
         self.waiting_for_me || self.state.is_some_and(|state| !state.is_final())
     }

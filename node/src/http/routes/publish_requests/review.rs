@@ -212,7 +212,6 @@ fn diff_governance(
     Ok(after.map(diff_to))
 }
 
-/// Converts settings to a `ConfigValue`, so that they can be diffed.
 fn to_value(settings: &impl Serialize) -> Option<ConfigValue> {
     let text = serde_json::to_string(settings).ok()?;
     ConfigValue::from_json_text(&text).ok()

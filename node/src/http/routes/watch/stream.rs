@@ -32,7 +32,6 @@ const RETRY_MS: u64 = 1_000;
 
 /// The recipient of a stream, who determines which events it may carry.
 pub(super) enum Viewer {
-    /// An API client.
     Client(ClientSession),
     /// The operator, which sees every event and its actor, but never a value.
     Operator,
@@ -106,11 +105,9 @@ impl ClientSession {
     }
 }
 
-/// The state of one open watch stream.
 pub(super) struct EventStream {
     watcher: Watcher,
     viewer: Viewer,
-    /// Whether events include values.
     with_values: bool,
     /// The first frame, until it has been sent.
     opening: Option<Bytes>,

@@ -40,7 +40,6 @@ pub(super) fn check(golden: &mut Golden) {
     golden.check_file("key-log-format.hex", keys::LOG_FORMAT);
 }
 
-/// Returns every key prefix declared for the state database.
 fn declared_prefixes() -> BTreeSet<u8> {
     let digits = DECLARATIONS.lines().filter_map(|line| {
         let (_, value) = line.strip_prefix("pub const ")?.split_once("= ")?;

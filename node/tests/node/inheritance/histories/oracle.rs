@@ -13,7 +13,6 @@ use self::schemas::{check_schemas, check_stored_secrets};
 use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, MACHINE, Person, Submission};
 use super::model::{EffectiveValue, KEYS, Key, PATHS, Path, Seconds, State, is_within};
 
-/// How often each case occurred.
 pub(super) type Counts = BTreeMap<String, u32>;
 type CheckResult = Result<(), String>;
 

@@ -26,7 +26,6 @@ use super::super::tree::merged;
 use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, Person, ROOT_ADMINS, Submission, subject};
 use super::model::{Entry, KEYS, Key, Namespace, PATHS, Path, Seconds, State};
 
-/// The time at which every history starts.
 const EPOCH_MILLIS: i64 = 1_900_000_000_000;
 
 pub(super) struct Replica {

@@ -14,7 +14,6 @@ pub(super) enum Violation {
     ImmutableChanged(Key),
 }
 
-/// Returns the violations of `schema` that `after` has and `before` does not.
 pub(super) fn new_violations(schema: &Value, before: &View, after: &View) -> Vec<Violation> {
     let known = evaluate(schema, before);
     let new = evaluate(schema, after).into_iter().filter(|it| !known.contains(it));

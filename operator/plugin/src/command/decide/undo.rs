@@ -26,7 +26,6 @@ pub(crate) struct Undo {
     pub(crate) decision: DecisionArgs,
 }
 
-/// Shows what would be restored, asks for confirmation, and undoes exactly that request.
 pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
     if input.name.is_some_and(|name| name.contains('/')) {
         return Err(FailureKind::Usage

@@ -25,13 +25,11 @@ use crate::manifests;
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::text::code_span;
 
-/// The effect of applying one manifest.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ObjectPlan {
     pub(super) kind: String,
     pub(super) name: String,
-    /// Path of its config namespace.
     pub(super) path: Option<NamespacePath>,
     /// Diff against the live values; empty if nothing changes.
     pub(super) diff: String,
@@ -42,14 +40,12 @@ pub(super) struct ObjectPlan {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) needs_admin: bool,
     pub(super) impact: Option<ImpactView>,
-    /// Reasons why the change would be rejected.
     pub(super) errors: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) warnings: Vec<Warning>,
     pub(super) notes: Vec<String>,
 }
 
-/// Plans every `ConfigSet` and `PublishRequest` in `paths`.
 pub(super) async fn plan(options: &Options, paths: &[PathBuf]) -> Result<Vec<ObjectPlan>, Failure> {
     let objects = manifests::read_objects(paths)?;
     let (mut plans, mut connections, mut nodes_by_cluster) = (Vec::new(), BTreeMap::new(), BTreeMap::new());

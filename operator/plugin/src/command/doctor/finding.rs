@@ -19,7 +19,6 @@ pub(super) enum Status {
     Failed,
 }
 
-/// The result of one check.
 #[derive(Debug, Serialize)]
 pub(super) struct Finding {
     /// Stable name, for scripts.
@@ -56,7 +55,7 @@ impl Finding {
         Self::new(check, Status::Failed, message)
     }
 
-    /// Converts a failure to a failed finding. Message lines after the first become the fix.
+    /// Message lines after the first become the fix.
     pub(super) fn from_failure(check: &'static str, failure: &Failure) -> Self {
         match failure.message.split_once('\n') {
             Some((message, fix)) => Self::failed(check, message).with_fix(fix),
@@ -64,7 +63,7 @@ impl Finding {
         }
     }
 
-    /// Builds a finding from a status condition, whose message already contains the advice.
+    /// The condition's message already contains the advice.
     pub(super) fn from_condition(check: &'static str, status: Status, condition: &Condition) -> Self {
         let Condition {
             type_, reason, message, ..
@@ -89,7 +88,6 @@ pub(super) fn find_condition<'c>(cluster: &'c ConfmanCluster, type_: &str) -> Op
     conditions.iter().find(|condition| condition.type_ == type_)
 }
 
-/// A titled group of findings, such as "RBAC".
 #[derive(Serialize)]
 pub(super) struct Section {
     pub(super) name: &'static str,

@@ -12,7 +12,6 @@ use crate::nodes::{NodeConnection, collect_pages};
 use crate::suggestion::shell_quote;
 
 const CHECK_NAME: &str = "protect-inherited";
-/// Maximum number of namespaces that get an individual warning.
 const MAX_WARNINGS: usize = 10;
 
 /// The namespaces that the caller may read, with their effective settings.

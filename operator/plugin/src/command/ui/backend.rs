@@ -17,7 +17,6 @@ use crate::failure::Failure;
 use crate::governance::Governed as _;
 use crate::nodes::NodeConnection;
 
-/// Shortest time between two attempts to reconnect.
 const MIN_RECONNECT_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) struct Backend {
@@ -42,7 +41,6 @@ impl Backend {
         Rc::clone(&self.nodes.borrow())
     }
 
-    /// Returns the Kubernetes connection, scoped to `namespace`.
     pub(super) fn connection_in(&self, namespace: &str) -> Connection {
         Connection {
             namespace: namespace.to_owned(),

@@ -16,7 +16,6 @@ use super::kubernetes::REQUESTS_PATH;
 use super::reply::{self, Reply};
 use crate::delivery;
 
-/// Returns whether `request` is a GET of a single publish request.
 pub(super) fn applies_to(request: &Request<Bytes>) -> bool {
     let id = request
         .uri()

@@ -100,7 +100,7 @@ fn non_empty_entry(secret: &Secret, entry: &str) -> Option<String> {
     (!text.is_empty()).then(|| text.to_owned())
 }
 
-/// Whether cert-manager's `Available` CRD is installed.
+/// Whether cert-manager's `Certificate` CRD is installed.
 async fn has_cert_manager(context: &Context) -> Result<bool, Error> {
     match context.client.list_api_group_resources(CERT_MANAGER_API_VERSION).await {
         Ok(list) => Ok(list.resources.iter().any(|resource| resource.kind == CERTIFICATE_KIND)),

@@ -11,7 +11,6 @@ use crate::controllers::cluster::model::{NodeLoss, Observed, UNREACHABLE_GRACE_P
 use crate::error::Error;
 use crate::runtime::context::Context;
 
-/// The node label by which local volumes are pinned to a host.
 const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 
 /// What an unreachable node's pod and volume reveal, before the Kubernetes nodes have been listed.

@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::context::Context;
 
-/// Returns the cluster's first `count` pods by ordinal, with `None` for a missing pod.
+/// By ordinal, with `None` for a missing pod.
 pub(crate) async fn observe(
     names: &ClusterNames,
     count: usize,

@@ -9,7 +9,6 @@ use crate::controllers::cluster::model::{
 };
 use crate::error::Error;
 
-/// Returns the API key and encryption key Secrets that the spec references but that do not exist.
 pub(crate) async fn find_missing(cluster: &ConfmanCluster, secrets: &Api<Secret>) -> Result<Vec<MissingSecret>, Error> {
     let api_keys = cluster
         .spec
@@ -38,7 +37,7 @@ pub(crate) async fn find_missing(cluster: &ConfmanCluster, secrets: &Api<Secret>
     Ok(missing)
 }
 
-/// Reads the quorum recovery from the CA Secret's annotations; `None` if the cluster was never recovered.
+/// `None` if the cluster was never recovered.
 pub(crate) fn recorded_recovery(authority: &Secret) -> Option<Recovery> {
     let annotation = |name| authority.annotations().get(name).cloned();
     Some(Recovery {

@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::context::Context;
 
-/// Returns the cluster's first `count` claims by ordinal, with `None` for a missing claim.
+/// By ordinal, with `None` for a missing claim.
 pub(crate) async fn observe(
     names: &ClusterNames,
     count: usize,

@@ -8,7 +8,6 @@ use crate::controllers::cluster::resources::pod::cluster_id_from_pod;
 use crate::controllers::cluster::resources::settings;
 use crate::reason::Reason;
 
-/// Whether the current pod template has the cluster ID `id`.
 pub(crate) fn template_has_cluster_id(observed: &Observed, id: &str) -> bool {
     let spec = synced_stateful_set(observed).and_then(|set| set.spec.as_ref()?.template.spec.as_ref());
     spec.and_then(cluster_id_from_pod).as_deref() == Some(id)
@@ -21,7 +20,6 @@ fn synced_stateful_set(observed: &Observed) -> Option<&StatefulSet> {
     (observed_generation >= set.metadata.generation).then_some(set)
 }
 
-/// Pods paired with their ordinals.
 type Pods<'a> = Vec<(usize, &'a ObservedPod)>;
 
 /// Returns the pods with an outdated settings digest, split into terminating and remaining ones.

@@ -89,7 +89,6 @@ pub(crate) fn node_status(leader: Option<&str>, cluster_id: Option<&str>) -> Nod
     }
 }
 
-/// Formats the planned steps and the phase on one line.
 fn describe_plan(observed: &Observed) -> String {
     let plan = plan(observed);
     let name = |step: &Step| match step {
@@ -446,7 +445,6 @@ fn azure_backup_without_credentials_enables_workload_identity() {
     }
 }
 
-/// Returns the pod spec in the `StatefulSet`'s template.
 fn template_pod_spec(cluster: &ConfmanCluster, inputs: &ResourceInputs<'_>) -> Value {
     let objects = desired_resources(cluster, inputs).expect("objects");
     let mut sets = objects

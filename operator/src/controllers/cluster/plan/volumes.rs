@@ -96,7 +96,7 @@ pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
     Some(PendingChange::new(Reason::VolumesGrow, operations, message))
 }
 
-/// Parses a Kubernetes quantity into bytes. An `f64` is precise enough for every size that the CRD schema allows.
+/// An `f64` is precise enough for every size that the CRD schema allows.
 fn quantity_bytes(quantity: &str) -> f64 {
     const UNITS: [&str; 6] = ["k", "M", "G", "T", "P", "E"];
     let digits = quantity.trim_end_matches(|character: char| character.is_ascii_alphabetic());

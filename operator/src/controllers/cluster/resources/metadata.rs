@@ -9,7 +9,6 @@ use kube::api::{DynamicObject, ObjectMeta};
 
 use crate::names::ClusterNames;
 
-/// A map of labels or annotations.
 pub(crate) type Labels = BTreeMap<String, String>;
 
 pub(crate) const STATEFUL_SET_KIND: &str = "StatefulSet";
@@ -36,7 +35,7 @@ pub(super) fn with_common_metadata(
     object
 }
 
-/// Returns the labels that select a cluster's pods. They must never change, as selectors are immutable.
+/// Must never change, because selectors are immutable.
 pub(super) fn selector_labels(names: &ClusterNames) -> Labels {
     Labels::from([
         ("app.kubernetes.io/name".to_owned(), "confman".to_owned()),
@@ -51,7 +50,7 @@ pub(super) fn pod_selector(names: &ClusterNames) -> LabelSelector {
     }
 }
 
-/// Returns the labels of every object of a cluster. The operator's own override those from the spec.
+/// The operator's own labels override those from the spec.
 pub(crate) fn labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
     let mut labels = cluster.spec.metadata.clone().unwrap_or_default().labels;
     labels.extend(selector_labels(names));

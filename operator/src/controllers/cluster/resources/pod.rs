@@ -27,11 +27,9 @@ const TERMINATION_GRACE_SECONDS: i64 = 30;
 const PRE_STOP_SECONDS: i64 = 3;
 
 const CLUSTER_ID_VARIABLE: &str = "CONFMAN_CLUSTER_ID";
-/// Entry of the user's Secret that holds the encryption keys.
 pub(crate) const ENCRYPTION_KEYS_ENTRY: &str = "keys";
 const DATA_DIR: &str = "/var/lib/confman";
 
-/// Name and number of a container port.
 pub(super) type Port = (&'static str, u16);
 pub(super) const HTTP: Port = ("http", 8080);
 pub(super) const INTERNAL: Port = ("internal", INTERNAL_PORT);
@@ -189,7 +187,6 @@ fn environment(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &str)
     variables
 }
 
-/// Returns the Secret and `ConfigMap` volumes that every node mounts.
 fn config_volumes(cluster: &ConfmanCluster, names: &ClusterNames) -> [Volume; 5] {
     let auth = cluster.spec.auth.as_ref();
     let keys = auth.and_then(|auth| auth.api_keys_secret_ref.as_ref());
@@ -213,7 +210,6 @@ fn config_volumes(cluster: &ConfmanCluster, names: &ClusterNames) -> [Volume; 5]
     ]
 }
 
-/// Returns the volume with the serving certificate, or `None` if TLS is off.
 fn tls_volume(cluster: &ConfmanCluster, names: &ClusterNames) -> Option<Volume> {
     let tls = cluster.spec.tls.as_ref()?;
     let [certificate, key] = match tls.mode {
@@ -370,7 +366,6 @@ fn push<T>(list: &mut Option<Vec<T>>, item: T) {
     list.get_or_insert_default().push(item);
 }
 
-/// Reads the cluster ID from the environment of the node's container.
 pub(crate) fn cluster_id_from_pod(pod: &PodSpec) -> Option<String> {
     let mut variables = pod.containers.first()?.env.iter().flatten();
     variables

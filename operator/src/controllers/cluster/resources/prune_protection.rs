@@ -11,9 +11,7 @@ use serde_json::{Value, json};
 use super::metadata::Labels;
 use crate::controllers::cluster::model::PrunableObject;
 
-/// The label by which Argo CD can track the objects of an Application.
 const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
-/// Annotation with Argo CD's per-object sync options.
 const SYNC_OPTIONS: &str = "argocd.argoproj.io/sync-options";
 
 /// Returns the cluster's labels without the instance label, for use on Secrets.

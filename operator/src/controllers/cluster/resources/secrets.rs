@@ -30,7 +30,6 @@ pub(crate) struct CertificateSubjects<'a> {
     pub hosts: &'a [String],
 }
 
-/// The names and contents of a Secret's entries.
 type Entries = Vec<(String, String)>;
 
 /// Returns the certificate and key entry names for `pod`, which the node derives from `CONFMAN_TLS_NAME`.
@@ -69,7 +68,6 @@ pub(crate) fn issue_node_entries(
     Ok(entries)
 }
 
-/// Issues the Secret with the operator's client certificate.
 pub(crate) fn issue_client_entries(authority: &Authority, cluster_id: &ClusterId) -> Result<Entries, CertificateError> {
     let uri = format!("spiffe://confman.io/{cluster_id}/courier");
     let leaf = authority.issue_leaf("confman-courier", &[], Some(&uri), CERTIFICATE_TTL)?;
@@ -80,12 +78,10 @@ pub(crate) fn issue_client_entries(authority: &Authority, cluster_id: &ClusterId
     ])
 }
 
-/// Returns the value of [`RENEW_AT_ANNOTATION`] for certificates issued now.
 pub(crate) fn next_renewal_time() -> String {
     (jiff::Timestamp::now() + RENEW_AFTER).to_string()
 }
 
-/// Formats `hosts` as the value of [`HOSTS_ANNOTATION`].
 pub(crate) fn hosts_annotation(hosts: &[String]) -> String {
     hosts.join(",")
 }

@@ -9,7 +9,7 @@ use super::pod::{HTTP, PORTS, Port};
 use super::tls;
 use crate::names::ClusterNames;
 
-/// Builds the headless Service. It publishes unready pods too, since nodes must find each other to become ready.
+/// Headless. Publishes unready pods too, since nodes must find each other to become ready.
 pub(super) fn peers_service(cluster: &ConfmanCluster, names: &ClusterNames) -> Service {
     Service {
         metadata: metadata_with_name(&names.peers_service()),

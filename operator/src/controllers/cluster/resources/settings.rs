@@ -37,7 +37,6 @@ const NON_POD_FIELDS: [&str; 12] = [
 /// Fields of `spec.tls` that affect only certificates, which nodes reload without a restart.
 const NON_POD_TLS_FIELDS: [&str; 3] = ["hosts", "issuerRef", "includeServiceNames"];
 
-/// Returns a digest of the spec fields that affect pods.
 pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     let mut settings = json!(spec);
     let leave_out = |settings: Option<&mut Value>, excluded: &[&str]| {
@@ -52,13 +51,12 @@ pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     hex::encode(Digest::of(settings.to_string().as_bytes()).as_bytes())[..16].to_owned()
 }
 
-/// Whether the pod template of `set` was generated from `spec`.
 pub(crate) fn template_matches_spec(spec: &ConfmanClusterSpec, set: &StatefulSet) -> bool {
     let template = set.spec.as_ref().and_then(|set| set.template.metadata.as_ref());
     template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS_ANNOTATION)) == Some(&digest(spec))
 }
 
-/// Returns the environment variables for the settings in `spec`. Unset ones are omitted, so the node's defaults apply.
+/// Unset settings are omitted, so the node's defaults apply.
 pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
     let raft = spec.raft.unwrap_or_default();
     let limits = spec.limits.unwrap_or_default();
@@ -125,7 +123,6 @@ fn egress_proxy_variables(proxy: &EgressProxy) -> Vec<EnvVar> {
     variables
 }
 
-/// Returns the standard OpenTelemetry environment variables.
 fn tracing_variables(tracing: &Tracing) -> Vec<EnvVar> {
     let mut variables = vec![env_var("OTEL_EXPORTER_OTLP_ENDPOINT", &tracing.endpoint)];
     if let Some(rate) = tracing.sampling_rate_per_million {

@@ -21,7 +21,6 @@ use crate::names::ClusterNames;
 
 /// AKS gives workload identity only to pods with this label.
 const AZURE_WORKLOAD_IDENTITY: &str = "azure.workload.identity/use";
-/// The key of a volume's size in resource requests and capacities.
 pub(crate) const STORAGE: &str = "storage";
 
 pub(super) fn stateful_set(
@@ -94,7 +93,6 @@ fn claim_template(storage: &Storage) -> PersistentVolumeClaim {
     }
 }
 
-/// Returns the size and storage class in the claim template of `set`.
 pub(crate) fn template_storage(set: &StatefulSet) -> Option<Storage> {
     let template = set.spec.as_ref()?.volume_claim_templates.as_ref()?.first()?;
     let claim = template.spec.as_ref()?;

@@ -13,13 +13,10 @@ use crate::controllers::cluster::model::{Observed, ServingCertificate};
 use crate::names::ClusterNames;
 use crate::node_client::clients::CA_ENTRY;
 
-/// API group and version of cert-manager's resources.
 pub(crate) const CERT_MANAGER_API_VERSION: &str = "cert-manager.io/v1";
 pub(crate) const CERTIFICATE_KIND: &str = "Certificate";
-/// Name of the pod volume that holds the serving certificate.
 pub(super) const VOLUME_NAME: &str = "http-tls";
 
-/// Returns the name of the Secret that holds the serving certificate.
 pub(crate) fn secret_name(tls: &Tls, names: &ClusterNames) -> String {
     match (tls.mode, &tls.secret_ref) {
         (TlsMode::Managed, _) => names.nodes_secret(),
@@ -40,7 +37,6 @@ fn service_names(names: &ClusterNames) -> [String; 5] {
     ]
 }
 
-/// Returns the host names that the serving certificate must cover.
 fn hosts(tls: &Tls, names: &ClusterNames) -> Vec<String> {
     if tls.include_service_names == Some(false) {
         return tls.hosts.clone();
@@ -91,7 +87,7 @@ pub(super) fn server_ca_config_map(
     })
 }
 
-/// Builds the cert-manager `Certificate` as a dynamic object, since k8s-openapi has no type for it.
+/// A dynamic object, since k8s-openapi has no type for a cert-manager `Certificate`.
 pub(super) fn cert_manager_certificate(tls: &Tls, names: &ClusterNames) -> Option<DynamicObject> {
     Some(DynamicObject {
         types: Some(TypeMeta {

@@ -436,7 +436,6 @@ fn status_shows_diff_approvers_and_violations() {
     assert!(solved.violations.is_empty());
 }
 
-/// Formats the state, conditions and Events of a submitted request.
 fn describe_status(observed: &Observed) -> String {
     let next = status_of(observed);
     let mut lines = vec![next.state.clone().unwrap_or_default()];

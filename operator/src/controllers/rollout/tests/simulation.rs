@@ -47,7 +47,6 @@ pub(super) enum Prometheus {
     Alarming,
 }
 
-/// The simulated environment: a canary `Deployment`, followed by a main workload.
 pub(super) struct World {
     pub(super) owner: ConfigNamespace,
     pub(super) stages: Vec<Stage>,
@@ -62,14 +61,12 @@ pub(super) struct World {
     pub(super) overrides: Values,
     /// Whether the nodes refuse to render the published content.
     pub(super) is_too_large: bool,
-    /// Whether the workloads exist.
     pub(super) is_installed: bool,
     pub(super) prometheus: Prometheus,
     /// For each second, whether each workload's error rate was high.
     pub(super) errors: Vec<[bool; 2]>,
     /// The cause of each automatic undo, by the request's log index.
     pub(super) undone: BTreeMap<u64, String>,
-    /// Whether the undo window has expired, so that the nodes reject every undo.
     pub(super) is_undo_window_expired: bool,
     /// Writes per reconcile before the operator is killed.
     pub(super) write_limit: usize,
@@ -217,7 +214,6 @@ impl World {
         all.filter(|found| to_revision(found.index) > after).collect()
     }
 
-    /// Returns the data of the `ConfigMap` `name`.
     pub(super) fn values(&self, name: &str) -> Values {
         let map = self.config_maps.get(name);
         map.and_then(|map| map.data.clone()).unwrap_or_default()
@@ -379,7 +375,6 @@ impl World {
         }
     }
 
-    /// Runs until `predicate` is true, and returns the elapsed seconds.
     #[track_caller]
     pub(super) fn run_until(&mut self, predicate: impl Fn(&Self) -> bool) -> usize {
         for seconds in 0..700 {
@@ -404,13 +399,11 @@ impl World {
         }
     }
 
-    /// Formats the reason and message of the namespace's `Delivered` condition.
     pub(super) fn delivery(&self) -> String {
         let report = delivery::namespace_report(&self.namespace_status()).expect("it is adopted");
         format!("{:?}: {}", report.reason, report.message)
     }
 
-    /// Like `delivery`, for the request at `index`.
     pub(super) fn delivery_of(&self, index: u64) -> String {
         let change = PublishedChange {
             revision: to_revision(index),

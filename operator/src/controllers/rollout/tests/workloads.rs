@@ -52,7 +52,6 @@ impl FakePod {
     }
 }
 
-/// A fault that keeps new pods from running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SchedulingFault {
     Quota,

@@ -10,7 +10,6 @@ use serde_json::value::RawValue;
 
 /// Larger objects are not cached; they are read from the API server when reconciled.
 const MAX_OBJECT_BYTES: usize = 16 << 10;
-/// Limit on the total size of all cached objects.
 const MAX_TOTAL_BYTES: usize = 48 << 20;
 
 static TOTAL_BYTES: AtomicUsize = AtomicUsize::new(0);
@@ -26,7 +25,7 @@ struct CountedJson {
 }
 
 impl RawObject {
-    /// Caches `text`, or returns `None` if that would exceed a size limit.
+    /// `None` if caching `text` would exceed a size limit.
     pub(super) fn try_new(text: Box<RawValue>) -> Option<Self> {
         Self::try_with_counter(text, &TOTAL_BYTES)
     }
@@ -43,7 +42,6 @@ impl RawObject {
         (before + bytes <= MAX_TOTAL_BYTES).then_some(cached)
     }
 
-    /// Returns `None` if the JSON is not a valid `PublishRequest`.
     pub(super) fn parse(&self) -> Option<PublishRequest> {
         serde_json::from_str(self.0.text.get()).ok()
     }

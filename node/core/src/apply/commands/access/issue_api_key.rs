@@ -36,7 +36,6 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKe
     Ok(journal.finish(outcome))
 }
 
-/// The namespace whose admins may issue and revoke `key`.
 pub(crate) fn governing_namespace(key: &ApiKeyRecord) -> NamespacePath {
     key.scope.namespace.clone().unwrap_or_else(NamespacePath::root)
 }

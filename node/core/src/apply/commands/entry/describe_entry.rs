@@ -58,7 +58,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEn
     Ok(journal.finish(Outcome::EntryDescribed))
 }
 
-/// Computes and validates the effect of changing `final`. Returns `None` if the flag is unchanged.
+/// Also validates the effect. `None` if the `final` flag is unchanged.
 fn effect_of_final_change<V: StateView>(
     context: &Context<'_, V>,
     command: &DescribeEntry,

@@ -75,7 +75,6 @@ impl WriteKind {
     };
 }
 
-/// Rejects direct writes if the namespace requires approval.
 pub(crate) fn check_no_approval_needed(lineage: &Lineage, namespace: &NamespacePath) -> Result<(), Rejection> {
     if effective_workflow(iter_lineage(lineage)).require_approval {
         return Err(Rejection::ApprovalRequired {

@@ -39,7 +39,6 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
     change::update(context, &desired, &lineage)
 }
 
-/// Optimistic concurrency check: rejects the change if `expected` is set and differs from `actual`.
 pub(crate) fn check_revision(what: &str, actual: u64, expected: Option<u64>) -> Result<(), Rejection> {
     match expected {
         Some(expected) if expected != actual => Err(Rejection::RevisionMismatch {

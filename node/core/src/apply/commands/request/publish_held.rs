@@ -114,7 +114,6 @@ fn describe_rejection(rejection: &Rejection) -> String {
     }
 }
 
-/// Closes a held request that cannot be published, marking it as superseded.
 fn supersede_held<V: StateView>(
     context: &Context<'_, V>,
     mut request: PublishRequest,

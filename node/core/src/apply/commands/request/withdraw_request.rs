@@ -60,7 +60,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-/// Returns whether `caller` is the requester under the current aliases, which may be newer than the request.
+/// Uses the current aliases, which may be newer than the request.
 fn is_requester<V: StateView>(
     context: &Context<'_, V>,
     caller: &Caller,

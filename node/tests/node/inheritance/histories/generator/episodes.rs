@@ -67,7 +67,6 @@ impl Generator {
         }
     }
 
-    /// Performs `action`, and reviews the request if it opens one.
     fn perform_and_review(&mut self, action: &Action) -> Option<String> {
         let id = request_id(&self.perform(action)?)?;
         self.review(&id);
@@ -357,7 +356,6 @@ impl Generator {
         self.govern(path, governance);
     }
 
-    /// Updates some governance fields of `path`, if it exists.
     fn govern(&mut self, path: Path, fields: Value) {
         if let Some(current) = self.state.namespaces.get(path) {
             let governance = merged(current.governance.clone(), fields);

@@ -93,7 +93,6 @@ pub(crate) fn running_cluster(members: usize, desired: usize) -> Observed {
     observed
 }
 
-/// Returns `observed` after applying `change` to it.
 pub(crate) fn modified(mut observed: Observed, change: impl FnOnce(&mut Observed)) -> Observed {
     change(&mut observed);
     observed
@@ -106,7 +105,6 @@ fn with_unreachable(mut observed: Observed, ordinals: &[usize]) -> Observed {
     observed
 }
 
-/// Returns a claim without a storage class.
 pub(crate) fn claim(requested: &str, capacity: Option<&str>) -> ObservedClaim {
     ObservedClaim {
         requested: requested.to_owned(),
