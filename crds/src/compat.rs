@@ -5,6 +5,7 @@
 pub(crate) mod root { pub use crate::{PROJECTION_OWNER as PROJECTION_OF, RESTAMP_VALUE as STAMP_AGAIN}; }
 pub(crate) mod manifest { pub use crate::manifest::crds as definitions; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use crate::{KeyChange, NamespaceRef, PublishRequestSpec};
 

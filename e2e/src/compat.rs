@@ -37,6 +37,7 @@ pub(crate) mod load_watches { pub use crate::load::watches::WatchReport as Measu
 pub(crate) mod story { pub use crate::story::{DEMO_STEPS as STORY, DemoContext as Stage, INSTALL_MANIFEST as INSTALL, LIFECYCLE_STEPS as LIFECYCLE, OPERATOR_KILL_STEPS as ROLLOUTS, QUALIFIED_KEY as PLACE, READER_KEY_SECRET as READER_KEY, SYSTEM_NAMESPACE as SYSTEM, loosen_governance as loosen, print_next_steps as epilogue, reconfigure_during_reads as change_while_it_is_read, run_demo as play, run_demo_on_release as play_released, run_quick_start as quick_start, run_setup as begin}; }
 pub(crate) mod story_shell { pub use crate::story::shell::rc_file as file; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use confman_api::client::OperatorClient;
     use crate::chaos::background_fault::ActiveBackgroundFault;

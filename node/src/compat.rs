@@ -70,6 +70,7 @@ pub(crate) mod telemetry_metrics { pub use crate::telemetry::metrics::MetricDesc
 pub(crate) mod telemetry_spans { pub use crate::telemetry::spans::TraceIds as Ids; }
 pub(crate) mod validate { pub use crate::validate::{SchemaImpact as Broken, ValidationError as JudgeError, Validator as Judge, own_schema_text as own_text}; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use confman_api::limits::Limit;
     use confman_api::problem::Problem;

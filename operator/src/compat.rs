@@ -177,6 +177,7 @@ pub(crate) mod in_tasks_follow { pub use crate::tasks::follow::Triggers as Bells
 pub(crate) mod in_telemetry_metrics { pub use crate::telemetry::metrics::{ControllerKind as Kind, ObjectHealth as Standing}; }
 pub(crate) mod in_telemetry_server { pub use crate::telemetry::server::serve_with_drain as serve_until_left; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use confman_api::digest::Digest;
     use confman_api::publish_request::PublishRequestView;

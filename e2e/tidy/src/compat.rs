@@ -5,6 +5,7 @@
 pub(crate) mod imports { pub use crate::imports::{check_cycles as cycles, check_includes as includes}; }
 pub(crate) mod root { pub use crate::{cited_tests as proofs, dead_files as reach, dependencies as arrows}; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use crate::TrackedFile;
 

@@ -12,6 +12,7 @@ pub(crate) mod target { pub use crate::target::strip_route_prefix as behind; }
 pub(crate) mod webhook { pub use crate::webhook::AddressClass as Reach; }
 pub(crate) mod yaml { pub use crate::yaml::from_json as of_json; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use confman_core::entry::EntryMeta;
     use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};

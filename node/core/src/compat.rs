@@ -29,6 +29,7 @@ pub(crate) mod root {
     }
 }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use crate::cluster::StampKey;
     use crate::digest::Digest;

@@ -5,6 +5,7 @@
 pub(crate) mod root { pub use crate::ImportResult as Imported; }
 pub(crate) mod write { pub use crate::write::{RenderOutput as Rendered, to_flat_text as flat}; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use crate::Format;
 

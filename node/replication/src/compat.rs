@@ -7,6 +7,7 @@ pub(crate) mod progress { pub use crate::progress::time_since_last_response as h
 pub(crate) mod settings { pub use crate::settings::RaftTiming as Pace; }
 pub(crate) mod write { pub use crate::write::{ForwardWait as Forwarding, RetryAction as Next, RetryPolicy as Retries, WriteAttempt as Attempt, WriteResult as Answered}; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use crate::NodeId;
     use crate::membership::{JoinDecision, MembershipAction, ObservedMembership, RemovalPlan, ReplacementAction};

@@ -4,6 +4,7 @@
 
 pub(crate) mod root { pub use crate::{SchemaErrorKind as Defect, SchemaSet as Holding, SchemaValue as Held, ValueForm as Form}; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use confman_core::digest::Digest;
     use confman_core::ids::ConfigKey;

@@ -21,6 +21,7 @@ pub(crate) mod state { pub use crate::{model::StoredState, state::SharedState as
 pub(crate) mod volume { pub use crate::volume::LostWrites as Lost; }
 pub(crate) mod writer { pub use crate::writer::WriteOutcome as Attempt; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use confman_replication::membership::VolumeInfo;
     use crate::clients::Client;

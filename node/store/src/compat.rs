@@ -17,6 +17,7 @@ pub(crate) mod root {
 }
 pub(crate) mod types { pub use crate::types::EntryResult as Answer; }
 
+#[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
     use crate::{EncodedProposal, Restore, SnapshotInbox, SnapshotManifest, StateReader, StoreStats};
     use crate::codec::InlineLiveRow;
