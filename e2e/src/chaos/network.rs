@@ -54,7 +54,8 @@ impl Network {
         nsenter
             .arg(format!("--net=/run/netns/{}", namespace(node)))
             .arg(command.get_program())
-            .args(command.get_args());
+            .args(command.get_args())
+            .envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
         nsenter
     }
 
