@@ -112,7 +112,7 @@ async fn namespace_reports_missing_cluster_or_stamp() {
 #[tokio::test(flavor = "multi_thread")]
 async fn namespace_rejected_by_nodes_reports_field() {
     let world = World::serving(1).await;
-    let remote = r#"{"$ref": "https://example.org/schema.json"}"#;
+    let remote = r#"{"$ref": "https://schemas.invalid/schema.json"}"#;
     for (name, path, overrides, reason, expected) in [
         ("taken", "/teams/payments", json!({}), "PathClaimed", "payments"),
         (

@@ -32,7 +32,7 @@ async fn webhook_secret_is_limited_to_named_namespace() {
         "stringData": {"namespace": "/teams/payments", "key": "whsec_AAAA", "token": "canary"}});
     let secrets = world.api::<Secret>();
     secrets.must_create(secret).await;
-    let url = "https://hooks.example.org/";
+    let url = "https://hooks.invalid/";
     world
         .change_namespace("payments", "platform", webhook_spec(url, "hook"))
         .await;
@@ -75,7 +75,7 @@ async fn unreadable_secret_is_reported_with_fix_command() {
     let mut known: Vec<_> = of_the_cluster.iter().map(String::as_str).collect();
     known.push("api-keys");
     rbac::restrict_secrets(&world.client, &world.namespace, &known).await;
-    let url = "https://hooks.example.org/";
+    let url = "https://hooks.invalid/";
     world
         .change_namespace("payments", "platform", webhook_spec(url, "hook"))
         .await;
