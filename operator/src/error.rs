@@ -24,10 +24,7 @@ pub enum Error {
     Courier(#[from] NodeClientError),
     /// Admission temporarily cannot sign a stamp.
     #[error("{message}")]
-    Unsigned {
-        reason: &'static str,
-        message: String,
-    },
+    Unsigned { reason: &'static str, message: String },
     #[error("make certificates")]
     Certificate(#[from] crate::certificates::CertificateError),
     /// An operator-managed Secret has missing or invalid contents.

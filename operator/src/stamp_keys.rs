@@ -24,9 +24,7 @@ pub enum StampKeysError {
     Read(#[source] kube::Error),
     /// No key has been published, because admission has never run.
     #[error("ConfigMap {namespace}/{NAME} has no stamp key; is the admission service running?")]
-    Missing {
-        namespace: String,
-    },
+    Missing { namespace: String },
     /// An entry of the `ConfigMap` does not hold the expected JSON.
     #[error("ConfigMap {NAME} is damaged")]
     Damaged(#[source] serde_json::Error),

@@ -7,18 +7,14 @@ use serde::Serialize;
 #[serde(tag = "mode", rename_all = "camelCase")]
 pub enum Login {
     /// Served by a node: OIDC, or a pasted token.
-    Node {
-        providers: Vec<Provider>,
-    },
+    Node { providers: Vec<Provider> },
     /// Served by `confman-node dev`: also a switch between sample users.
     Dev {
         providers: Vec<Provider>,
         users: Vec<SampleUser>,
     },
     /// Served by `kubectl confman ui`: acts as the kubeconfig's user.
-    Kubectl {
-        context: String,
-    },
+    Kubectl { context: String },
 }
 
 /// An OIDC provider for the authorization code flow with PKCE.

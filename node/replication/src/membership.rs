@@ -69,7 +69,9 @@ pub enum MembershipAction {
         voters: BTreeSet<NodeId>,
     },
     /// Remove an unresponsive learner whose address now belongs to another member.
-    Forget { learner: NodeId },
+    Forget {
+        learner: NodeId,
+    },
     /// Promote a learner to voter. The same change removes any unresponsive voter with the learner's address.
     Promote {
         learner: NodeId,

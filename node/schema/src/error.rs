@@ -42,21 +42,12 @@ pub enum SchemaErrorKind {
     UnknownKeyword(String),
     /// The value of a keyword has the wrong type or range.
     #[error("{keyword} must be {wanted}")]
-    Shape {
-        keyword: String,
-        wanted: &'static str,
-    },
+    Shape { keyword: String, wanted: &'static str },
     /// An `x-confman-*` keyword is at a location where it could not take effect.
     #[error("{keyword} {why}")]
-    Misplaced {
-        keyword: String,
-        why: &'static str,
-    },
+    Misplaced { keyword: String, why: &'static str },
     #[error("{keyword} is not supported: {instead}")]
-    Unsupported {
-        keyword: String,
-        instead: &'static str,
-    },
+    Unsupported { keyword: String, instead: &'static str },
     /// A reference does not resolve, or points outside the document.
     #[error("the reference {reference:?} {why}")]
     Reference {

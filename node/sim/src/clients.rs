@@ -85,12 +85,12 @@ impl Client {
                 return;
             };
             let use_wrong_digest = self.random.random_ratio(1, 5);
-            let reviewed = self
+            let digest_source = self
                 .previous_request
                 .as_ref()
                 .filter(|_| use_wrong_digest)
                 .unwrap_or(&request);
-            let command = approve(reviewer, &request, reviewed.digest);
+            let command = approve(reviewer, &request, digest_source.digest);
             if let Some(Ok(Outcome::Request(updated))) = self.write(command).await {
                 request = *updated;
             }

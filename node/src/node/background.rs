@@ -21,7 +21,7 @@ impl Components {
             tracker.spawn(secrets.reload_periodically(file.clone(), self.app.reporter.clone(), stop()));
         }
         let (raft, stats) = (|| self.raft.clone(), || self.volume.stats.clone());
-        let (state, proposer) = (|| self.volume.reader.clone(), || self.proposer.clone());
+        let (reader, proposer) = (|| self.volume.reader.clone(), || self.proposer.clone());
         let (reporter, disk_space) = (|| self.app.reporter.clone(), || self.app.disk_space().clone());
         let log_bytes = options.snapshot_log_bytes;
         tracker.spawn(snapshots::run(raft(), stats(), SnapshotOptions { log_bytes }, stop()));
@@ -38,17 +38,17 @@ impl Components {
         let transfer = leader_transfer::when_disk_is_low(raft(), disk_space(), reporter(), stop());
         tracker.spawn(transfer);
         let checker = comparison::ConsistencyChecker {
-            state: state(),
+            reader: reader(),
             reporter: reporter(),
             proposer: proposer(),
             metrics: self.app.metrics.clone(),
         };
         tracker.spawn(comparison::run(checker, options.compare_interval, leading(), stop()));
         let window = options.rollback_window;
-        let upgrade = upgrade::raise_version(state(), reporter(), proposer(), window, leading(), stop());
+        let upgrade = upgrade::raise_version(reader(), reporter(), proposer(), window, leading(), stop());
         tracker.spawn(upgrade);
         tracker.spawn(self.app.backups.clone().run(leading(), stop()));
-        tracker.spawn(schedule::run(state(), proposer(), leading(), stop()));
+        tracker.spawn(schedule::run(reader(), proposer(), leading(), stop()));
         tracker.spawn(self.app.rotation.clone().run(proposer(), leading(), stop()));
         tracker.spawn(self.app.metrics.clone().watch_leader(raft(), stop()));
         tracker.spawn(self.bootstrap.clone().persist_cluster_id(stop()));

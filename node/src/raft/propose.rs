@@ -191,7 +191,7 @@ impl Proposer {
             match retries.next_action(&result, started.elapsed()) {
                 RetryAction::Backoff(delay) => sleep(delay).await,
                 RetryAction::AwaitLeader(limit) => {
-                    await_change::<TypeConfig>(self.inner.raft.server_metrics(), limit).await
+                    await_change::<TypeConfig>(self.inner.raft.server_metrics(), limit).await;
                 }
                 RetryAction::Finish => return result.into_result(),
             }

@@ -26,10 +26,7 @@ static TRACER: OnceLock<SdkTracer> = OnceLock::new();
 pub enum SpansError {
     /// An OTLP protocol other than gRPC is configured.
     #[error("{variable} is {value:?}; only grpc is supported")]
-    Protocol {
-        variable: &'static str,
-        value: String,
-    },
+    Protocol { variable: &'static str, value: String },
     #[error("the exporter cannot be set up")]
     Exporter(#[from] opentelemetry_otlp::ExporterBuildError),
 }

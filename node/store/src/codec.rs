@@ -118,26 +118,18 @@ pub enum CodecError {
     UnknownFormat { found: u8 },
     /// Checksum mismatch.
     #[error("the checksum of the {expected:?} record does not match; its bytes are damaged")]
-    Damaged {
-        expected: Kind,
-    },
+    Damaged { expected: Kind },
     /// The record is not of the expected kind: a newer binary wrote it, or it is stored under the wrong key.
     #[error(
         "the record is of kind {found}, expected {expected:?}; if a newer Confman version wrote it, run that version"
     )]
-    UnknownKind {
-        found: u16,
-        expected: Kind,
-    },
+    UnknownKind { found: u16, expected: Kind },
     /// The record needs a newer cluster version than this binary supports.
     #[error(
         "the {kind:?} record needs cluster version {needed}, and this binary supports {SUPPORTED_CLUSTER_VERSION}: the \
          cluster was upgraded, and members cannot be downgraded. Run the same Confman version as the other members"
     )]
-    NewerClusterVersion {
-        kind: Kind,
-        needed: u16,
-    },
+    NewerClusterVersion { kind: Kind, needed: u16 },
     /// A variant or command number that this binary does not know.
     #[error("{what} {found} is unknown to this binary; run the same Confman version as the other members")]
     UnknownVariant {
@@ -147,10 +139,7 @@ pub enum CodecError {
     },
     /// The checksum matches, but the body is not a valid message of this kind.
     #[error("the body of the {kind:?} record is not a valid message: {detail}")]
-    Malformed {
-        kind: Kind,
-        detail: String,
-    },
+    Malformed { kind: Kind, detail: String },
     /// A required field is missing, or a field's value is invalid.
     #[error("field {field} is invalid: {detail}")]
     Field { field: &'static str, detail: String },

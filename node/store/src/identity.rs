@@ -45,10 +45,7 @@ pub enum IdentityError {
     #[error("failed to generate a random node id: {0}")]
     Random(getrandom::Error),
     #[error("this node belongs to cluster {own} and cannot join {other}; empty its data directory first")]
-    OtherCluster {
-        own: ClusterId,
-        other: ClusterId,
-    },
+    OtherCluster { own: ClusterId, other: ClusterId },
 }
 
 /// Exclusive; held until dropped.

@@ -97,9 +97,7 @@ pub enum OpenLogError {
         "{complaint}: part of the Raft log is missing, so this node must not vote. Restore the missing files, or \
          empty the data directory, so that this node joins as a new member"
     )]
-    BehindFloor {
-        complaint: String,
-    },
+    BehindFloor { complaint: String },
     #[error("failed to start the thread that writes the log")]
     Thread(#[source] io::Error),
 }

@@ -310,8 +310,8 @@ mod tests {
             .rotate(now())
             .expect("randomness is there")
             .expect("it has ended");
-        let signed = signer(good).sign(statement(), false).expect("it has not ended");
-        assert_eq!(signed.signature.len(), 64);
+        let stamp = signer(good).sign(statement(), false).expect("it has not ended");
+        assert_eq!(stamp.signature.len(), 64);
     }
 
     #[test]

@@ -147,7 +147,7 @@ async fn withdraw_orphaned_requests(context: &SharedContext, client: &OperatorCl
         };
         match classify_response(client.withdraw(&command).await, "withdraw a request")? {
             CommandResult::Accepted(_) => {
-                tracing::info!(request = uid, name = request.name, "withdrawn: its object is gone")
+                tracing::info!(request = uid, name = request.name, "withdrawn: its object is gone");
             }
             CommandResult::Refused(reason, message) => {
                 tracing::warn!(request = uid, reason, message, "its object is gone, and it stays open");

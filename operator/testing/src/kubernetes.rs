@@ -70,9 +70,9 @@ async fn install_crds(path: &Path) {
     let api = Api::<CustomResourceDefinition>::all(client);
     for crd in manifest::crds().expect("the definitions can be made") {
         let params = PatchParams::apply("controllers-test").force();
-        let (name, patch) = (crd.name_any(), Patch::Apply(&crd));
+        let (name, apply) = (crd.name_any(), Patch::Apply(&crd));
         eventually("a definition is taken", async || {
-            api.patch(&name, &params, &patch).await
+            api.patch(&name, &params, &apply).await
         })
         .await;
         eventually("a definition is served", async || {

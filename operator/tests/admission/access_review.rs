@@ -24,6 +24,6 @@ async fn access_review_passes_user_extra_to_authorizer() {
         let user = json!({"username": "ada@example.com", "extra": {"oid": [oid]}});
         let user: UserInfo = serde_json::from_value(user).expect("a user");
         let allowed = lookup.is_authorized(&user, "approve", "publishrequests", "apps", "one");
-assert_eq!(allowed.await, Ok(expected), "{oid}");
+        assert_eq!(allowed.await, Ok(expected), "{oid}");
     }
 }

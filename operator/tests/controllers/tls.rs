@@ -218,7 +218,7 @@ async fn api_server_validates_backup_urls_and_certificate_names() {
         };
         match (world.api().create(&dry_run, &cluster).await, expected_error) {
             (Err(error), Some(expected_error)) => {
-                assert!(error.to_string().contains(expected_error), "{spec}: {error}")
+                assert!(error.to_string().contains(expected_error), "{spec}: {error}");
             }
             (created, _) => assert!(created.is_ok() && expected_error.is_none(), "{spec}: {created:?}"),
         }

@@ -38,7 +38,11 @@ async fn documented_transcripts_match_actual_output() {
             "run `make plugin-output`; the whole session:\n{recorded}"
         );
     }
-    assert_eq!(page.lines().count(), recorded.lines().count(), "run `make plugin-output`");
+    assert_eq!(
+        page.lines().count(),
+        recorded.lines().count(),
+        "run `make plugin-output`"
+    );
 }
 
 /// Runs the page's commands, and returns the page with their current output.

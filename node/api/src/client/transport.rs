@@ -419,7 +419,7 @@ mod tests {
             stream
         });
         let tls = tls_config(None, None).expect("a TLS configuration");
-        let transport = Transport::new(&[endpoint], tls, Duration::from_secs(600), None).expect("a transport");
+        let transport = Transport::new(&[endpoint], tls, Duration::from_mins(10), None).expect("a transport");
         let request = ClientRequest::read("/");
         let result = tokio::time::timeout(Duration::from_secs(30), transport.send(&request)).await;
         let error = result.expect("it stops at the limit").expect_err("an error status");

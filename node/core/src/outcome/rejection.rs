@@ -21,18 +21,13 @@ pub enum Rejection {
     ClusterNotInitialised,
     /// The cluster was already bootstrapped with another ID.
     #[error("the cluster is already initialised as {cluster_id}")]
-    ClusterAlreadyInitialised {
-        cluster_id: ClusterId,
-    },
+    ClusterAlreadyInitialised { cluster_id: ClusterId },
     /// The command needs a higher cluster version, since some member may not understand it yet.
     #[error(
         "this needs cluster version {needed}, and the cluster is at {version}: it advances automatically after every member \
          is upgraded"
     )]
-    NewerClusterVersion {
-        needed: u16,
-        version: u16,
-    },
+    NewerClusterVersion { needed: u16, version: u16 },
     /// A field of the command violates a limit or format that only apply can check.
     #[error("{field} is invalid: {detail}")]
     InvalidField {
@@ -42,9 +37,7 @@ pub enum Rejection {
     },
     /// The signature does not verify, or the stamp was made for something else.
     #[error("the stamp is not valid: {detail}")]
-    InvalidStamp {
-        detail: String,
-    },
+    InvalidStamp { detail: String },
     #[error("stamp key {key_id} is not known to this cluster")]
     UnknownStampKey { key_id: String },
     /// The key that signed the stamp has expired or was retired.
@@ -58,9 +51,7 @@ pub enum Rejection {
     StaleGovernanceStamp,
     /// Loosening governance needs the approval of a second admin.
     #[error("loosening governance needs the approval of another admin: {detail}")]
-    LooseningNeedsApproval {
-        detail: String,
-    },
+    LooseningNeedsApproval { detail: String },
     /// A child may tighten the workflow floor of its ancestors, never loosen it.
     #[error("{field} is below the floor {floor} set by {ancestor}")]
     BelowFloor {
@@ -88,9 +79,7 @@ pub enum Rejection {
     ///
     /// The error does not say which of them exists, since the caller may not be allowed to know.
     #[error("the name {path} is taken; a path names a config namespace or a key, never both")]
-    NameTaken {
-        path: String,
-    },
+    NameTaken { path: String },
     /// No such config namespace (or the object is not its claim).
     #[error("config namespace {namespace} does not exist")]
     NamespaceNotFound {
@@ -136,9 +125,7 @@ pub enum Rejection {
     AlreadyReviewed { principal: Principal },
     /// The decision in the stamp differs from the command's.
     #[error("the stamped decision is {decision}")]
-    WrongDecision {
-        decision: String,
-    },
+    WrongDecision { decision: String },
     #[error("{key} is at version {live}, the request expects {expected}")]
     VersionMismatch {
         key: ConfigKey,
@@ -252,10 +239,7 @@ pub enum Rejection {
     IdempotencyKeyReused,
     /// Only the requester may withdraw a request.
     #[error("only {requester} may withdraw this request, not {principal}")]
-    NotRequester {
-        principal: Principal,
-        requester: Principal,
-    },
+    NotRequester { principal: Principal, requester: Principal },
     /// A freeze, or the request's schedule, does not allow publishing now.
     #[error("cannot publish now: {detail}")]
     Frozen {
@@ -264,9 +248,7 @@ pub enum Rejection {
     },
     /// The request cannot be undone now.
     #[error("cannot undo the request: {detail}")]
-    UndoUnavailable {
-        detail: String,
-    },
+    UndoUnavailable { detail: String },
 }
 
 const ADMIN_NEEDED: &str = ", including one from an admin of the namespace and of its parent";

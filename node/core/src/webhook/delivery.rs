@@ -55,9 +55,7 @@ impl DeliveryState {
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum DeliveryResult {
     /// The target responded with 2xx.
-    Delivered {
-        status: u16,
-    },
+    Delivered { status: u16 },
     /// The target responded with another status. Redirects are not followed.
     Refused {
         status: u16,

@@ -17,8 +17,14 @@ pub enum Event {
         committed: Option<LogId>,
     },
     /// A member saved a vote, which it must honour from now on.
-    Promised { member: NodeId, vote: Vote },
-    Applied { member: NodeId, applied: Box<AppliedEntry> },
+    Promised {
+        member: NodeId,
+        vote: Vote,
+    },
+    Applied {
+        member: NodeId,
+        applied: Box<AppliedEntry>,
+    },
     Installed {
         member: NodeId,
         /// The snapshot's last log index.
@@ -42,7 +48,10 @@ pub enum Event {
         read: ReadResult,
     },
     /// A member failed or panicked on its own, or could not start.
-    Stopped { member: NodeId, reason: String },
+    Stopped {
+        member: NodeId,
+        reason: String,
+    },
     /// The cluster did not start or recover in time without faults, or the simulation stalled.
     Stuck(String),
 }

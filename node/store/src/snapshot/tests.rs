@@ -254,8 +254,8 @@ async fn interrupted_transfer_resumes_with_missing_files() {
         assert!(!existing.contains(&chunk.file));
         receiver.write(&chunk).expect("it follows");
     }
-    let received = receiver.finish().expect("it is whole");
-    install(&mut follower, &second.manifest().meta, received).await;
+    let snapshot = receiver.finish().expect("it is whole");
+    install(&mut follower, &second.manifest().meta, snapshot).await;
     assert_eq!(dump(&follower), dump(&leader));
     assert_eq!(list_names(&follower_dir.path().join("snapshots")), ["51-3-1"]);
     // The same holds for the next snapshot, which is needed if the log is purged again during a transfer.

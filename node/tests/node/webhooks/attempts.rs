@@ -113,16 +113,16 @@ async fn attempt_sends_one_signed_post_over_tls() {
     let sender = sender(resolve_to("127.0.0.1"), allow_loopback(), &receiver.roots);
     let url = url(&receiver);
     assert_eq!(send(&sender, &url).await, DeliveryResult::Delivered { status: 200 });
-    let received = receiver.requests();
-    assert_eq!((received.len(), receiver.connections()), (1, 1));
-    let received = &received[0];
-    assert_eq!(received.line, "POST /in?a=b HTTP/1.1");
-    assert_eq!(received.header("host"), url.authority());
-    assert_eq!(received.header("content-type"), "application/json");
-    assert_eq!(received.body, BODY);
-    let (id, timestamp) = (received.header("webhook-id"), received.header("webhook-timestamp"));
+    let requests = receiver.requests();
+    assert_eq!((requests.len(), receiver.connections()), (1, 1));
+    let request = &requests[0];
+    assert_eq!(request.line, "POST /in?a=b HTTP/1.1");
+    assert_eq!(request.header("host"), url.authority());
+    assert_eq!(request.header("content-type"), "application/json");
+    assert_eq!(request.body, BODY);
+    let (id, timestamp) = (request.header("webhook-id"), request.header("webhook-timestamp"));
     assert_eq!((id, timestamp), ("msg_evt_7_0_1_hook", "1769860800"));
-    let verifies = |key, timestamp, body| is_signed(key, received.header("webhook-signature"), id, timestamp, body);
+    let verifies = |key, timestamp, body| is_signed(key, request.header("webhook-signature"), id, timestamp, body);
     assert!(verifies(OLD_KEY, timestamp, BODY), "the old key still verifies");
     assert!(verifies(NEW_KEY, timestamp, BODY), "the new key verifies already");
     assert!(!verifies(NEW_KEY, timestamp, b"{}"), "another body does not");
@@ -325,12 +325,12 @@ async fn token_is_substituted_in_url_and_headers() {
         .send(message)
         .await;
     assert_eq!(result, DeliveryResult::Delivered { status: 200 });
-    let received = &receiver.requests()[0];
-    assert_eq!(received.line, "POST /services/T0/B0/abc?x=1 HTTP/1.1");
-    assert_eq!(received.header("authorization"), "Bearer T0/B0/abc");
-    assert_eq!(received.header("x-team"), "payments");
+    let request = &receiver.requests()[0];
+    assert_eq!(request.line, "POST /services/T0/B0/abc?x=1 HTTP/1.1");
+    assert_eq!(request.header("authorization"), "Bearer T0/B0/abc");
+    assert_eq!(request.header("x-team"), "payments");
     assert_eq!(
-        received.header("webhook-signature"),
+        request.header("webhook-signature"),
         "",
         "nothing to sign with, no signature"
     );

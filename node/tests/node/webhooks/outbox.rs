@@ -70,10 +70,10 @@ pub(super) async fn publish(node: &Node, value: &str) {
 }
 
 async fn wait_first_request(receiver: &Receiver) -> ReceivedRequest {
-    let received = eventually("a webhook", async || {
+    let request = eventually("a webhook", async || {
         receiver.requests().into_iter().next().ok_or("nothing yet")
     });
-    received.await
+    request.await
 }
 
 fn pending_deliveries(node: &Node) -> Vec<Delivery> {
@@ -199,9 +199,9 @@ async fn pending_delivery_survives_node_restart() {
     let node = start(dir.path()).await;
     let health = wait_finished(&node, "hook").await;
     assert_eq!((health.delivered, health.dead, health.failures_in_a_row), (1, 0, 0));
-    let received = receiver.requests();
-    assert_eq!(received.len(), 2, "one failed, one did not");
-    assert_eq!(received[1].header("webhook-id"), first.header("webhook-id"));
+    let requests = receiver.requests();
+    assert_eq!(requests.len(), 2, "one failed, one did not");
+    assert_eq!(requests[1].header("webhook-id"), first.header("webhook-id"));
     node.stop().await;
 }
 

@@ -62,13 +62,13 @@ async fn overdue_value_is_flagged_and_notified_once() {
     version.number += 1;
     assert_eq!(node.app().rotation.due_since(&version), None, "a new version ends it");
 
-    let received = eventually("the webhook", async || {
+    let event = eventually("the webhook", async || {
         rotation_events(&receiver)
             .into_iter()
             .next()
             .ok_or_else(|| receiver.requests())
     });
-    let data = received.await["data"].clone();
+    let data = event.await["data"].clone();
     assert_eq!(
         (&data["namespace"], &data["key"], &data["version"]),
         (&json!("/teams"), &json!("motto"), &json!(1))

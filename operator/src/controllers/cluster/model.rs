@@ -311,8 +311,13 @@ pub(crate) enum Operation {
         address: String,
     },
     /// Remove a member. If it is the leader, it transfers leadership first.
-    RemoveMember { pod: String, node_id: String },
-    TransferLeadership { pod: String },
+    RemoveMember {
+        pod: String,
+        node_id: String,
+    },
+    TransferLeadership {
+        pod: String,
+    },
     /// Delete a pod, so that the `StatefulSet` recreates it from the current template.
     ReplacePod {
         pod: String,
@@ -327,7 +332,10 @@ pub(crate) enum Operation {
         /// The node ID on the volume if it belongs to a removed member, which is re-checked before deleting.
         removed_node_id: Option<String>,
     },
-    GrowVolume { claim: String, size: String },
+    GrowVolume {
+        claim: String,
+        size: String,
+    },
     /// Delete the `StatefulSet` but orphan its pods, so that it can be recreated with a new, immutable claim template.
     RecreateStatefulSet,
 }

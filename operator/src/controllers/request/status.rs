@@ -49,8 +49,7 @@ pub(super) fn compute_status(
         // A temporary outage does not change the request, so keep the last known state.
         (Plan::Wait(..), _, _) if old.state.is_some() => return None,
         (Plan::Wait(cause), _, _) => cause.reconciling(),
-        (Plan::Stall(cause), _, _) => cause.stalled(),
-        (Plan::Submit(_) | Plan::Relay(_), None, Some(cause)) => cause.stalled(),
+        (Plan::Stall(cause), _, _) | (Plan::Submit(_) | Plan::Relay(_), None, Some(cause)) => cause.stalled(),
         (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
             copy_from_view(request, &mut next);
             next.refused_reviews.clone_from(&result.refused_reviews);

@@ -179,7 +179,7 @@ impl<'a> RolloutOwner<'a> {
                 diagnostics::add_causes_from_events(found, &self.context.namespaced_api(&namespace)).await;
             }
             Err(error) if is_forbidden(&error) => {
-                drop(facts.workloads.insert(name.clone(), Err(self.forbidden_message())))
+                drop(facts.workloads.insert(name.clone(), Err(self.forbidden_message())));
             }
             Err(error) => return Err(Error::kubernetes("list the pods of a workload")(error)),
         }

@@ -91,7 +91,7 @@ impl Oracle {
                 }
             }
             Action::Reject { request, .. } | Action::Withdraw { request, .. } => {
-                self.requests[request].is_closed = true
+                self.requests[request].is_closed = true;
             }
             Action::Publish { .. } => {}
         }

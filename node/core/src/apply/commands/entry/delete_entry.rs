@@ -46,5 +46,5 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
         approvers: Vec::new(),
         is_sensitive: rules.is_hidden(),
     };
-    publish_unreviewed(context, &caller, &target, new, Some(&live), WriteKind::DIRECT)
+    publish_unreviewed(context, &caller, &target, new, Some(&live), &WriteKind::DIRECT)
 }

@@ -56,7 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
         approvers: Vec::new(),
         is_sensitive: rules.is_hidden(),
     };
-    publish_unreviewed(context, &caller, &target, new, live.as_ref(), WriteKind::DIRECT)
+    publish_unreviewed(context, &caller, &target, new, live.as_ref(), &WriteKind::DIRECT)
 }
 
 /// How an unreviewed write appears in the audit log and in webhooks.
@@ -107,7 +107,7 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     target: &ValidationTarget<'_>,
     new: NewVersion<'_>,
     live: Option<&VersionHead>,
-    kind: WriteKind,
+    kind: &WriteKind,
 ) -> ApplyResult<StateUpdate, V> {
     let ValidationTarget { lineage, effect, .. } = *target;
     check_not_held(None, lineage, context.time)?;

@@ -91,7 +91,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         event: WebhookEvent::RolledBack,
         comment: Some(note),
     };
-    publish_unreviewed(context, &caller, &target, new, live.as_ref(), kind)
+    publish_unreviewed(context, &caller, &target, new, live.as_ref(), &kind)
 }
 
 fn rollback_spec(command: &RollBackEntry) -> RequestSpec {

@@ -412,7 +412,7 @@ fn secrets_omit_instance_label_and_old_ones_lose_it() {
     let earlier = prunable_secrets([&secret(&all), &None]);
     assert_eq!(earlier, [PrunableObject::Secret("demo-ca".to_owned())]);
     let plan = plan(&modified(observed, |observed| {
-        observed.prunable_secrets = earlier.clone()
+        observed.prunable_secrets = earlier.clone();
     }));
     assert!(
         plan.steps.contains(&Step::ProtectFromPruning(earlier[0].clone())),
