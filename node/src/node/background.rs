@@ -38,7 +38,7 @@ impl Components {
         let transfer = leader_transfer::when_disk_is_low(raft(), disk_space(), reporter(), stop());
         tracker.spawn(transfer);
         let checker = comparison::ConsistencyChecker {
-            reader: reader(),
+            state: reader(),
             reporter: reporter(),
             proposer: proposer(),
             metrics: self.app.metrics.clone(),
