@@ -64,7 +64,7 @@ spec:
             description: The desired state of a config namespace.
             properties:
               clusterRef:
-                description: The `ConfmanCluster`. Immutable.
+                description: The `ConfmanCluster` that stores the namespace. Immutable.
                 properties:
                   name:
                     description: Name of the `ConfmanCluster`.
@@ -108,8 +108,8 @@ spec:
                 type: string
               freeze:
                 description: |-
-                  Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes from now
-                  on. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
+                  Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes
+                  immediately. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
                 nullable: true
                 properties:
                   from:
@@ -118,7 +118,7 @@ spec:
                     nullable: true
                     type: string
                   reason:
-                    description: Shown with the requests that wait.
+                    description: Why publishing is frozen; shown on the requests that wait for the freeze to end.
                     maxLength: 256
                     nullable: true
                     type: string
@@ -226,9 +226,9 @@ spec:
                           pattern: ^([0-9]+[dhms])+$
                           type: string
                         stages:
-                          description: 'The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.'
+                          description: 'The stages, in order: 1 to 8. Each stage keeps the previous values until the stage before it has passed.'
                           items:
-                            description: Workloads that get a change together, from a `ConfigMap` of their own.
+                            description: A group of workloads that receive a change together, through the stage's own `ConfigMap`.
                             properties:
                               checks:
                                 description: 'The metrics that must stay within their thresholds from the soak to the end of the bake: at most 8.'
@@ -452,7 +452,7 @@ spec:
                 nullable: true
                 properties:
                   bake:
-                    description: 'How long they must stay healthy after a publish. Default: `10m`.'
+                    description: 'How long the workloads and checks must stay healthy after a publish. Default: `10m`.'
                     maxLength: 32
                     nullable: true
                     pattern: ^([0-9]+[dhms])+$
@@ -526,7 +526,7 @@ spec:
                     events:
                       description: 'Event types to send. Default: all.'
                       items:
-                        description: An event type.
+                        description: A type of event that a webhook can subscribe to.
                         enum:
                         - submitted
                         - approved
@@ -586,8 +586,8 @@ spec:
                       type: string
                     values:
                       description: |-
-                        Whether messages about requests show old and new values; secrets never show. Needs cluster version 3. Default:
-                        true in a cluster created at cluster version 3, false in an upgraded one.
+                        Whether messages about requests include old and new values; secrets are never included. Needs cluster version 3.
+                        Default: true in a cluster created at cluster version 3, false in an upgraded one.
                       nullable: true
                       type: boolean
                   required:
@@ -609,7 +609,7 @@ spec:
                       Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
                       which the namespace is managed.
                     items:
-                      description: A channel for requests and reviews.
+                      description: How requests and reviews are submitted.
                       enum:
                       - kubernetes
                       - http
@@ -697,8 +697,8 @@ spec:
             properties:
               clusterId:
                 description: |-
-                  ID of the cluster in which the namespace was created. A recreated cluster has another ID and does not contain
-                  it.
+                  ID of the cluster in which the namespace was created. A recreated cluster has a different ID and does not
+                  contain the namespace.
                 maxLength: 64
                 nullable: true
                 type: string
@@ -759,11 +759,13 @@ spec:
                   acceptedReviews:
                     additionalProperties:
                       type: string
-                    description: 'The approvals in `status.reviews` that the nodes have accepted: user name to the time of its stamp.'
+                    description: |-
+                      The approvals in `status.reviews` that the nodes have accepted, as a map of user name to the time of the
+                      review's stamp.
                     maxProperties: 64
                     type: object
                   approvedBy:
-                    description: Who has approved so far.
+                    description: The admins who have approved so far.
                     items:
                       maxLength: 600
                       type: string
@@ -774,7 +776,7 @@ spec:
                     maxLength: 71
                     type: string
                   loosens:
-                    description: One-line summary of what it loosens.
+                    description: One-line summary of the settings that the change loosens.
                     maxLength: 1024
                     type: string
                   requestId:
@@ -782,7 +784,7 @@ spec:
                     maxLength: 64
                     type: string
                   requestedBy:
-                    description: Who submitted the change.
+                    description: The user who submitted the change.
                     maxLength: 600
                     type: string
                 required:
@@ -867,9 +869,9 @@ spec:
                           pattern: ^([0-9]+[dhms])+$
                           type: string
                         stages:
-                          description: 'The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.'
+                          description: 'The stages, in order: 1 to 8. Each stage keeps the previous values until the stage before it has passed.'
                           items:
-                            description: Workloads that get a change together, from a `ConfigMap` of their own.
+                            description: A group of workloads that receive a change together, through the stage's own `ConfigMap`.
                             properties:
                               checks:
                                 description: 'The metrics that must stay within their thresholds from the soak to the end of the bake: at most 8.'
@@ -979,12 +981,12 @@ spec:
                 maxItems: 16
                 type: array
               refusedReviews:
-                description: Reviews that the nodes refused, with the reason.
+                description: Reviews that the nodes rejected, with the reason.
                 items:
-                  description: A review that the nodes refused.
+                  description: A review that the nodes rejected.
                   properties:
                     decision:
-                      description: The decision that was refused.
+                      description: The `decision` of the rejected review.
                       maxLength: 32
                       type: string
                     message:
@@ -1063,7 +1065,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: ID of the stamp key.
+                          description: ID of the stamp key that admission used.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -1122,7 +1124,7 @@ spec:
                   description: The progress of one projection's rollout.
                   properties:
                     bakingSince:
-                      description: Since when all stages have had the content and been healthy. The bake counts from here.
+                      description: Time since which all stages have had the content and been healthy. The bake is measured from it.
                       nullable: true
                       type: string
                     blocked:
@@ -1130,7 +1132,9 @@ spec:
                       nullable: true
                       type: string
                     changes:
-                      description: Log indexes of the newest changes in this rollout. A publish that replaces one of them does not wait.
+                      description: |-
+                        Log indexes of the most recent changes in this rollout. A publish that replaces one of them does not wait for
+                        the rollout to finish.
                       items:
                         format: int64
                         type: integer
@@ -1139,21 +1143,21 @@ spec:
                       description: The `configMapName` of the projection.
                       type: string
                     digest:
-                      description: Digest of the content that is rolled out.
+                      description: Digest of the content that is being rolled out.
                       type: string
                     firstRevision:
                       description: Log index at which the rollout was configured. Earlier changes restarted nothing.
                       format: int64
                       type: integer
                     lastGood:
-                      description: The last content that finished its bake. A failed stage returns to it.
+                      description: The last content that finished its bake. A failed stage is rolled back to it.
                       nullable: true
                       properties:
                         digest:
-                          description: Its digest; empty if an earlier release did not keep it.
+                          description: Digest of the content; empty if an earlier release did not retain it.
                           type: string
                         revision:
-                          description: Its log index.
+                          description: Log index of the content.
                           format: int64
                           type: integer
                       required:
@@ -1161,17 +1165,17 @@ spec:
                       - revision
                       type: object
                     partlyWithheld:
-                      description: Log indexes of the newest changes of both secrets and other keys.
+                      description: Log indexes of the most recent changes that touched both secrets and other keys.
                       items:
                         format: int64
                         type: integer
                       type: array
                     problem:
-                      description: What is wrong with the `ConfigMap`s. The `Projected` condition repeats it.
+                      description: The current problem with the rollout's `ConfigMap`s, also reported in the `Projected` condition.
                       nullable: true
                       properties:
                         message:
-                          description: Its message.
+                          description: The message of the `Projected` condition.
                           type: string
                         reason:
                           description: The reason of the `Projected` condition.
@@ -1181,13 +1185,13 @@ spec:
                       - reason
                       type: object
                     replaced:
-                      description: Log indexes of the newest changes that were replaced before their rollout had finished.
+                      description: Log indexes of the most recent changes that were replaced before their rollout had finished.
                       items:
                         format: int64
                         type: integer
                       type: array
                     retries:
-                      description: How often stages returned from this content to the last good one.
+                      description: Number of times that stages were rolled back from this content to the last good content.
                       format: int32
                       type: integer
                     retryAnnotation:
@@ -1195,54 +1199,54 @@ spec:
                       nullable: true
                       type: string
                     revision:
-                      description: Log index of that content.
+                      description: Log index of the content that is being rolled out.
                       format: int64
                       type: integer
                     stages:
-                      description: The stages, in order.
+                      description: The progress of each stage, in order.
                       items:
                         description: The progress of one stage.
                         properties:
                           blocked:
-                            description: Which check blocks it, and why.
+                            description: Which check blocks the stage, and why.
                             nullable: true
                             type: string
                           changeBlamed:
-                            description: Whether the change is taken to be the cause of that failure.
+                            description: Whether the stage's failure is attributed to the change.
                             type: boolean
                           checks:
-                            description: Its checks, while a change is watched.
+                            description: Results of the stage's checks, while a change is being monitored.
                             items:
                               description: The last result of a check.
                               properties:
                                 breaches:
-                                  description: Consecutive breaches.
+                                  description: Number of consecutive breaches.
                                   format: int32
                                   type: integer
                                 checkedAt:
-                                  description: When it was last evaluated.
+                                  description: Time of the last evaluation.
                                   nullable: true
                                   type: string
                                 error:
-                                  description: Why Prometheus gave no result.
+                                  description: Why the Prometheus query failed.
                                   nullable: true
                                   type: string
                                 failedBefore:
-                                  description: Whether it breached in the minute before the change. Then it undoes nothing.
+                                  description: Whether the check already breached in the minute before the change. If so, it triggers no undo.
                                   nullable: true
                                   type: boolean
                                 interruptions:
-                                  description: How often it has broken the soak or bake, and then passed again.
+                                  description: Number of times that the check interrupted the soak or bake and then passed again.
                                   format: int32
                                   type: integer
                                 name:
                                   description: Name of the check.
                                   type: string
                                 query:
-                                  description: Its `PromQL`.
+                                  description: The check's `PromQL` query.
                                   type: string
                                 since:
-                                  description: Since when it has been in this state.
+                                  description: Time at which the check entered its current state.
                                   nullable: true
                                   type: string
                                 state:
@@ -1255,10 +1259,10 @@ spec:
                                   - Error
                                   type: string
                                 threshold:
-                                  description: Its threshold, such as `max 0.05`.
+                                  description: The check's threshold, such as `max 0.05`.
                                   type: string
                                 value:
-                                  description: The value that was nearest to the threshold, or furthest beyond it.
+                                  description: 'The worst value of the result: the one closest to the threshold, or furthest beyond it.'
                                   nullable: true
                                   type: string
                               required:
@@ -1269,17 +1273,17 @@ spec:
                               type: object
                             type: array
                           configMapName:
-                            description: Name of its `ConfigMap`.
+                            description: Name of the stage's `ConfigMap`.
                             type: string
                           deliveredRevision:
                             description: Log index of the last content that passed this stage.
                             format: int64
                             type: integer
                           digest:
-                            description: Digest of the content of that `ConfigMap`.
+                            description: Digest of the content in the stage's `ConfigMap`.
                             type: string
                           failedRevision:
-                            description: Log index of the content that was blamed for a failure here, until a rollout finishes.
+                            description: Log index of the content that was blamed for a failure of this stage. Cleared when a rollout finishes.
                             format: int64
                             nullable: true
                             type: integer
@@ -1291,7 +1295,7 @@ spec:
                             description: Name of the stage.
                             type: string
                           pendingUndos:
-                            description: IDs of the publish requests that are still to be undone for that failure.
+                            description: IDs of the publish requests that still have to be undone because of the failure.
                             items:
                               type: string
                             type: array
@@ -1300,35 +1304,37 @@ spec:
                             nullable: true
                             type: string
                           restoredAt:
-                            description: When it returned to the last good content. Its next turn waits until its checks have recovered.
+                            description: |-
+                              Time at which the stage was rolled back to the last good content. Its next rollout waits until its checks have
+                              recovered.
                             nullable: true
                             type: string
                           revision:
-                            description: Log index of that content.
+                            description: Log index of the content in the stage's `ConfigMap`.
                             format: int64
                             type: integer
                           soakingSince:
-                            description: Since when it has been healthy without a break. The soak counts from here.
+                            description: Time since which the stage has been continuously healthy. The soak is measured from it.
                             nullable: true
                             type: string
                           startedAt:
-                            description: When it got its content. Checks compare with the minute before.
+                            description: Time at which the stage received its content. Checks use the minute before as their baseline.
                             nullable: true
                             type: string
                           untested:
-                            description: Whether it passed without running a pod.
+                            description: Whether the stage passed without running a pod.
                             type: boolean
                           workloads:
-                            description: Its workloads.
+                            description: The progress of the stage's workloads.
                             items:
-                              description: The progress of one workload towards the content of its stage.
+                              description: The progress of one workload in adopting the content of its stage.
                               properties:
                                 crashLoop:
-                                  description: Which pod crash-loops, while no change is watched.
+                                  description: Which pod is crash-looping, while no change is being monitored.
                                   nullable: true
                                   type: string
                                 denial:
-                                  description: Why the API server denies its restart.
+                                  description: Why the API server denies the restart of the workload.
                                   nullable: true
                                   type: string
                                 desired:
@@ -1336,11 +1342,11 @@ spec:
                                   format: int32
                                   type: integer
                                 interruptedAt:
-                                  description: When the last of those interruptions began.
+                                  description: Start time of the last interruption.
                                   nullable: true
                                   type: string
                                 interruptions:
-                                  description: How often a pod restarted or lost readiness since all were first ready.
+                                  description: Number of times that a pod restarted or lost readiness since all pods were first ready.
                                   format: int32
                                   type: integer
                                 kind:
@@ -1358,14 +1364,14 @@ spec:
                                   description: Name of the workload.
                                   type: string
                                 readyPods:
-                                  description: The pods that were last seen ready together.
+                                  description: Timestamps of the pods as of the last time that all were ready.
                                   nullable: true
                                   properties:
                                     changedAt:
-                                      description: When one of them last became ready or had a container exit.
+                                      description: The last time that one of the pods became ready or had a container exit.
                                       type: string
                                     createdAt:
-                                      description: When the newest of them was created.
+                                      description: Creation time of the newest pod.
                                       type: string
                                   required:
                                   - changedAt
@@ -1381,11 +1387,11 @@ spec:
                                   - Failed
                                   type: string
                                 template:
-                                  description: Digest of its pod template before the restart.
+                                  description: Digest of the workload's pod template before the restart.
                                   nullable: true
                                   type: string
                                 unreadySince:
-                                  description: Since when it has been unready without progress.
+                                  description: Time since which the workload has been unready without making progress.
                                   nullable: true
                                   type: string
                                 updated:
@@ -1393,10 +1399,10 @@ spec:
                                   format: int32
                                   type: integer
                                 wasDown:
-                                  description: Whether none of its pods was healthy before the restart. Then it has no good content to return to.
+                                  description: Whether the workload had no healthy pod before the restart, and so has no good content to roll back to.
                                   type: boolean
                                 wasHealthy:
-                                  description: Whether it was healthy before the restart. Only then does its failure undo a change.
+                                  description: Whether the workload was healthy before the restart. Only then can its failure undo a change.
                                   type: boolean
                               required:
                               - desired
@@ -1416,13 +1422,13 @@ spec:
                         type: object
                       type: array
                     unprojected:
-                      description: Log indexes of the newest changes that left the content as it was.
+                      description: Log indexes of the most recent changes that did not alter the projected content.
                       items:
                         format: int64
                         type: integer
                       type: array
                     withheld:
-                      description: Log indexes of the newest changes of secrets only, which no `ConfigMap` holds.
+                      description: Log indexes of the most recent changes that touched only secrets, which are never projected.
                       items:
                         format: int64
                         type: integer
@@ -1438,17 +1444,17 @@ spec:
                 type: array
               signedGovernanceStamp:
                 description: |-
-                  Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
-                  predecessor.
+                  Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
+                  references this digest as its predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
               watch:
-                description: The watch in effect.
+                description: The `spec.watch` that is in effect.
                 nullable: true
                 properties:
                   bake:
-                    description: 'How long they must stay healthy after a publish. Default: `10m`.'
+                    description: 'How long the workloads and checks must stay healthy after a publish. Default: `10m`.'
                     maxLength: 32
                     nullable: true
                     pattern: ^([0-9]+[dhms])+$
@@ -1515,49 +1521,49 @@ spec:
                     type: array
                 type: object
               watchProgress:
-                description: The progress of that watch.
+                description: The progress of the watch in effect.
                 nullable: true
                 properties:
                   blocked:
-                    description: Which check blocks it, and why.
+                    description: Which check blocks the watch, and why.
                     nullable: true
                     type: string
                   changeBlamed:
-                    description: Whether a change is taken to be the cause of that failure.
+                    description: Whether the failure is attributed to a change.
                     type: boolean
                   checks:
-                    description: Its checks, while a change is watched.
+                    description: Results of the watch's checks, while a change is being monitored.
                     items:
                       description: The last result of a check.
                       properties:
                         breaches:
-                          description: Consecutive breaches.
+                          description: Number of consecutive breaches.
                           format: int32
                           type: integer
                         checkedAt:
-                          description: When it was last evaluated.
+                          description: Time of the last evaluation.
                           nullable: true
                           type: string
                         error:
-                          description: Why Prometheus gave no result.
+                          description: Why the Prometheus query failed.
                           nullable: true
                           type: string
                         failedBefore:
-                          description: Whether it breached in the minute before the change. Then it undoes nothing.
+                          description: Whether the check already breached in the minute before the change. If so, it triggers no undo.
                           nullable: true
                           type: boolean
                         interruptions:
-                          description: How often it has broken the soak or bake, and then passed again.
+                          description: Number of times that the check interrupted the soak or bake and then passed again.
                           format: int32
                           type: integer
                         name:
                           description: Name of the check.
                           type: string
                         query:
-                          description: Its `PromQL`.
+                          description: The check's `PromQL` query.
                           type: string
                         since:
-                          description: Since when it has been in this state.
+                          description: Time at which the check entered its current state.
                           nullable: true
                           type: string
                         state:
@@ -1570,10 +1576,10 @@ spec:
                           - Error
                           type: string
                         threshold:
-                          description: Its threshold, such as `max 0.05`.
+                          description: The check's threshold, such as `max 0.05`.
                           type: string
                         value:
-                          description: The value that was nearest to the threshold, or furthest beyond it.
+                          description: 'The worst value of the result: the one closest to the threshold, or furthest beyond it.'
                           nullable: true
                           type: string
                       required:
@@ -1605,11 +1611,11 @@ spec:
                     format: int64
                     type: integer
                   healthySince:
-                    description: Since when everything has been healthy without a break.
+                    description: Time since which all workloads and checks have been continuously healthy.
                     nullable: true
                     type: string
                   pendingUndos:
-                    description: IDs of the publish requests that are still to be undone for that failure.
+                    description: IDs of the publish requests that still have to be undone because of the failure.
                     items:
                       type: string
                     type: array
@@ -1624,7 +1630,9 @@ spec:
                     format: int64
                     type: integer
                   startedAt:
-                    description: When the first of the suspected changes was published. Checks compare with the minute before.
+                    description: |-
+                      Publish time of the first change that a failure would be blamed on. Checks use the minute before as their
+                      baseline.
                     nullable: true
                     type: string
                   suspectsAfter:
@@ -1632,16 +1640,16 @@ spec:
                     format: int64
                     type: integer
                   workloads:
-                    description: Its workloads.
+                    description: The health of the watched workloads.
                     items:
-                      description: The progress of one workload towards the content of its stage.
+                      description: The progress of one workload in adopting the content of its stage.
                       properties:
                         crashLoop:
-                          description: Which pod crash-loops, while no change is watched.
+                          description: Which pod is crash-looping, while no change is being monitored.
                           nullable: true
                           type: string
                         denial:
-                          description: Why the API server denies its restart.
+                          description: Why the API server denies the restart of the workload.
                           nullable: true
                           type: string
                         desired:
@@ -1649,11 +1657,11 @@ spec:
                           format: int32
                           type: integer
                         interruptedAt:
-                          description: When the last of those interruptions began.
+                          description: Start time of the last interruption.
                           nullable: true
                           type: string
                         interruptions:
-                          description: How often a pod restarted or lost readiness since all were first ready.
+                          description: Number of times that a pod restarted or lost readiness since all pods were first ready.
                           format: int32
                           type: integer
                         kind:
@@ -1671,14 +1679,14 @@ spec:
                           description: Name of the workload.
                           type: string
                         readyPods:
-                          description: The pods that were last seen ready together.
+                          description: Timestamps of the pods as of the last time that all were ready.
                           nullable: true
                           properties:
                             changedAt:
-                              description: When one of them last became ready or had a container exit.
+                              description: The last time that one of the pods became ready or had a container exit.
                               type: string
                             createdAt:
-                              description: When the newest of them was created.
+                              description: Creation time of the newest pod.
                               type: string
                           required:
                           - changedAt
@@ -1694,11 +1702,11 @@ spec:
                           - Failed
                           type: string
                         template:
-                          description: Digest of its pod template before the restart.
+                          description: Digest of the workload's pod template before the restart.
                           nullable: true
                           type: string
                         unreadySince:
-                          description: Since when it has been unready without progress.
+                          description: Time since which the workload has been unready without making progress.
                           nullable: true
                           type: string
                         updated:
@@ -1706,10 +1714,10 @@ spec:
                           format: int32
                           type: integer
                         wasDown:
-                          description: Whether none of its pods was healthy before the restart. Then it has no good content to return to.
+                          description: Whether the workload had no healthy pod before the restart, and so has no good content to roll back to.
                           type: boolean
                         wasHealthy:
-                          description: Whether it was healthy before the restart. Only then does its failure undo a change.
+                          description: Whether the workload was healthy before the restart. Only then can its failure undo a change.
                           type: boolean
                       required:
                       - desired
@@ -1786,7 +1794,7 @@ spec:
         description: The desired values of up to 2000 keys of a config namespace. Each edit creates one PublishRequest, which others approve.
         properties:
           spec:
-            description: The desired values.
+            description: The desired values of a set of keys in one config namespace.
             properties:
               autoUndo:
                 description: |-
@@ -1803,10 +1811,10 @@ spec:
                 nullable: true
                 properties:
                   autoUndo:
-                    description: '`spec.autoUndo` at that time.'
+                    description: '`spec.autoUndo` at the time of the edit.'
                     type: boolean
                   contributors:
-                    description: '`spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They cannot approve.'
+                    description: '`spec.onBehalfOf` at the time of the edit, plus the authors of earlier unpublished edits. They cannot approve.'
                     items:
                       type: string
                     type: array
@@ -1816,15 +1824,15 @@ spec:
                       type: string
                     type: array
                   publishAt:
-                    description: '`spec.publishAt` at that time, unless it had passed.'
+                    description: '`spec.publishAt` at the time of the edit, unless it was already in the past.'
                     nullable: true
                     type: string
                   reason:
-                    description: '`spec.reason` at that time.'
+                    description: '`spec.reason` at the time of the edit.'
                     nullable: true
                     type: string
                   requestedBy:
-                    description: Who made the edit.
+                    description: The user who made the edit, as the API server authenticated them.
                     properties:
                       clusterId:
                         default: ''
@@ -1840,7 +1848,7 @@ spec:
                         type: array
                       keyId:
                         default: ''
-                        description: ID of the stamp key.
+                        description: ID of the stamp key that admission used.
                         maxLength: 64
                         type: string
                       nonce:
@@ -1877,7 +1885,7 @@ spec:
                     - username
                     type: object
                   undoWindow:
-                    description: '`spec.undoWindow` at that time.'
+                    description: '`spec.undoWindow` at the time of the edit.'
                     nullable: true
                     type: string
                 required:
@@ -1886,7 +1894,9 @@ spec:
               jsonValues:
                 additionalProperties:
                   type: string
-                description: 'Map of key to JSON text, for what Kubernetes would alter in `values`: `null` and very large numbers.'
+                description: |-
+                  Map of key to JSON text. Use it for content that Kubernetes would alter in `values`: `null` and very large
+                  numbers.
                 type: object
               namespaceRef:
                 description: The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
@@ -1919,7 +1929,7 @@ spec:
                 nullable: true
                 type: string
               reason:
-                description: 'Reason for the last edit: at most 2048 bytes. Changing only this creates no request.'
+                description: 'Reason for the last edit: at most 2048 bytes. Changing only this field creates no request.'
                 maxLength: 2048
                 nullable: true
                 type: string
@@ -1947,7 +1957,7 @@ spec:
             - message: namespaceRef is immutable; create another ConfigSet
               rule: self.namespaceRef == oldSelf.namespaceRef
           status:
-            description: How the live values compare with the spec.
+            description: 'The observed state of a `ConfigSet`: how the live values compare with its spec.'
             nullable: true
             properties:
               conditions:
@@ -1990,11 +2000,9 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               delivery:
-                description: |-
-                  How far the change has come in each workload, where the namespace has rollouts. The `Delivered` condition sums
-                  it up.
+                description: Progress of the change in each workload, if the namespace has rollouts. The `Delivered` condition summarizes it.
                 items:
-                  description: How far a change has come in one workload.
+                  description: Progress of a change in one workload.
                   properties:
                     desired:
                       description: Number of pods that the workload should have.
@@ -2057,7 +2065,7 @@ spec:
                 nullable: true
                 type: integer
               publishedEdit:
-                description: '`spec.edit.requestedBy.nonce` of the last edit that was published, or found live.'
+                description: '`spec.edit.requestedBy.nonce` of the last edit that was published, or whose values were already live.'
                 nullable: true
                 type: string
               publishedKeys:
@@ -2070,13 +2078,13 @@ spec:
                 nullable: true
                 type: string
               requestState:
-                description: Last known state of that request.
+                description: Last known state of the `PublishRequest` for the last edit.
                 nullable: true
                 type: string
               warnings:
                 description: The warnings of the request for the last edit.
                 items:
-                  description: Something about the change of one key that is probably a mistake.
+                  description: A likely mistake in the change of one key.
                   properties:
                     code:
                       description: |-
@@ -2086,11 +2094,11 @@ spec:
                       maxLength: 64
                       type: string
                     key:
-                      description: The key that is changed.
+                      description: The key that the warning is about.
                       maxLength: 253
                       type: string
                     message:
-                      description: What is wrong.
+                      description: Human-readable description of the likely mistake.
                       maxLength: 1024
                       type: string
                   required:
@@ -2187,9 +2195,9 @@ spec:
                     type: object
                   serviceAccountKeyDiscovery:
                     description: |-
-                      Whether nodes use OIDC discovery for `ServiceAccount` signing keys that the operator has not yet delivered.
-                      `Auto`: only from issuers hosted by EKS, GKE and AKS. `Always`: from any issuer with a publicly trusted
-                      certificate; whoever controls its URL can sign tokens. `Never`: from none. Default: `Auto`.
+                      Whether nodes use OIDC discovery for `ServiceAccount` signing keys that the operator has not yet delivered. `Auto`:
+                      only from issuers hosted by EKS, GKE and AKS. `Always`: from any issuer with a publicly trusted certificate; anyone
+                      who controls its URL can sign tokens. `Never`: from none. Default: `Auto`.
                     enum:
                     - Auto
                     - Always
@@ -2292,7 +2300,7 @@ spec:
                           Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
                           which the namespace is managed.
                         items:
-                          description: A channel for requests and reviews.
+                          description: How requests and reviews are submitted.
                           enum:
                           - kubernetes
                           - http
@@ -2379,7 +2387,7 @@ spec:
                   description: The config namespaces that another Kubernetes namespace may manage.
                   properties:
                     kubernetesNamespace:
-                      description: The Kubernetes namespace.
+                      description: The Kubernetes namespace whose `ConfigNamespace` objects may manage `paths`.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -2434,8 +2442,9 @@ spec:
                     type: boolean
                   awsRoles:
                     description: |-
-                      ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text. That name
-                      is the person, across roles. Sessions of other roles are machines. The `EKS` preset adds the roles of IAM Identity Center.
+                      ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text.
+                      The session name identifies the person across roles. Sessions of other roles count as machines. The `EKS` preset
+                      adds the roles of IAM Identity Center.
                     items:
                       maxLength: 256
                       minLength: 1
@@ -2529,7 +2538,7 @@ spec:
                               minLength: 1
                               type: string
                             origins:
-                              description: Other https origins that the login calls, such as a token endpoint on another host.
+                              description: Other https origins that the browser must reach during login, such as a token endpoint on another host.
                               items:
                                 maxLength: 256
                                 minLength: 1
@@ -2554,19 +2563,19 @@ spec:
                           nullable: true
                           type: string
                         jwks:
-                          description: Its signing keys (JWKS) as JSON text, for an issuer that nodes cannot reach.
+                          description: The issuer's signing keys (JWKS) as JSON text, for an issuer that nodes cannot reach.
                           maxLength: 65536
                           minLength: 1
                           nullable: true
                           type: string
                         jwksUrl:
-                          description: 'URL of its signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.'
+                          description: 'URL of the issuer''s signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.'
                           maxLength: 512
                           minLength: 1
                           nullable: true
                           type: string
                         realm:
-                          description: Realm of its users, as in `user:REALM/NAME`; `kubernetes` for `ServiceAccount` tokens.
+                          description: Realm of the issuer's users, as in `user:REALM/NAME`; `kubernetes` for `ServiceAccount` tokens.
                           maxLength: 63
                           minLength: 1
                           type: string
@@ -2578,7 +2587,7 @@ spec:
                           type: boolean
                         subjects:
                           description: |-
-                            What its tokens identify: `people`, Kubernetes `serviceAccounts`, or `machines` such as CI jobs, which can
+                            What the issuer's tokens identify: `people`, Kubernetes `serviceAccounts`, or `machines` such as CI jobs, which can
                             submit but never approve. Default: `people`.
                           enum:
                           - people
@@ -2649,7 +2658,7 @@ spec:
                 properties:
                   diskReserveBytes:
                     description: |-
-                      Free disk space in bytes below which writes are refused; capped at an eighth of the volume. Default: 268435456
+                      Free disk space in bytes below which writes are rejected; capped at an eighth of the volume. Default: 268435456
                       (256 MiB).
                     format: int64
                     maximum: 1099511627776.0
@@ -2673,7 +2682,9 @@ spec:
                     nullable: true
                     type: integer
                   maxConnectionsPerAddress:
-                    description: 'Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free.'
+                    description: |-
+                      Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free,
+                      so at most half.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -2726,7 +2737,9 @@ spec:
                 nullable: true
                 properties:
                   consoleUrl:
-                    description: Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
+                    description: |-
+                      External URL of the nodes, such as `https://confman.example.com`. Slack and Teams messages use it to link to the
+                      console.
                     maxLength: 300
                     minLength: 1
                     nullable: true
@@ -3076,7 +3089,7 @@ spec:
                                           type: object
                                       type: object
                                     namespaceSelector:
-                                      description: Selects those namespaces by label. An empty selector matches all.
+                                      description: Selects the Kubernetes namespaces of the pods by label. An empty selector matches all.
                                       nullable: true
                                       properties:
                                         matchExpressions:
@@ -3193,7 +3206,7 @@ spec:
                                       type: object
                                   type: object
                                 namespaceSelector:
-                                  description: Selects those namespaces by label. An empty selector matches all.
+                                  description: Selects the Kubernetes namespaces of the pods by label. An empty selector matches all.
                                   nullable: true
                                   properties:
                                     matchExpressions:
@@ -3308,7 +3321,7 @@ spec:
                                           type: object
                                       type: object
                                     namespaceSelector:
-                                      description: Selects those namespaces by label. An empty selector matches all.
+                                      description: Selects the Kubernetes namespaces of the pods by label. An empty selector matches all.
                                       nullable: true
                                       properties:
                                         matchExpressions:
@@ -3425,7 +3438,7 @@ spec:
                                       type: object
                                   type: object
                                 namespaceSelector:
-                                  description: Selects those namespaces by label. An empty selector matches all.
+                                  description: Selects the Kubernetes namespaces of the pods by label. An empty selector matches all.
                                   nullable: true
                                   properties:
                                     matchExpressions:
@@ -3586,7 +3599,7 @@ spec:
                     - name
                     type: object
                   url:
-                    description: Base URL of its HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
+                    description: Base URL of the Prometheus HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
                     maxLength: 512
                     minLength: 1
                     pattern: ^https?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]*)?$
@@ -3991,11 +4004,13 @@ spec:
                   acceptedReviews:
                     additionalProperties:
                       type: string
-                    description: 'The approvals in `status.reviews` that the nodes have accepted: user name to the time of its stamp.'
+                    description: |-
+                      The approvals in `status.reviews` that the nodes have accepted, as a map of user name to the time of the
+                      review's stamp.
                     maxProperties: 64
                     type: object
                   approvedBy:
-                    description: Who has approved so far.
+                    description: The admins who have approved so far.
                     items:
                       maxLength: 600
                       type: string
@@ -4006,7 +4021,7 @@ spec:
                     maxLength: 71
                     type: string
                   loosens:
-                    description: One-line summary of what it loosens.
+                    description: One-line summary of the settings that the change loosens.
                     maxLength: 1024
                     type: string
                   requestId:
@@ -4014,7 +4029,7 @@ spec:
                     maxLength: 64
                     type: string
                   requestedBy:
-                    description: Who submitted the change.
+                    description: The user who submitted the change.
                     maxLength: 600
                     type: string
                 required:
@@ -4042,7 +4057,7 @@ spec:
                   description: One member of the Raft cluster.
                   properties:
                     id:
-                      description: Random node ID stored on its volume, in decimal.
+                      description: Random node ID, stored on the node's volume, in decimal.
                       type: string
                     matchedIndex:
                       description: Highest log index known to be replicated to this member; refreshed once a minute.
@@ -4080,12 +4095,12 @@ spec:
                 nullable: true
                 type: integer
               refusedReviews:
-                description: Reviews that the nodes refused, with the reason.
+                description: Reviews that the nodes rejected, with the reason.
                 items:
-                  description: A review that the nodes refused.
+                  description: A review that the nodes rejected.
                   properties:
                     decision:
-                      description: The decision that was refused.
+                      description: The `decision` of the rejected review.
                       maxLength: 32
                       type: string
                     message:
@@ -4164,7 +4179,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: ID of the stamp key.
+                          description: ID of the stamp key that admission used.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -4214,8 +4229,8 @@ spec:
                 x-kubernetes-list-type: map
               signedGovernanceStamp:
                 description: |-
-                  Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
-                  predecessor.
+                  Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
+                  references this digest as its predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -4283,7 +4298,7 @@ spec:
         description: Binds the user who creates it to a public key for ten minutes. Created by kubectl confman, deleted by admission.
         properties:
           spec:
-            description: Asks admission to bind the caller to a public key. Nothing in it is secret.
+            description: A request that admission bind the caller to a public key. It contains nothing secret.
             properties:
               clusterRef:
                 description: The cluster to log in to.
@@ -4312,7 +4327,7 @@ spec:
                 minLength: 44
                 type: string
               user:
-                description: Who created the object. Written by admission.
+                description: The user who created the object. Written by admission.
                 nullable: true
                 properties:
                   groups:
@@ -4362,7 +4377,7 @@ spec:
             nullable: true
             properties:
               stamp:
-                description: Write any text here, and admission replaces it with the signed login as JSON. Useless without the private key.
+                description: 'The signed login as JSON: write any text here and admission replaces it. Useless without the private key.'
                 maxLength: 16384
                 nullable: true
                 type: string
@@ -4486,7 +4501,7 @@ spec:
                       nullable: true
                       type: string
                     key:
-                      description: The key.
+                      description: The key to change.
                       maxLength: 253
                       minLength: 1
                       type: string
@@ -4632,7 +4647,7 @@ spec:
                     type: array
                   keyId:
                     default: ''
-                    description: ID of the stamp key.
+                    description: ID of the stamp key that admission used.
                     maxLength: 64
                     type: string
                   nonce:
@@ -4767,11 +4782,9 @@ spec:
                 nullable: true
                 type: integer
               delivery:
-                description: |-
-                  How far the change has come in each workload, where the namespace has rollouts. The `Delivered` condition sums
-                  it up.
+                description: Progress of the change in each workload, if the namespace has rollouts. The `Delivered` condition summarizes it.
                 items:
-                  description: How far a change has come in one workload.
+                  description: Progress of a change in one workload.
                   properties:
                     desired:
                       description: Number of pods that the workload should have.
@@ -4818,8 +4831,8 @@ spec:
                 type: array
               diff:
                 description: |-
-                  The change of the effective values as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are
-                  masked. Truncated at 16 KiB, which the last line then says.
+                  The change of the effective values as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets
+                  are masked. Truncated at 16 KiB, with a note on the last line.
                 maxLength: 16384
                 nullable: true
                 type: string
@@ -4840,7 +4853,9 @@ spec:
                 maxItems: 51
                 type: array
               eligibleApprovers:
-                description: 'Who may approve it, as role subjects such as `group:leads` or `user:bob`: the first 64. Empty once it is decided.'
+                description: |-
+                  Role subjects that may approve the request, such as `group:leads` or `user:bob`: the first 64. Empty once it is
+                  decided.
                 items:
                   maxLength: 600
                   type: string
@@ -4857,7 +4872,7 @@ spec:
                 nullable: true
                 type: integer
               publishedVersion:
-                description: The version that it published.
+                description: The version of the key that the request published.
                 format: int64
                 nullable: true
                 type: integer
@@ -4867,17 +4882,17 @@ spec:
                   description: A step in the request's history.
                   properties:
                     actor:
-                      description: Who took the step.
+                      description: The principal that performed the step.
                       type: string
                     index:
-                      description: Raft index.
+                      description: Index of the step's Raft log entry.
                       format: int64
                       type: integer
                     step:
                       description: '`Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.'
                       type: string
                     term:
-                      description: Raft term.
+                      description: Raft term of the step's log entry.
                       format: int64
                       type: integer
                     time:
@@ -4893,12 +4908,12 @@ spec:
                 maxItems: 64
                 type: array
               refusedReviews:
-                description: Reviews that the nodes refused, with the reason.
+                description: Reviews that the nodes rejected, with the reason.
                 items:
-                  description: A review that the nodes refused.
+                  description: A review that the nodes rejected.
                   properties:
                     decision:
-                      description: The decision that was refused.
+                      description: The `decision` of the rejected review.
                       maxLength: 32
                       type: string
                     message:
@@ -4982,7 +4997,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: ID of the stamp key.
+                          description: ID of the stamp key that admission used.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -5052,10 +5067,10 @@ spec:
                 nullable: true
                 properties:
                   by:
-                    description: 'Who undid it: a person, or the operator after a failed rollout.'
+                    description: 'Who undid the change: a person, or the operator after a failed rollout.'
                     type: string
                   comment:
-                    description: Why.
+                    description: Reason given for the undo.
                     nullable: true
                     type: string
                   time:
@@ -5071,7 +5086,7 @@ spec:
                   description: A schema violation.
                   properties:
                     message:
-                      description: What is wrong.
+                      description: Human-readable description of the violation.
                       maxLength: 1024
                       type: string
                     pointer:
@@ -5087,7 +5102,7 @@ spec:
               warnings:
                 description: Likely mistakes, such as a `.yaml` key that does not parse. A finished request keeps its last warnings.
                 items:
-                  description: Something about the change of one key that is probably a mistake.
+                  description: A likely mistake in the change of one key.
                   properties:
                     code:
                       description: |-
@@ -5097,11 +5112,11 @@ spec:
                       maxLength: 64
                       type: string
                     key:
-                      description: The key that is changed.
+                      description: The key that the warning is about.
                       maxLength: 253
                       type: string
                     message:
-                      description: What is wrong.
+                      description: Human-readable description of the likely mistake.
                       maxLength: 1024
                       type: string
                   required:

@@ -51,7 +51,7 @@ spec:
             description: The desired state of a config namespace.
             properties:
               clusterRef:
-                description: The `ConfmanCluster`. Immutable.
+                description: The `ConfmanCluster` that stores the namespace. Immutable.
                 properties:
                   name:
                     description: Name of the `ConfmanCluster`.
@@ -95,8 +95,8 @@ spec:
                 type: string
               freeze:
                 description: |-
-                  Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes from now
-                  on. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
+                  Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes
+                  immediately. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
                 nullable: true
                 properties:
                   from:
@@ -105,7 +105,7 @@ spec:
                     nullable: true
                     type: string
                   reason:
-                    description: Shown with the requests that wait.
+                    description: Why publishing is frozen; shown on the requests that wait for the freeze to end.
                     maxLength: 256
                     nullable: true
                     type: string
@@ -213,9 +213,9 @@ spec:
                           pattern: ^([0-9]+[dhms])+$
                           type: string
                         stages:
-                          description: 'The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.'
+                          description: 'The stages, in order: 1 to 8. Each stage keeps the previous values until the stage before it has passed.'
                           items:
-                            description: Workloads that get a change together, from a `ConfigMap` of their own.
+                            description: A group of workloads that receive a change together, through the stage's own `ConfigMap`.
                             properties:
                               checks:
                                 description: 'The metrics that must stay within their thresholds from the soak to the end of the bake: at most 8.'
@@ -439,7 +439,7 @@ spec:
                 nullable: true
                 properties:
                   bake:
-                    description: 'How long they must stay healthy after a publish. Default: `10m`.'
+                    description: 'How long the workloads and checks must stay healthy after a publish. Default: `10m`.'
                     maxLength: 32
                     nullable: true
                     pattern: ^([0-9]+[dhms])+$
@@ -513,7 +513,7 @@ spec:
                     events:
                       description: 'Event types to send. Default: all.'
                       items:
-                        description: An event type.
+                        description: A type of event that a webhook can subscribe to.
                         enum:
                         - submitted
                         - approved
@@ -573,8 +573,8 @@ spec:
                       type: string
                     values:
                       description: |-
-                        Whether messages about requests show old and new values; secrets never show. Needs cluster version 3. Default:
-                        true in a cluster created at cluster version 3, false in an upgraded one.
+                        Whether messages about requests include old and new values; secrets are never included. Needs cluster version 3.
+                        Default: true in a cluster created at cluster version 3, false in an upgraded one.
                       nullable: true
                       type: boolean
                   required:
@@ -596,7 +596,7 @@ spec:
                       Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
                       which the namespace is managed.
                     items:
-                      description: A channel for requests and reviews.
+                      description: How requests and reviews are submitted.
                       enum:
                       - kubernetes
                       - http
@@ -684,8 +684,8 @@ spec:
             properties:
               clusterId:
                 description: |-
-                  ID of the cluster in which the namespace was created. A recreated cluster has another ID and does not contain
-                  it.
+                  ID of the cluster in which the namespace was created. A recreated cluster has a different ID and does not
+                  contain the namespace.
                 maxLength: 64
                 nullable: true
                 type: string
@@ -746,11 +746,13 @@ spec:
                   acceptedReviews:
                     additionalProperties:
                       type: string
-                    description: 'The approvals in `status.reviews` that the nodes have accepted: user name to the time of its stamp.'
+                    description: |-
+                      The approvals in `status.reviews` that the nodes have accepted, as a map of user name to the time of the
+                      review's stamp.
                     maxProperties: 64
                     type: object
                   approvedBy:
-                    description: Who has approved so far.
+                    description: The admins who have approved so far.
                     items:
                       maxLength: 600
                       type: string
@@ -761,7 +763,7 @@ spec:
                     maxLength: 71
                     type: string
                   loosens:
-                    description: One-line summary of what it loosens.
+                    description: One-line summary of the settings that the change loosens.
                     maxLength: 1024
                     type: string
                   requestId:
@@ -769,7 +771,7 @@ spec:
                     maxLength: 64
                     type: string
                   requestedBy:
-                    description: Who submitted the change.
+                    description: The user who submitted the change.
                     maxLength: 600
                     type: string
                 required:
@@ -854,9 +856,9 @@ spec:
                           pattern: ^([0-9]+[dhms])+$
                           type: string
                         stages:
-                          description: 'The stages, in order: 1 to 8. Each keeps the previous values until the one before it has passed.'
+                          description: 'The stages, in order: 1 to 8. Each stage keeps the previous values until the stage before it has passed.'
                           items:
-                            description: Workloads that get a change together, from a `ConfigMap` of their own.
+                            description: A group of workloads that receive a change together, through the stage's own `ConfigMap`.
                             properties:
                               checks:
                                 description: 'The metrics that must stay within their thresholds from the soak to the end of the bake: at most 8.'
@@ -966,12 +968,12 @@ spec:
                 maxItems: 16
                 type: array
               refusedReviews:
-                description: Reviews that the nodes refused, with the reason.
+                description: Reviews that the nodes rejected, with the reason.
                 items:
-                  description: A review that the nodes refused.
+                  description: A review that the nodes rejected.
                   properties:
                     decision:
-                      description: The decision that was refused.
+                      description: The `decision` of the rejected review.
                       maxLength: 32
                       type: string
                     message:
@@ -1050,7 +1052,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: ID of the stamp key.
+                          description: ID of the stamp key that admission used.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -1109,7 +1111,7 @@ spec:
                   description: The progress of one projection's rollout.
                   properties:
                     bakingSince:
-                      description: Since when all stages have had the content and been healthy. The bake counts from here.
+                      description: Time since which all stages have had the content and been healthy. The bake is measured from it.
                       nullable: true
                       type: string
                     blocked:
@@ -1117,7 +1119,9 @@ spec:
                       nullable: true
                       type: string
                     changes:
-                      description: Log indexes of the newest changes in this rollout. A publish that replaces one of them does not wait.
+                      description: |-
+                        Log indexes of the most recent changes in this rollout. A publish that replaces one of them does not wait for
+                        the rollout to finish.
                       items:
                         format: int64
                         type: integer
@@ -1126,21 +1130,21 @@ spec:
                       description: The `configMapName` of the projection.
                       type: string
                     digest:
-                      description: Digest of the content that is rolled out.
+                      description: Digest of the content that is being rolled out.
                       type: string
                     firstRevision:
                       description: Log index at which the rollout was configured. Earlier changes restarted nothing.
                       format: int64
                       type: integer
                     lastGood:
-                      description: The last content that finished its bake. A failed stage returns to it.
+                      description: The last content that finished its bake. A failed stage is rolled back to it.
                       nullable: true
                       properties:
                         digest:
-                          description: Its digest; empty if an earlier release did not keep it.
+                          description: Digest of the content; empty if an earlier release did not retain it.
                           type: string
                         revision:
-                          description: Its log index.
+                          description: Log index of the content.
                           format: int64
                           type: integer
                       required:
@@ -1148,17 +1152,17 @@ spec:
                       - revision
                       type: object
                     partlyWithheld:
-                      description: Log indexes of the newest changes of both secrets and other keys.
+                      description: Log indexes of the most recent changes that touched both secrets and other keys.
                       items:
                         format: int64
                         type: integer
                       type: array
                     problem:
-                      description: What is wrong with the `ConfigMap`s. The `Projected` condition repeats it.
+                      description: The current problem with the rollout's `ConfigMap`s, also reported in the `Projected` condition.
                       nullable: true
                       properties:
                         message:
-                          description: Its message.
+                          description: The message of the `Projected` condition.
                           type: string
                         reason:
                           description: The reason of the `Projected` condition.
@@ -1168,13 +1172,13 @@ spec:
                       - reason
                       type: object
                     replaced:
-                      description: Log indexes of the newest changes that were replaced before their rollout had finished.
+                      description: Log indexes of the most recent changes that were replaced before their rollout had finished.
                       items:
                         format: int64
                         type: integer
                       type: array
                     retries:
-                      description: How often stages returned from this content to the last good one.
+                      description: Number of times that stages were rolled back from this content to the last good content.
                       format: int32
                       type: integer
                     retryAnnotation:
@@ -1182,54 +1186,54 @@ spec:
                       nullable: true
                       type: string
                     revision:
-                      description: Log index of that content.
+                      description: Log index of the content that is being rolled out.
                       format: int64
                       type: integer
                     stages:
-                      description: The stages, in order.
+                      description: The progress of each stage, in order.
                       items:
                         description: The progress of one stage.
                         properties:
                           blocked:
-                            description: Which check blocks it, and why.
+                            description: Which check blocks the stage, and why.
                             nullable: true
                             type: string
                           changeBlamed:
-                            description: Whether the change is taken to be the cause of that failure.
+                            description: Whether the stage's failure is attributed to the change.
                             type: boolean
                           checks:
-                            description: Its checks, while a change is watched.
+                            description: Results of the stage's checks, while a change is being monitored.
                             items:
                               description: The last result of a check.
                               properties:
                                 breaches:
-                                  description: Consecutive breaches.
+                                  description: Number of consecutive breaches.
                                   format: int32
                                   type: integer
                                 checkedAt:
-                                  description: When it was last evaluated.
+                                  description: Time of the last evaluation.
                                   nullable: true
                                   type: string
                                 error:
-                                  description: Why Prometheus gave no result.
+                                  description: Why the Prometheus query failed.
                                   nullable: true
                                   type: string
                                 failedBefore:
-                                  description: Whether it breached in the minute before the change. Then it undoes nothing.
+                                  description: Whether the check already breached in the minute before the change. If so, it triggers no undo.
                                   nullable: true
                                   type: boolean
                                 interruptions:
-                                  description: How often it has broken the soak or bake, and then passed again.
+                                  description: Number of times that the check interrupted the soak or bake and then passed again.
                                   format: int32
                                   type: integer
                                 name:
                                   description: Name of the check.
                                   type: string
                                 query:
-                                  description: Its `PromQL`.
+                                  description: The check's `PromQL` query.
                                   type: string
                                 since:
-                                  description: Since when it has been in this state.
+                                  description: Time at which the check entered its current state.
                                   nullable: true
                                   type: string
                                 state:
@@ -1242,10 +1246,10 @@ spec:
                                   - Error
                                   type: string
                                 threshold:
-                                  description: Its threshold, such as `max 0.05`.
+                                  description: The check's threshold, such as `max 0.05`.
                                   type: string
                                 value:
-                                  description: The value that was nearest to the threshold, or furthest beyond it.
+                                  description: 'The worst value of the result: the one closest to the threshold, or furthest beyond it.'
                                   nullable: true
                                   type: string
                               required:
@@ -1256,17 +1260,17 @@ spec:
                               type: object
                             type: array
                           configMapName:
-                            description: Name of its `ConfigMap`.
+                            description: Name of the stage's `ConfigMap`.
                             type: string
                           deliveredRevision:
                             description: Log index of the last content that passed this stage.
                             format: int64
                             type: integer
                           digest:
-                            description: Digest of the content of that `ConfigMap`.
+                            description: Digest of the content in the stage's `ConfigMap`.
                             type: string
                           failedRevision:
-                            description: Log index of the content that was blamed for a failure here, until a rollout finishes.
+                            description: Log index of the content that was blamed for a failure of this stage. Cleared when a rollout finishes.
                             format: int64
                             nullable: true
                             type: integer
@@ -1278,7 +1282,7 @@ spec:
                             description: Name of the stage.
                             type: string
                           pendingUndos:
-                            description: IDs of the publish requests that are still to be undone for that failure.
+                            description: IDs of the publish requests that still have to be undone because of the failure.
                             items:
                               type: string
                             type: array
@@ -1287,35 +1291,37 @@ spec:
                             nullable: true
                             type: string
                           restoredAt:
-                            description: When it returned to the last good content. Its next turn waits until its checks have recovered.
+                            description: |-
+                              Time at which the stage was rolled back to the last good content. Its next rollout waits until its checks have
+                              recovered.
                             nullable: true
                             type: string
                           revision:
-                            description: Log index of that content.
+                            description: Log index of the content in the stage's `ConfigMap`.
                             format: int64
                             type: integer
                           soakingSince:
-                            description: Since when it has been healthy without a break. The soak counts from here.
+                            description: Time since which the stage has been continuously healthy. The soak is measured from it.
                             nullable: true
                             type: string
                           startedAt:
-                            description: When it got its content. Checks compare with the minute before.
+                            description: Time at which the stage received its content. Checks use the minute before as their baseline.
                             nullable: true
                             type: string
                           untested:
-                            description: Whether it passed without running a pod.
+                            description: Whether the stage passed without running a pod.
                             type: boolean
                           workloads:
-                            description: Its workloads.
+                            description: The progress of the stage's workloads.
                             items:
-                              description: The progress of one workload towards the content of its stage.
+                              description: The progress of one workload in adopting the content of its stage.
                               properties:
                                 crashLoop:
-                                  description: Which pod crash-loops, while no change is watched.
+                                  description: Which pod is crash-looping, while no change is being monitored.
                                   nullable: true
                                   type: string
                                 denial:
-                                  description: Why the API server denies its restart.
+                                  description: Why the API server denies the restart of the workload.
                                   nullable: true
                                   type: string
                                 desired:
@@ -1323,11 +1329,11 @@ spec:
                                   format: int32
                                   type: integer
                                 interruptedAt:
-                                  description: When the last of those interruptions began.
+                                  description: Start time of the last interruption.
                                   nullable: true
                                   type: string
                                 interruptions:
-                                  description: How often a pod restarted or lost readiness since all were first ready.
+                                  description: Number of times that a pod restarted or lost readiness since all pods were first ready.
                                   format: int32
                                   type: integer
                                 kind:
@@ -1345,14 +1351,14 @@ spec:
                                   description: Name of the workload.
                                   type: string
                                 readyPods:
-                                  description: The pods that were last seen ready together.
+                                  description: Timestamps of the pods as of the last time that all were ready.
                                   nullable: true
                                   properties:
                                     changedAt:
-                                      description: When one of them last became ready or had a container exit.
+                                      description: The last time that one of the pods became ready or had a container exit.
                                       type: string
                                     createdAt:
-                                      description: When the newest of them was created.
+                                      description: Creation time of the newest pod.
                                       type: string
                                   required:
                                   - changedAt
@@ -1368,11 +1374,11 @@ spec:
                                   - Failed
                                   type: string
                                 template:
-                                  description: Digest of its pod template before the restart.
+                                  description: Digest of the workload's pod template before the restart.
                                   nullable: true
                                   type: string
                                 unreadySince:
-                                  description: Since when it has been unready without progress.
+                                  description: Time since which the workload has been unready without making progress.
                                   nullable: true
                                   type: string
                                 updated:
@@ -1380,10 +1386,10 @@ spec:
                                   format: int32
                                   type: integer
                                 wasDown:
-                                  description: Whether none of its pods was healthy before the restart. Then it has no good content to return to.
+                                  description: Whether the workload had no healthy pod before the restart, and so has no good content to roll back to.
                                   type: boolean
                                 wasHealthy:
-                                  description: Whether it was healthy before the restart. Only then does its failure undo a change.
+                                  description: Whether the workload was healthy before the restart. Only then can its failure undo a change.
                                   type: boolean
                               required:
                               - desired
@@ -1403,13 +1409,13 @@ spec:
                         type: object
                       type: array
                     unprojected:
-                      description: Log indexes of the newest changes that left the content as it was.
+                      description: Log indexes of the most recent changes that did not alter the projected content.
                       items:
                         format: int64
                         type: integer
                       type: array
                     withheld:
-                      description: Log indexes of the newest changes of secrets only, which no `ConfigMap` holds.
+                      description: Log indexes of the most recent changes that touched only secrets, which are never projected.
                       items:
                         format: int64
                         type: integer
@@ -1425,17 +1431,17 @@ spec:
                 type: array
               signedGovernanceStamp:
                 description: |-
-                  Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
-                  predecessor.
+                  Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
+                  references this digest as its predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
               watch:
-                description: The watch in effect.
+                description: The `spec.watch` that is in effect.
                 nullable: true
                 properties:
                   bake:
-                    description: 'How long they must stay healthy after a publish. Default: `10m`.'
+                    description: 'How long the workloads and checks must stay healthy after a publish. Default: `10m`.'
                     maxLength: 32
                     nullable: true
                     pattern: ^([0-9]+[dhms])+$
@@ -1502,49 +1508,49 @@ spec:
                     type: array
                 type: object
               watchProgress:
-                description: The progress of that watch.
+                description: The progress of the watch in effect.
                 nullable: true
                 properties:
                   blocked:
-                    description: Which check blocks it, and why.
+                    description: Which check blocks the watch, and why.
                     nullable: true
                     type: string
                   changeBlamed:
-                    description: Whether a change is taken to be the cause of that failure.
+                    description: Whether the failure is attributed to a change.
                     type: boolean
                   checks:
-                    description: Its checks, while a change is watched.
+                    description: Results of the watch's checks, while a change is being monitored.
                     items:
                       description: The last result of a check.
                       properties:
                         breaches:
-                          description: Consecutive breaches.
+                          description: Number of consecutive breaches.
                           format: int32
                           type: integer
                         checkedAt:
-                          description: When it was last evaluated.
+                          description: Time of the last evaluation.
                           nullable: true
                           type: string
                         error:
-                          description: Why Prometheus gave no result.
+                          description: Why the Prometheus query failed.
                           nullable: true
                           type: string
                         failedBefore:
-                          description: Whether it breached in the minute before the change. Then it undoes nothing.
+                          description: Whether the check already breached in the minute before the change. If so, it triggers no undo.
                           nullable: true
                           type: boolean
                         interruptions:
-                          description: How often it has broken the soak or bake, and then passed again.
+                          description: Number of times that the check interrupted the soak or bake and then passed again.
                           format: int32
                           type: integer
                         name:
                           description: Name of the check.
                           type: string
                         query:
-                          description: Its `PromQL`.
+                          description: The check's `PromQL` query.
                           type: string
                         since:
-                          description: Since when it has been in this state.
+                          description: Time at which the check entered its current state.
                           nullable: true
                           type: string
                         state:
@@ -1557,10 +1563,10 @@ spec:
                           - Error
                           type: string
                         threshold:
-                          description: Its threshold, such as `max 0.05`.
+                          description: The check's threshold, such as `max 0.05`.
                           type: string
                         value:
-                          description: The value that was nearest to the threshold, or furthest beyond it.
+                          description: 'The worst value of the result: the one closest to the threshold, or furthest beyond it.'
                           nullable: true
                           type: string
                       required:
@@ -1592,11 +1598,11 @@ spec:
                     format: int64
                     type: integer
                   healthySince:
-                    description: Since when everything has been healthy without a break.
+                    description: Time since which all workloads and checks have been continuously healthy.
                     nullable: true
                     type: string
                   pendingUndos:
-                    description: IDs of the publish requests that are still to be undone for that failure.
+                    description: IDs of the publish requests that still have to be undone because of the failure.
                     items:
                       type: string
                     type: array
@@ -1611,7 +1617,9 @@ spec:
                     format: int64
                     type: integer
                   startedAt:
-                    description: When the first of the suspected changes was published. Checks compare with the minute before.
+                    description: |-
+                      Publish time of the first change that a failure would be blamed on. Checks use the minute before as their
+                      baseline.
                     nullable: true
                     type: string
                   suspectsAfter:
@@ -1619,16 +1627,16 @@ spec:
                     format: int64
                     type: integer
                   workloads:
-                    description: Its workloads.
+                    description: The health of the watched workloads.
                     items:
-                      description: The progress of one workload towards the content of its stage.
+                      description: The progress of one workload in adopting the content of its stage.
                       properties:
                         crashLoop:
-                          description: Which pod crash-loops, while no change is watched.
+                          description: Which pod is crash-looping, while no change is being monitored.
                           nullable: true
                           type: string
                         denial:
-                          description: Why the API server denies its restart.
+                          description: Why the API server denies the restart of the workload.
                           nullable: true
                           type: string
                         desired:
@@ -1636,11 +1644,11 @@ spec:
                           format: int32
                           type: integer
                         interruptedAt:
-                          description: When the last of those interruptions began.
+                          description: Start time of the last interruption.
                           nullable: true
                           type: string
                         interruptions:
-                          description: How often a pod restarted or lost readiness since all were first ready.
+                          description: Number of times that a pod restarted or lost readiness since all pods were first ready.
                           format: int32
                           type: integer
                         kind:
@@ -1658,14 +1666,14 @@ spec:
                           description: Name of the workload.
                           type: string
                         readyPods:
-                          description: The pods that were last seen ready together.
+                          description: Timestamps of the pods as of the last time that all were ready.
                           nullable: true
                           properties:
                             changedAt:
-                              description: When one of them last became ready or had a container exit.
+                              description: The last time that one of the pods became ready or had a container exit.
                               type: string
                             createdAt:
-                              description: When the newest of them was created.
+                              description: Creation time of the newest pod.
                               type: string
                           required:
                           - changedAt
@@ -1681,11 +1689,11 @@ spec:
                           - Failed
                           type: string
                         template:
-                          description: Digest of its pod template before the restart.
+                          description: Digest of the workload's pod template before the restart.
                           nullable: true
                           type: string
                         unreadySince:
-                          description: Since when it has been unready without progress.
+                          description: Time since which the workload has been unready without making progress.
                           nullable: true
                           type: string
                         updated:
@@ -1693,10 +1701,10 @@ spec:
                           format: int32
                           type: integer
                         wasDown:
-                          description: Whether none of its pods was healthy before the restart. Then it has no good content to return to.
+                          description: Whether the workload had no healthy pod before the restart, and so has no good content to roll back to.
                           type: boolean
                         wasHealthy:
-                          description: Whether it was healthy before the restart. Only then does its failure undo a change.
+                          description: Whether the workload was healthy before the restart. Only then can its failure undo a change.
                           type: boolean
                       required:
                       - desired

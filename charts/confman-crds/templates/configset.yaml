@@ -46,7 +46,7 @@ spec:
         description: The desired values of up to 2000 keys of a config namespace. Each edit creates one PublishRequest, which others approve.
         properties:
           spec:
-            description: The desired values.
+            description: The desired values of a set of keys in one config namespace.
             properties:
               autoUndo:
                 description: |-
@@ -63,10 +63,10 @@ spec:
                 nullable: true
                 properties:
                   autoUndo:
-                    description: '`spec.autoUndo` at that time.'
+                    description: '`spec.autoUndo` at the time of the edit.'
                     type: boolean
                   contributors:
-                    description: '`spec.onBehalfOf` at that time, and the authors of earlier edits that were not published. They cannot approve.'
+                    description: '`spec.onBehalfOf` at the time of the edit, plus the authors of earlier unpublished edits. They cannot approve.'
                     items:
                       type: string
                     type: array
@@ -76,15 +76,15 @@ spec:
                       type: string
                     type: array
                   publishAt:
-                    description: '`spec.publishAt` at that time, unless it had passed.'
+                    description: '`spec.publishAt` at the time of the edit, unless it was already in the past.'
                     nullable: true
                     type: string
                   reason:
-                    description: '`spec.reason` at that time.'
+                    description: '`spec.reason` at the time of the edit.'
                     nullable: true
                     type: string
                   requestedBy:
-                    description: Who made the edit.
+                    description: The user who made the edit, as the API server authenticated them.
                     properties:
                       clusterId:
                         default: ''
@@ -100,7 +100,7 @@ spec:
                         type: array
                       keyId:
                         default: ''
-                        description: ID of the stamp key.
+                        description: ID of the stamp key that admission used.
                         maxLength: 64
                         type: string
                       nonce:
@@ -137,7 +137,7 @@ spec:
                     - username
                     type: object
                   undoWindow:
-                    description: '`spec.undoWindow` at that time.'
+                    description: '`spec.undoWindow` at the time of the edit.'
                     nullable: true
                     type: string
                 required:
@@ -146,7 +146,9 @@ spec:
               jsonValues:
                 additionalProperties:
                   type: string
-                description: 'Map of key to JSON text, for what Kubernetes would alter in `values`: `null` and very large numbers.'
+                description: |-
+                  Map of key to JSON text. Use it for content that Kubernetes would alter in `values`: `null` and very large
+                  numbers.
                 type: object
               namespaceRef:
                 description: The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
@@ -179,7 +181,7 @@ spec:
                 nullable: true
                 type: string
               reason:
-                description: 'Reason for the last edit: at most 2048 bytes. Changing only this creates no request.'
+                description: 'Reason for the last edit: at most 2048 bytes. Changing only this field creates no request.'
                 maxLength: 2048
                 nullable: true
                 type: string
@@ -207,7 +209,7 @@ spec:
             - message: namespaceRef is immutable; create another ConfigSet
               rule: self.namespaceRef == oldSelf.namespaceRef
           status:
-            description: How the live values compare with the spec.
+            description: 'The observed state of a `ConfigSet`: how the live values compare with its spec.'
             nullable: true
             properties:
               conditions:
@@ -250,11 +252,9 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               delivery:
-                description: |-
-                  How far the change has come in each workload, where the namespace has rollouts. The `Delivered` condition sums
-                  it up.
+                description: Progress of the change in each workload, if the namespace has rollouts. The `Delivered` condition summarizes it.
                 items:
-                  description: How far a change has come in one workload.
+                  description: Progress of a change in one workload.
                   properties:
                     desired:
                       description: Number of pods that the workload should have.
@@ -317,7 +317,7 @@ spec:
                 nullable: true
                 type: integer
               publishedEdit:
-                description: '`spec.edit.requestedBy.nonce` of the last edit that was published, or found live.'
+                description: '`spec.edit.requestedBy.nonce` of the last edit that was published, or whose values were already live.'
                 nullable: true
                 type: string
               publishedKeys:
@@ -330,13 +330,13 @@ spec:
                 nullable: true
                 type: string
               requestState:
-                description: Last known state of that request.
+                description: Last known state of the `PublishRequest` for the last edit.
                 nullable: true
                 type: string
               warnings:
                 description: The warnings of the request for the last edit.
                 items:
-                  description: Something about the change of one key that is probably a mistake.
+                  description: A likely mistake in the change of one key.
                   properties:
                     code:
                       description: |-
@@ -346,11 +346,11 @@ spec:
                       maxLength: 64
                       type: string
                     key:
-                      description: The key that is changed.
+                      description: The key that the warning is about.
                       maxLength: 253
                       type: string
                     message:
-                      description: What is wrong.
+                      description: Human-readable description of the likely mistake.
                       maxLength: 1024
                       type: string
                   required:

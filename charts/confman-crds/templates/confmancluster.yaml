@@ -73,9 +73,9 @@ spec:
                     type: object
                   serviceAccountKeyDiscovery:
                     description: |-
-                      Whether nodes use OIDC discovery for `ServiceAccount` signing keys that the operator has not yet delivered.
-                      `Auto`: only from issuers hosted by EKS, GKE and AKS. `Always`: from any issuer with a publicly trusted
-                      certificate; whoever controls its URL can sign tokens. `Never`: from none. Default: `Auto`.
+                      Whether nodes use OIDC discovery for `ServiceAccount` signing keys that the operator has not yet delivered. `Auto`:
+                      only from issuers hosted by EKS, GKE and AKS. `Always`: from any issuer with a publicly trusted certificate; anyone
+                      who controls its URL can sign tokens. `Never`: from none. Default: `Auto`.
                     enum:
                     - Auto
                     - Always
@@ -178,7 +178,7 @@ spec:
                           Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
                           which the namespace is managed.
                         items:
-                          description: A channel for requests and reviews.
+                          description: How requests and reviews are submitted.
                           enum:
                           - kubernetes
                           - http
@@ -265,7 +265,7 @@ spec:
                   description: The config namespaces that another Kubernetes namespace may manage.
                   properties:
                     kubernetesNamespace:
-                      description: The Kubernetes namespace.
+                      description: The Kubernetes namespace whose `ConfigNamespace` objects may manage `paths`.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -320,8 +320,9 @@ spec:
                     type: boolean
                   awsRoles:
                     description: |-
-                      ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text. That name
-                      is the person, across roles. Sessions of other roles are machines. The `EKS` preset adds the roles of IAM Identity Center.
+                      ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text.
+                      The session name identifies the person across roles. Sessions of other roles count as machines. The `EKS` preset
+                      adds the roles of IAM Identity Center.
                     items:
                       maxLength: 256
                       minLength: 1
@@ -415,7 +416,7 @@ spec:
                               minLength: 1
                               type: string
                             origins:
-                              description: Other https origins that the login calls, such as a token endpoint on another host.
+                              description: Other https origins that the browser must reach during login, such as a token endpoint on another host.
                               items:
                                 maxLength: 256
                                 minLength: 1
@@ -440,19 +441,19 @@ spec:
                           nullable: true
                           type: string
                         jwks:
-                          description: Its signing keys (JWKS) as JSON text, for an issuer that nodes cannot reach.
+                          description: The issuer's signing keys (JWKS) as JSON text, for an issuer that nodes cannot reach.
                           maxLength: 65536
                           minLength: 1
                           nullable: true
                           type: string
                         jwksUrl:
-                          description: 'URL of its signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.'
+                          description: 'URL of the issuer''s signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.'
                           maxLength: 512
                           minLength: 1
                           nullable: true
                           type: string
                         realm:
-                          description: Realm of its users, as in `user:REALM/NAME`; `kubernetes` for `ServiceAccount` tokens.
+                          description: Realm of the issuer's users, as in `user:REALM/NAME`; `kubernetes` for `ServiceAccount` tokens.
                           maxLength: 63
                           minLength: 1
                           type: string
@@ -464,7 +465,7 @@ spec:
                           type: boolean
                         subjects:
                           description: |-
-                            What its tokens identify: `people`, Kubernetes `serviceAccounts`, or `machines` such as CI jobs, which can
+                            What the issuer's tokens identify: `people`, Kubernetes `serviceAccounts`, or `machines` such as CI jobs, which can
                             submit but never approve. Default: `people`.
                           enum:
                           - people
@@ -535,7 +536,7 @@ spec:
                 properties:
                   diskReserveBytes:
                     description: |-
-                      Free disk space in bytes below which writes are refused; capped at an eighth of the volume. Default: 268435456
+                      Free disk space in bytes below which writes are rejected; capped at an eighth of the volume. Default: 268435456
                       (256 MiB).
                     format: int64
                     maximum: 1099511627776.0
@@ -559,7 +560,9 @@ spec:
                     nullable: true
                     type: integer
                   maxConnectionsPerAddress:
-                    description: 'Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free.'
+                    description: |-
+                      Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free,
+                      so at most half.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -612,7 +615,9 @@ spec:
                 nullable: true
                 properties:
                   consoleUrl:
-                    description: Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
+                    description: |-
+                      External URL of the nodes, such as `https://confman.example.com`. Slack and Teams messages use it to link to the
+                      console.
                     maxLength: 300
                     minLength: 1
                     nullable: true
@@ -962,7 +967,7 @@ spec:
                                           type: object
                                       type: object
                                     namespaceSelector:
-                                      description: Selects those namespaces by label. An empty selector matches all.
+                                      description: Selects the Kubernetes namespaces of the pods by label. An empty selector matches all.
                                       nullable: true
                                       properties:
                                         matchExpressions:
@@ -1079,7 +1084,7 @@ spec:
                                       type: object
                                   type: object
                                 namespaceSelector:
-                                  description: Selects those namespaces by label. An empty selector matches all.
+                                  description: Selects the Kubernetes namespaces of the pods by label. An empty selector matches all.
                                   nullable: true
                                   properties:
                                     matchExpressions:
@@ -1194,7 +1199,7 @@ spec:
                                           type: object
                                       type: object
                                     namespaceSelector:
-                                      description: Selects those namespaces by label. An empty selector matches all.
+                                      description: Selects the Kubernetes namespaces of the pods by label. An empty selector matches all.
                                       nullable: true
                                       properties:
                                         matchExpressions:
@@ -1311,7 +1316,7 @@ spec:
                                       type: object
                                   type: object
                                 namespaceSelector:
-                                  description: Selects those namespaces by label. An empty selector matches all.
+                                  description: Selects the Kubernetes namespaces of the pods by label. An empty selector matches all.
                                   nullable: true
                                   properties:
                                     matchExpressions:
@@ -1472,7 +1477,7 @@ spec:
                     - name
                     type: object
                   url:
-                    description: Base URL of its HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
+                    description: Base URL of the Prometheus HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
                     maxLength: 512
                     minLength: 1
                     pattern: ^https?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?(/[A-Za-z0-9._~/-]*)?$
@@ -1877,11 +1882,13 @@ spec:
                   acceptedReviews:
                     additionalProperties:
                       type: string
-                    description: 'The approvals in `status.reviews` that the nodes have accepted: user name to the time of its stamp.'
+                    description: |-
+                      The approvals in `status.reviews` that the nodes have accepted, as a map of user name to the time of the
+                      review's stamp.
                     maxProperties: 64
                     type: object
                   approvedBy:
-                    description: Who has approved so far.
+                    description: The admins who have approved so far.
                     items:
                       maxLength: 600
                       type: string
@@ -1892,7 +1899,7 @@ spec:
                     maxLength: 71
                     type: string
                   loosens:
-                    description: One-line summary of what it loosens.
+                    description: One-line summary of the settings that the change loosens.
                     maxLength: 1024
                     type: string
                   requestId:
@@ -1900,7 +1907,7 @@ spec:
                     maxLength: 64
                     type: string
                   requestedBy:
-                    description: Who submitted the change.
+                    description: The user who submitted the change.
                     maxLength: 600
                     type: string
                 required:
@@ -1928,7 +1935,7 @@ spec:
                   description: One member of the Raft cluster.
                   properties:
                     id:
-                      description: Random node ID stored on its volume, in decimal.
+                      description: Random node ID, stored on the node's volume, in decimal.
                       type: string
                     matchedIndex:
                       description: Highest log index known to be replicated to this member; refreshed once a minute.
@@ -1966,12 +1973,12 @@ spec:
                 nullable: true
                 type: integer
               refusedReviews:
-                description: Reviews that the nodes refused, with the reason.
+                description: Reviews that the nodes rejected, with the reason.
                 items:
-                  description: A review that the nodes refused.
+                  description: A review that the nodes rejected.
                   properties:
                     decision:
-                      description: The decision that was refused.
+                      description: The `decision` of the rejected review.
                       maxLength: 32
                       type: string
                     message:
@@ -2050,7 +2057,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: ID of the stamp key.
+                          description: ID of the stamp key that admission used.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -2100,8 +2107,8 @@ spec:
                 x-kubernetes-list-type: map
               signedGovernanceStamp:
                 description: |-
-                  Digest of the signed stamp in effect, if the annotation holds its MAC. The next stamp names it as its
-                  predecessor.
+                  Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
+                  references this digest as its predecessor.
                 maxLength: 71
                 nullable: true
                 type: string

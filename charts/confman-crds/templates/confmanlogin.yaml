@@ -29,7 +29,7 @@ spec:
         description: Binds the user who creates it to a public key for ten minutes. Created by kubectl confman, deleted by admission.
         properties:
           spec:
-            description: Asks admission to bind the caller to a public key. Nothing in it is secret.
+            description: A request that admission bind the caller to a public key. It contains nothing secret.
             properties:
               clusterRef:
                 description: The cluster to log in to.
@@ -58,7 +58,7 @@ spec:
                 minLength: 44
                 type: string
               user:
-                description: Who created the object. Written by admission.
+                description: The user who created the object. Written by admission.
                 nullable: true
                 properties:
                   groups:
@@ -108,7 +108,7 @@ spec:
             nullable: true
             properties:
               stamp:
-                description: Write any text here, and admission replaces it with the signed login as JSON. Useless without the private key.
+                description: 'The signed login as JSON: write any text here and admission replaces it. Useless without the private key.'
                 maxLength: 16384
                 nullable: true
                 type: string

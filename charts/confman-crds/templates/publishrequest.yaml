@@ -106,7 +106,7 @@ spec:
                       nullable: true
                       type: string
                     key:
-                      description: The key.
+                      description: The key to change.
                       maxLength: 253
                       minLength: 1
                       type: string
@@ -252,7 +252,7 @@ spec:
                     type: array
                   keyId:
                     default: ''
-                    description: ID of the stamp key.
+                    description: ID of the stamp key that admission used.
                     maxLength: 64
                     type: string
                   nonce:
@@ -387,11 +387,9 @@ spec:
                 nullable: true
                 type: integer
               delivery:
-                description: |-
-                  How far the change has come in each workload, where the namespace has rollouts. The `Delivered` condition sums
-                  it up.
+                description: Progress of the change in each workload, if the namespace has rollouts. The `Delivered` condition summarizes it.
                 items:
-                  description: How far a change has come in one workload.
+                  description: Progress of a change in one workload.
                   properties:
                     desired:
                       description: Number of pods that the workload should have.
@@ -438,8 +436,8 @@ spec:
                 type: array
               diff:
                 description: |-
-                  The change of the effective values as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets are
-                  masked. Truncated at 16 KiB, which the last line then says.
+                  The change of the effective values as a diff: lines begin with `-` (removed), `+` (added) or a space. Secrets
+                  are masked. Truncated at 16 KiB, with a note on the last line.
                 maxLength: 16384
                 nullable: true
                 type: string
@@ -460,7 +458,9 @@ spec:
                 maxItems: 51
                 type: array
               eligibleApprovers:
-                description: 'Who may approve it, as role subjects such as `group:leads` or `user:bob`: the first 64. Empty once it is decided.'
+                description: |-
+                  Role subjects that may approve the request, such as `group:leads` or `user:bob`: the first 64. Empty once it is
+                  decided.
                 items:
                   maxLength: 600
                   type: string
@@ -477,7 +477,7 @@ spec:
                 nullable: true
                 type: integer
               publishedVersion:
-                description: The version that it published.
+                description: The version of the key that the request published.
                 format: int64
                 nullable: true
                 type: integer
@@ -487,17 +487,17 @@ spec:
                   description: A step in the request's history.
                   properties:
                     actor:
-                      description: Who took the step.
+                      description: The principal that performed the step.
                       type: string
                     index:
-                      description: Raft index.
+                      description: Index of the step's Raft log entry.
                       format: int64
                       type: integer
                     step:
                       description: '`Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.'
                       type: string
                     term:
-                      description: Raft term.
+                      description: Raft term of the step's log entry.
                       format: int64
                       type: integer
                     time:
@@ -513,12 +513,12 @@ spec:
                 maxItems: 64
                 type: array
               refusedReviews:
-                description: Reviews that the nodes refused, with the reason.
+                description: Reviews that the nodes rejected, with the reason.
                 items:
-                  description: A review that the nodes refused.
+                  description: A review that the nodes rejected.
                   properties:
                     decision:
-                      description: The decision that was refused.
+                      description: The `decision` of the rejected review.
                       maxLength: 32
                       type: string
                     message:
@@ -602,7 +602,7 @@ spec:
                           maxItems: 200
                           type: array
                         keyId:
-                          description: ID of the stamp key.
+                          description: ID of the stamp key that admission used.
                           maxLength: 64
                           type: string
                         objectUid:
@@ -672,10 +672,10 @@ spec:
                 nullable: true
                 properties:
                   by:
-                    description: 'Who undid it: a person, or the operator after a failed rollout.'
+                    description: 'Who undid the change: a person, or the operator after a failed rollout.'
                     type: string
                   comment:
-                    description: Why.
+                    description: Reason given for the undo.
                     nullable: true
                     type: string
                   time:
@@ -691,7 +691,7 @@ spec:
                   description: A schema violation.
                   properties:
                     message:
-                      description: What is wrong.
+                      description: Human-readable description of the violation.
                       maxLength: 1024
                       type: string
                     pointer:
@@ -707,7 +707,7 @@ spec:
               warnings:
                 description: Likely mistakes, such as a `.yaml` key that does not parse. A finished request keeps its last warnings.
                 items:
-                  description: Something about the change of one key that is probably a mistake.
+                  description: A likely mistake in the change of one key.
                   properties:
                     code:
                       description: |-
@@ -717,11 +717,11 @@ spec:
                       maxLength: 64
                       type: string
                     key:
-                      description: The key that is changed.
+                      description: The key that the warning is about.
                       maxLength: 253
                       type: string
                     message:
-                      description: What is wrong.
+                      description: Human-readable description of the likely mistake.
                       maxLength: 1024
                       type: string
                   required:
