@@ -122,6 +122,16 @@ pub struct AuditChange {
 }
 
 impl AuditChange {
+    /// A change of something that has no version numbers.
+    pub(crate) fn from_digests(previous_digest: Option<Digest>, new_digest: Option<Digest>) -> Self {
+        Self {
+            previous_version: None,
+            new_version: None,
+            previous_digest,
+            new_digest,
+        }
+    }
+
     pub(crate) fn from_versions(live: Option<&VersionHead>, new: &VersionHead) -> Self {
         Self {
             previous_version: live.map(|version| version.number),

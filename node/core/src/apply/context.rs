@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use crate::access::Action;
 use crate::audit::AuditHead;
-use crate::cluster::{ClusterRecord, StampKey};
+use crate::cluster::ClusterRecord;
 use crate::digest::Digest;
-use crate::entry::{ConfigEntry, Version, VersionHead};
+use crate::entry::{ConfigEntry, Draft, Version, VersionHead};
 use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
@@ -88,6 +88,12 @@ impl<'a, V: StateView> Context<'a, V> {
         Ok(lineage)
     }
 
+    /// Returns whether `actor` may read published values at `path`.
+    pub(crate) fn may_read(&self, actor: &Actor, path: &NamespacePath) -> ApplyResult<bool, V> {
+        let lineage = self.lineage(path)?;
+        Ok(is_authorized(iter_lineage(&lineage), actor, Action::ReadPublished))
+    }
+
     /// Like `lineage`, but fails with `NamespaceNotFound` unless `path` itself exists.
     pub(crate) fn existing_lineage(&self, path: &NamespacePath) -> ApplyResult<Vec<Arc<ConfigNamespace>>, V> {
         let lineage = self.lineage(path)?;
@@ -129,6 +135,10 @@ impl<'a, V: StateView> Context<'a, V> {
         self.view.live_head(namespace, key).map_err(ApplyError::Storage)
     }
 
+    pub(crate) fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<Option<Draft>, V> {
+        self.view.draft(namespace, key).map_err(ApplyError::Storage)
+    }
+
     /// The key's last version number, counting deletions; 0 before the first. Unlike the live number, it never repeats.
     pub(crate) fn last_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> ApplyResult<u64, V> {
         let entry = self.entry(namespace, key)?;
@@ -152,18 +162,11 @@ impl<'a, V: StateView> Context<'a, V> {
         let key = key.ok_or_else(|| Rejection::UnknownStampKey {
             key_id: stamp.key_id.clone(),
         })?;
-        self.check_key_not_expired(&key)?;
+        if self.time > key.not_after {
+            return Err(Rejection::StampKeyExpired { key_id: key.key_id }.into());
+        }
         stamp.verify(&key).map_err(|error| invalid_stamp(error.to_string()))?;
         check_stamp_field("cluster", cluster_of(&stamp.statement), &cluster.cluster_id)?;
-        Ok(())
-    }
-
-    fn check_key_not_expired(&self, key: &StampKey) -> Result<(), Rejection> {
-        if self.time > key.not_after {
-            return Err(Rejection::StampKeyExpired {
-                key_id: key.key_id.clone(),
-            });
-        }
         Ok(())
     }
 }
@@ -288,13 +291,11 @@ pub(crate) fn check_digest_matches(expected: Digest, given: Digest) -> Result<()
 pub(crate) fn retained_version<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
-    key: &crate::ids::ConfigKey,
+    key: &ConfigKey,
     number: u64,
 ) -> ApplyResult<Version, V> {
-    let version = context
-        .view
-        .version(namespace, key, number)
-        .map_err(ApplyError::Storage)?;
+    let version = context.view.version(namespace, key, number);
+    let version = version.map_err(ApplyError::Storage)?;
     Ok(version.ok_or_else(|| Rejection::VersionNotFound {
         key: key.clone(),
         version: number,

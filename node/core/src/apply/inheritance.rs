@@ -1,4 +1,4 @@
-//! The rules on a change's [`Effect`] in other namespaces. They apply from cluster version 3 on; before that there is no effect.
+//! The rules on a change's [`Effect`] in other namespaces. There is no effect before cluster version 3.
 
 use crate::access::Action;
 use crate::cluster::ClusterRecord;

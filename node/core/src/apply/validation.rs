@@ -65,14 +65,11 @@ pub(crate) fn current_rules<V: StateView>(
     if !saw_schemas || verdict.live_version.is_some_and(|validated| validated != target.live) {
         Err(Rejection::VerdictOutdated)?;
     }
-    if let Some(validated) = verdict.content_revision
-        && validated
-            != context
-                .view
-                .content_revision(target.namespace)
-                .map_err(ApplyError::Storage)?
-    {
-        Err(Rejection::VerdictOutdated)?;
+    if let Some(validated) = verdict.content_revision {
+        let current = context.view.content_revision(target.namespace);
+        if validated != current.map_err(ApplyError::Storage)? {
+            Err(Rejection::VerdictOutdated)?;
+        }
     }
     Ok(verdict.rules.clone())
 }
@@ -88,10 +85,8 @@ fn check_views_are_current<V: StateView>(
     };
     let is_current = match verdict.and_then(|verdict| verdict.views.as_ref()) {
         Some(views) => {
-            effect
-                .fingerprint(context.view, &views.read)
-                .map_err(ApplyError::Storage)?
-                == views.fingerprint
+            let current = effect.fingerprint(context.view, &views.read);
+            current.map_err(ApplyError::Storage)? == views.fingerprint
         }
         None => !effect.needs_validated_views(),
     };

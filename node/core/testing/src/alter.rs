@@ -74,11 +74,9 @@ fn variants(value: &Value, at: &str) -> Vec<(String, Value)> {
         }
         Value::String(text) => {
             let last = if text.ends_with('0') { '1' } else { '0' };
-            let flipped = text
-                .chars()
-                .take(text.chars().count() - 1)
-                .chain([last])
-                .collect::<String>();
+            let mut flipped = text.clone();
+            flipped.pop();
+            flipped.push(last);
             found.push((format!("{at} longer"), format!("{text}0").into()));
             found.push((format!("{at} ends otherwise"), flipped.into()));
         }
@@ -140,14 +138,11 @@ pub fn moves(lines: &[String]) -> Vec<TamperedExport> {
         altered(format!("line 1 again before line {number}"), &|lines| {
             lines.insert(at, lines[0].clone());
         });
-        altered(
-            format!("line {number} cut in the middle, and nothing behind it"),
-            &|lines| {
-                let half = lines[at].len() / 2;
-                lines[at].truncate(half);
-                lines.truncate(at + 1);
-            },
-        );
+        altered(format!("line {number} cut in half and the rest dropped"), &|lines| {
+            let half = lines[at].len() / 2;
+            lines[at].truncate(half);
+            lines.truncate(at + 1);
+        });
     }
     // Moving the last event before the end leaves it where it was.
     found.retain(|altered| altered.lines != lines);

@@ -184,48 +184,41 @@ pub fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: Option<S
     })
 }
 
-pub fn stamped_review_command(id: &str, review: Signed<ReviewStatement>) -> Command {
+fn review_command(id: &str, decision: Decision, review: Review) -> Command {
     let request_id = request_id(id);
-    let stamped = |review| ReviewRequest {
-        request_id: request_id.clone(),
-        review: Review::Stamped(Box::new(review)),
-        verdict: None,
+    let to_command: fn(ReviewRequest) -> Command = match decision {
+        Decision::Approve => Command::ApproveRequest,
+        Decision::Reject => Command::RejectRequest,
+        Decision::Publish => Command::PublishApproved,
+        Decision::Undo => Command::UndoRequest,
+        Decision::Withdraw => {
+            let cause = match review {
+                Review::Stamped(review) => WithdrawCause::ByRequester(review),
+                Review::Authenticated(review) => WithdrawCause::ByActor(review),
+            };
+            return Command::WithdrawRequest(WithdrawRequest { request_id, cause });
+        }
     };
-    match review.statement.decision {
-        Decision::Approve => Command::ApproveRequest(stamped(review)),
-        Decision::Reject => Command::RejectRequest(stamped(review)),
-        Decision::Publish => Command::PublishApproved(stamped(review)),
-        Decision::Undo => Command::UndoRequest(stamped(review)),
-        Decision::Withdraw => Command::WithdrawRequest(WithdrawRequest {
-            request_id,
-            cause: WithdrawCause::ByRequester(Box::new(review)),
-        }),
-    }
+    to_command(ReviewRequest {
+        request_id,
+        review,
+        verdict: None,
+    })
+}
+
+pub fn stamped_review_command(id: &str, review: Signed<ReviewStatement>) -> Command {
+    let decision = review.statement.decision;
+    review_command(id, decision, Review::Stamped(Box::new(review)))
 }
 
 /// Like `stamped_review_command`, but over HTTP, with the decision, digest and comment of `statement`.
 pub fn http_review_command(id: &str, actor: Actor, statement: &ReviewStatement) -> Command {
-    let request_id = request_id(id);
     let review = AuthenticatedReview {
         actor,
         digest: statement.digest,
         comment: statement.comment.clone(),
     };
-    let reviewed = |review| ReviewRequest {
-        request_id: request_id.clone(),
-        review: Review::Authenticated(review),
-        verdict: None,
-    };
-    match statement.decision {
-        Decision::Approve => Command::ApproveRequest(reviewed(review)),
-        Decision::Reject => Command::RejectRequest(reviewed(review)),
-        Decision::Publish => Command::PublishApproved(reviewed(review)),
-        Decision::Undo => Command::UndoRequest(reviewed(review)),
-        Decision::Withdraw => Command::WithdrawRequest(WithdrawRequest {
-            request_id,
-            cause: WithdrawCause::ByActor(review),
-        }),
-    }
+    review_command(id, statement.decision, Review::Authenticated(review))
 }
 
 /// Parses `ada+staff` as a user with groups, or any other subject, such as an API key.

@@ -3,7 +3,6 @@
 use confman_core::access::Role;
 use confman_core::digest::Digest;
 use confman_core::idempotency::Idempotency;
-use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{Governance, Workflow};
 use confman_core::outcome::Outcome;
 use confman_core::principal::Actor;
@@ -239,7 +238,8 @@ impl HistoryRunner {
 
     fn discard(&mut self, who: usize, which: usize) {
         let id = self.id(which);
-        let Some((namespace, key)) = self.key_of_request(&id) else {
+        let request = self.world.request(&id);
+        let Some((key, namespace)) = request.and_then(|it| Some((it.key()?.clone(), it.namespace))) else {
             return;
         };
         let draft = self.world.state.draft(&namespace, &key);
@@ -254,11 +254,6 @@ impl HistoryRunner {
             self.world
                 .propose(http_review_command(&id, Actor::new(draft.author), &statement));
         }
-    }
-
-    fn key_of_request(&self, id: &str) -> Option<(NamespacePath, ConfigKey)> {
-        let request = self.world.request(id)?;
-        Some((request.namespace.clone(), request.key()?.clone()))
     }
 
     fn replay(&self, which: usize) -> Option<Command> {
@@ -279,7 +274,7 @@ impl HistoryRunner {
             http,
         } = action
         else {
-            unreachable!("only reviews review");
+            unreachable!("not a review: {action:?}");
         };
         let id = match decision {
             Decision::Publish => self.id_of_approved(*which),

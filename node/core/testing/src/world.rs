@@ -111,12 +111,10 @@ impl World {
         let at = self.next_position();
         let applied = apply(&self.state, at, &proposal).expect("memory is always readable");
         if applied.result.is_err() {
-            assert_eq!(applied.changes, [], "a refusal changes nothing");
+            assert_eq!(applied.changes, [], "a rejection changes nothing");
         }
-        let events = applied
-            .changes
-            .iter()
-            .any(|change| matches!(change, Change::AppendAudit(_)));
+        let is_event = |change: &Change| matches!(change, Change::AppendAudit(_));
+        let events = applied.changes.iter().any(is_event);
         assert_eq!(events, changes_governed_state(&applied), "{:?}", applied.changes);
         self.state.commit(applied.changes.clone());
         self.log.push(LoggedProposal {
@@ -161,11 +159,9 @@ impl World {
 
     pub fn live_version(&self, namespace: &str, name: &str) -> Option<Version> {
         let (namespace, name) = (path(namespace), key(name));
-        let entry = self
-            .state
-            .entry(&namespace, &name)
-            .expect("memory is always readable")?;
-        let version = self.state.version(&namespace, &name, entry.live?);
+        let entry = self.state.entry(&namespace, &name);
+        let live = entry.expect("memory is always readable")?.live?;
+        let version = self.state.version(&namespace, &name, live);
         version.expect("memory is always readable")
     }
 

@@ -47,9 +47,9 @@ fn rechained(events: &[AuditEvent]) -> Vec<AuditEvent> {
     events.iter().map(link).collect()
 }
 
-fn verification_result(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
+fn check(trail: &[AuditEvent], head: &AuditHead) -> &'static str {
     match verify(trail, head) {
-        Ok(()) => "whole",
+        Ok(()) => "intact",
         Err(ChainError::Altered { .. }) => "altered",
         Err(ChainError::Broken { .. }) => "broken",
         Err(ChainError::OutOfOrder { .. }) => "out of order",
@@ -64,59 +64,41 @@ fn admin_governance(leads: &str, approvers: u8) -> Governance {
     }
 }
 
-type EventSummary = (String, Vec<String>, Option<String>, (Option<Digest>, Option<Digest>));
+type Digests = (Option<Digest>, Option<Digest>);
 
-/// The last audit event's actor, groups and stamp key, and its old and new digests.
-fn last_event_summary(world: &World) -> EventSummary {
-    let event = world.state.audit().last().expect("an event").clone();
-    let change = event.change.expect("a change");
-    let groups = event.actor.groups.iter().map(ToString::to_string).collect();
-    let digests = (change.previous_digest, change.new_digest);
-    (
-        event.actor.principal.to_string(),
-        groups,
-        event.actor.stamp_key_id,
-        digests,
-    )
+/// Asserts the last audit event's actor, groups and stamp key, and its old and new digests.
+#[track_caller]
+fn assert_last_event(world: &World, actor: &str, groups: &[&str], stamp_key: Option<&str>, digests: Digests) {
+    let event = world.state.audit().last().expect("an event");
+    let change = event.change.as_ref().expect("a change");
+    let recorded: Vec<String> = event.actor.groups.iter().map(ToString::to_string).collect();
+    assert_eq!(event.actor.principal.to_string(), actor);
+    assert_eq!(recorded, groups);
+    assert_eq!(event.actor.stamp_key_id.as_deref(), stamp_key);
+    assert_eq!((change.previous_digest, change.new_digest), digests);
 }
 
 #[test]
 fn governance_events_record_digests_and_granting_groups() {
-    let operator = || Principal::operator().to_string();
-    let signed = || Some(KEY.to_owned());
+    let operator = Principal::operator().to_string();
     let mut world = World::new();
-    let root = world.namespace("/").expect("/ is there");
+    let root = world.namespace("/").expect("the root namespace");
     let floor = governance_digest(&root.settings);
-    assert_eq!(
-        last_event_summary(&world),
-        (operator(), Vec::new(), None, (None, Some(floor)))
-    );
+    assert_last_event(&world, &operator, &[], None, (None, Some(floor)));
 
     let (first, second) = (admin_governance("group:leads", 1), admin_governance("group:leads", 2));
-    let (old, new) = (
-        governance_digest(&settings(first.clone())),
-        governance_digest(&settings(second.clone())),
-    );
+    let old = governance_digest(&settings(first.clone()));
+    let new = governance_digest(&settings(second.clone()));
     world.add_namespace("/payments", first);
-    assert_eq!(
-        last_event_summary(&world),
-        ("user:root".to_owned(), Vec::new(), signed(), (None, Some(old)))
-    );
+    assert_last_event(&world, "user:root", &[], Some(KEY), (None, Some(old)));
 
     world.now = seconds(10);
     let tightened = world.declare("ann+staff+leads", "/payments", "payments", second.clone());
     tightened.expect("a declaration");
-    let leads = vec!["group:leads".to_owned()];
-    assert_eq!(
-        last_event_summary(&world),
-        ("user:ann".to_owned(), leads, signed(), (Some(old), Some(new)))
-    );
+    assert_last_event(&world, "user:ann", &["group:leads"], Some(KEY), (Some(old), Some(new)));
 
     world.release("payments");
-    assert_eq!(
-        last_event_summary(&world),
-        (operator(), Vec::new(), None, (Some(new), Some(new)))
-    );
+    assert_last_event(&world, &operator, &[], None, (Some(new), Some(new)));
     assert_eq!(verify(world.state.audit(), &world.audit_head()), Ok(()));
 }
 
@@ -132,7 +114,9 @@ fn namespace_deleted_with_object_has_no_new_digest() {
     world.add_namespace("/payments", own);
     world.release("payments");
     assert_eq!(world.last_events(), [AuditAction::NamespaceDeleted]);
-    assert_eq!(last_event_summary(&world).3, (Some(before), None));
+    let event = world.state.audit().last().expect("an event");
+    let change = event.change.as_ref().expect("a change");
+    assert_eq!((change.previous_digest, change.new_digest), (Some(before), None));
 }
 
 #[test]
@@ -152,7 +136,7 @@ fn manual_publish_records_stamp_key_and_comment() {
     assert_eq!(event.actor.principal.to_string(), "user:carol");
     assert_eq!(event.actor.stamp_key_id.as_deref(), Some(KEY));
     assert_eq!(event.comment.as_deref(), Some("after the release"));
-    let request = world.request("r1").expect("it is there");
+    let request = world.request("r1").expect("a request");
     let last = request.steps.last().expect("a step");
     assert_eq!(last.comment.as_deref(), Some("after the release"));
 }
@@ -184,11 +168,8 @@ fn transitions_are_audited_and_rejections_are_not() {
 #[test]
 fn publish_event_records_change_and_request() {
     let world = world();
-    let published = world
-        .state
-        .audit()
-        .iter()
-        .find(|event| event.action == AuditAction::ConfigPublished);
+    let mut events = world.state.audit().iter();
+    let published = events.find(|event| event.action == AuditAction::ConfigPublished);
     let published = published.expect("it was published");
     let change = published.change.as_ref().expect("something changed");
     assert_eq!((change.previous_version, change.new_version), (None, Some(1)));
@@ -209,12 +190,8 @@ fn review_events_record_stamp_key() {
         AuditAction::RequestRejected,
         AuditAction::RequestSubmitted,
     ];
-    let events = world
-        .state
-        .audit()
-        .iter()
-        .filter(|event| reviewed.contains(&event.action));
-    for event in events {
+    let events = world.state.audit().iter();
+    for event in events.filter(|event| reviewed.contains(&event.action)) {
         assert_eq!(event.actor.stamp_key_id.as_deref(), Some("k1"), "{}", event.id);
     }
 }
@@ -222,98 +199,62 @@ fn review_events_record_stamp_key() {
 #[test]
 fn edited_event_is_detected() {
     let world = world();
-    let trail = world.state.audit();
+    let (trail, head) = (world.state.audit(), world.audit_head());
     for at in 0..trail.len() {
         let mut edited = trail.to_vec();
         edited[at].comment = Some("nothing to see here".to_owned());
-        assert_eq!(
-            verification_result(&edited, &world.audit_head()),
-            "altered",
-            "event {at}"
-        );
+        assert_eq!(check(&edited, &head), "altered", "event {at}");
         edited[at] = forged(&edited[at], |_| {});
         let expected = if at + 1 == trail.len() { "truncated" } else { "broken" };
-        assert_eq!(
-            verification_result(&edited, &world.audit_head()),
-            expected,
-            "event {at}, with a hash that holds"
-        );
-        assert_eq!(
-            verification_result(&rechained(&edited), &world.audit_head()),
-            "truncated",
-            "event {at}, all chained anew"
-        );
+        assert_eq!(check(&edited, &head), expected, "event {at}, rehashed");
+        assert_eq!(check(&rechained(&edited), &head), "truncated", "event {at}, rechained");
     }
 }
 
 #[test]
 fn dropped_event_is_detected() {
     let world = world();
-    let trail = world.state.audit();
+    let (trail, head) = (world.state.audit(), world.audit_head());
     for at in 0..trail.len() {
         let mut shorter = trail.to_vec();
         shorter.remove(at);
         let expected = if at + 1 == trail.len() { "truncated" } else { "broken" };
-        assert_eq!(
-            verification_result(&shorter, &world.audit_head()),
-            expected,
-            "event {at}"
-        );
-        assert_eq!(
-            verification_result(&rechained(&shorter), &world.audit_head()),
-            "truncated",
-            "event {at}, all chained anew"
-        );
+        assert_eq!(check(&shorter, &head), expected, "event {at}");
+        assert_eq!(check(&rechained(&shorter), &head), "truncated", "event {at}, rechained");
     }
-    assert_eq!(verification_result(&[], &world.audit_head()), "truncated");
-    assert_eq!(verification_result(&[], &AuditHead::default()), "whole");
+    assert_eq!(check(&[], &head), "truncated");
+    assert_eq!(check(&[], &AuditHead::default()), "intact");
 }
 
 #[test]
 fn inserted_event_is_detected() {
     let world = world();
-    let trail = world.state.audit();
+    let (trail, head) = (world.state.audit(), world.audit_head());
     for at in 0..=trail.len() {
         let mut longer = trail.to_vec();
         let before = at.checked_sub(1).map_or(Digest::ZERO, |before| trail[before].hash);
         let copied = forged(&trail[at.min(trail.len() - 1)], |event| event.previous_hash = before);
         longer.insert(at, copied);
-        assert_ne!(
-            verification_result(&longer, &world.audit_head()),
-            "whole",
-            "before event {at}"
-        );
-        assert_ne!(
-            verification_result(&rechained(&longer), &world.audit_head()),
-            "whole",
-            "before event {at}, all chained anew"
-        );
+        assert_ne!(check(&longer, &head), "intact", "at {at}");
+        assert_ne!(check(&rechained(&longer), &head), "intact", "at {at}, rechained");
     }
 }
 
 #[test]
 fn swapped_events_are_detected() {
     let world = world();
-    let trail = world.state.audit();
+    let (trail, head) = (world.state.audit(), world.audit_head());
     for at in 1..trail.len() {
         let mut swapped = trail.to_vec();
         swapped.swap(at - 1, at);
-        assert_eq!(
-            verification_result(&swapped, &world.audit_head()),
-            "broken",
-            "event {at}"
-        );
+        assert_eq!(check(&swapped, &head), "broken", "event {at}");
         let relinked = rechained(&swapped);
         let head = AuditHead {
             count: relinked.len() as u64,
             hash: relinked.last().expect("there are events").hash,
-            time: world.audit_head().time,
+            time: head.time,
         };
-        assert_eq!(
-            verification_result(&relinked, &head),
-            "out of order",
-            "event {at}, all chained anew, head and all"
-        );
+        assert_eq!(check(&relinked, &head), "out of order", "event {at}, new head");
     }
 }
 
@@ -325,7 +266,7 @@ fn wrong_event_count_in_head_is_detected() {
             count,
             ..world.audit_head()
         };
-        assert_eq!(verification_result(world.state.audit(), &head), "truncated");
+        assert_eq!(check(world.state.audit(), &head), "truncated");
     }
 }
 
@@ -352,7 +293,7 @@ fn decreasing_index_term_or_time_is_detected() {
             hash: trail[last].hash,
             ..world.audit_head()
         };
-        assert_eq!(verification_result(&trail, &head), "out of order", "{what}");
+        assert_eq!(check(&trail, &head), "out of order", "{what}");
     }
 }
 

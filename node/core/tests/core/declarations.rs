@@ -9,6 +9,8 @@ use confman_testing::world::World;
 
 use crate::governance::{payments, payments_with, revoke_role};
 
+const STALE: &str = "StaleGovernanceStamp";
+
 #[test]
 fn replayed_older_declaration_is_rejected() {
     let mut world = World::new();
@@ -18,8 +20,7 @@ fn replayed_older_declaration_is_rejected() {
     let second = payments_with(Some(workflow(2)), |new| revoke_role(new, Role::Editor, "eve"));
     let second = world.declaration("root", "/payments", "payments", second);
     world.apply_declaration(&second).expect("a declaration");
-    let replayed = world.apply_declaration(&first);
-    assert_eq!(result_label(&replayed), "StaleGovernanceStamp");
+    assert_eq!(result_label(&world.apply_declaration(&first)), STALE);
     let recreated = DeclareNamespace {
         claim: confman_core::namespace::Claim {
             uid: "another".to_owned(),
@@ -28,30 +29,18 @@ fn replayed_older_declaration_is_rejected() {
         ..first
     };
     let replayed = world.apply_declaration(&recreated);
-    assert_eq!(
-        result_label(&replayed),
-        "StaleGovernanceStamp",
-        "in the name of a new object"
-    );
+    assert_eq!(result_label(&replayed), STALE, "in the name of a new object");
     world.now = seconds(20);
     world.release("payments");
     let replayed = world.apply(Command::DeclareNamespace(recreated));
-    assert_eq!(
-        result_label(&replayed),
-        "StaleGovernanceStamp",
-        "after the object is gone"
-    );
+    assert_eq!(result_label(&replayed), STALE, "after the object is gone");
     let applied = world.propose(Command::DeclareNamespace(second));
-    assert_eq!(
-        result_label(&applied.result),
-        "ok",
-        "the one in force may always come again"
-    );
+    assert_eq!(result_label(&applied.result), "ok", "the stamp in force may repeat");
 }
 
 #[test]
 fn new_object_stamp_must_be_newer_than_settings() {
-    for (stamped, expected) in [(9, "StaleGovernanceStamp"), (10, "StaleGovernanceStamp"), (11, "ok")] {
+    for (stamped, expected) in [(9, STALE), (10, STALE), (11, "ok")] {
         let mut world = World::new();
         world.now = seconds(10);
         world.add_namespace("/payments", payments(None));
@@ -62,11 +51,7 @@ fn new_object_stamp_must_be_newer_than_settings() {
         statement.time = seconds(stamped);
         let mut command = declare_namespace("payments", sign(statement, KEY), settings(tighter));
         let same_object = world.apply_declaration(&command);
-        assert_eq!(
-            result_label(&same_object),
-            "StaleGovernanceStamp",
-            "the object knows the stamp in force"
-        );
+        assert_eq!(result_label(&same_object), STALE, "same object, no predecessor");
         command.claim.uid = "another".to_owned();
         let declared = world.apply(Command::DeclareNamespace(command));
         assert_eq!(result_label(&declared), expected, "stamped at {stamped}");
@@ -80,12 +65,8 @@ fn stamp_with_wrong_predecessor_is_rejected() {
     for previous in [None, Some(Digest::of(b"another"))] {
         let mut statement = world.governance_statement("root", "/payments", "payments", &tighter);
         statement.previous = previous;
-        let declared = world.apply_declaration(&declare_namespace(
-            "payments",
-            sign(statement, KEY),
-            settings(tighter.clone()),
-        ));
-        assert_eq!(result_label(&declared), "StaleGovernanceStamp");
+        let command = declare_namespace("payments", sign(statement, KEY), settings(tighter.clone()));
+        assert_eq!(result_label(&world.apply_declaration(&command)), STALE);
     }
 }
 
@@ -100,5 +81,5 @@ fn description_change_without_stamp_is_attributed_to_operator() {
     let by_operator = applied.changes.iter().any(
         |change| matches!(change, Change::AppendAudit(event) if event.actor.principal.name == "system:confman-courier"),
     );
-    assert!(by_operator, "the stamped person said nothing about descriptions");
+    assert!(by_operator, "the stamp does not cover descriptions");
 }

@@ -2,11 +2,11 @@
 
 use confman_core::cluster_version::EFFECTIVE_VIEWS;
 use confman_core::effect::MAX_DESCENDANTS;
-use confman_core::namespace::{Governance, Workflow};
+use confman_core::namespace::Governance;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, RaiseClusterVersion};
 use confman_core::state::Change;
-use confman_testing::builders::{path, stored_namespace};
+use confman_testing::builders::{UNREVIEWED, path, put_entry_command, stored_namespace};
 use confman_testing::world::World;
 
 fn add_children(world: &mut World, numbers: std::ops::Range<usize>, inherit: bool) {
@@ -15,20 +15,15 @@ fn add_children(world: &mut World, numbers: std::ops::Range<usize>, inherit: boo
             inherit,
             ..Governance::inherited()
         };
-        Change::PutNamespace(Box::new(stored_namespace(
-            path(&format!("/payments/c{number}")),
-            governance,
-        )))
+        let at = path(&format!("/payments/c{number}"));
+        Change::PutNamespace(Box::new(stored_namespace(at, governance)))
     };
     world.state.commit(numbers.map(child).collect());
 }
 
 #[test]
 fn write_with_too_many_descendants_is_rejected_from_version_3() {
-    let mut world = World::with_payments(Workflow {
-        require_approval: false,
-        ..Workflow::REVIEWED
-    });
+    let mut world = World::with_payments(UNREVIEWED);
     add_children(&mut world, 0..MAX_DESCENDANTS + 1, true);
     world.put("bob", "1").expect("no limit before version 3");
 
@@ -38,15 +33,8 @@ fn write_with_too_many_descendants_is_rejected_from_version_3() {
     assert!(matches!(&refused, Err(Rejection::InvalidField { detail, .. }) if detail.contains("20000")));
 
     add_children(&mut world, 0..1, false);
-    let accepted = world.propose(confman_testing::builders::put_entry_command(
-        "bob",
-        "/payments",
-        "rate",
-        "2",
-    ));
-    let listed = accepted
-        .changes
-        .iter()
-        .filter(|it| matches!(it, Change::ListInheritedEvent { .. }));
+    let accepted = world.propose(put_entry_command("bob", "/payments", "rate", "2"));
+    let changes = accepted.changes.iter();
+    let listed = changes.filter(|it| matches!(it, Change::ListInheritedEvent { .. }));
     assert_eq!(listed.count(), MAX_DESCENDANTS, "{:?}", accepted.result);
 }

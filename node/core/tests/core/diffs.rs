@@ -29,8 +29,12 @@ fn lines(diff: &Diff) -> Vec<String> {
         .collect()
 }
 
+fn diff_of(before: &str, after: &str) -> Diff {
+    diff(Some(&value(before)), Some(&value(after)), false)
+}
+
 fn diff_lines(before: &str, after: &str) -> Vec<String> {
-    lines(&diff(Some(&value(before)), Some(&value(after)), false))
+    lines(&diff_of(before, after))
 }
 
 /// Applies `diff` to `before` with an independent RFC 6902 implementation.
@@ -112,10 +116,8 @@ fn binary_values_show_size_and_digest() {
 
 #[test]
 fn masked_diff_reveals_no_content() {
-    let (before, after) = (
-        value("{\"pin\":\"1234\",\"same\":1}"),
-        value("{\"pin\":\"9876\",\"same\":1}"),
-    );
+    let before = value(r#"{"pin":"1234","same":1}"#);
+    let after = value(r#"{"pin":"9876","same":1}"#);
     let bytes = ConfigValue::from_bytes(b"1234".to_vec()).expect("small");
     for (before, after, op) in [
         (Some(&before), Some(&after), DiffOp::Replace),
@@ -134,9 +136,9 @@ fn masked_diff_reveals_no_content() {
 #[test]
 fn oversized_diff_is_truncated() {
     let numbers = |range: std::ops::Range<usize>| json!(range.collect::<Vec<_>>()).to_string();
-    let found = diff(Some(&value("[]")), Some(&value(&numbers(0..2 * MAX_ENTRIES))), false);
+    let found = diff_of("[]", &numbers(0..2 * MAX_ENTRIES));
     assert_eq!((found.entries.len(), found.truncated), (MAX_ENTRIES, true));
-    let found = diff(Some(&value("[]")), Some(&value(&numbers(0..MAX_ENTRIES))), false);
+    let found = diff_of("[]", &numbers(0..MAX_ENTRIES));
     assert_eq!((found.entries.len(), found.truncated), (MAX_ENTRIES, false));
 }
 
@@ -144,7 +146,7 @@ fn oversized_diff_is_truncated() {
 fn pointer_bytes_are_bounded_for_huge_member_names() {
     let name = "n".repeat(100_000);
     let document = |item: u32| json!({&name: vec![item; 500]}).to_string();
-    let found = diff(Some(&value(&document(1))), Some(&value(&document(2))), false);
+    let found = diff_of(&document(1), &document(2));
     let pointers: usize = found.entries.iter().map(|entry| entry.pointer.len()).sum();
     assert!(found.truncated && !found.entries.is_empty());
     assert!(pointers <= MAX_POINTER_BYTES, "{pointers} bytes of pointers");
@@ -154,11 +156,7 @@ fn pointer_bytes_are_bounded_for_huge_member_names() {
 fn arrays_too_long_to_align_are_compared_by_index() {
     let before: Vec<usize> = (0..800).collect();
     let after: Vec<usize> = (1..801).map(|number| number * 2).collect();
-    let found = diff(
-        Some(&value(&json!(before).to_string())),
-        Some(&value(&json!(after).to_string())),
-        false,
-    );
+    let found = diff_of(&json!(before).to_string(), &json!(after).to_string());
     assert!(!found.truncated);
     assert_eq!(apply_patch(&json!(before), &found), json!(after));
 }
@@ -182,7 +180,7 @@ fn documents() -> impl Strategy<Value = Value> {
 proptest! {
     #[test]
     fn applying_diff_to_before_yields_after(before in documents(), after in documents()) {
-        let found = diff(Some(&value(&before.to_string())), Some(&value(&after.to_string())), false);
+        let found = diff_of(&before.to_string(), &after.to_string());
         prop_assert!(!found.truncated);
         prop_assert_eq!(found.entries.is_empty(), before == after);
         prop_assert_eq!(apply_patch(&before, &found), after);
@@ -190,7 +188,7 @@ proptest! {
 
     #[test]
     fn each_entry_carries_old_content(before in documents(), after in documents()) {
-        let found = diff(Some(&value(&before.to_string())), Some(&value(&after.to_string())), false);
+        let found = diff_of(&before.to_string(), &after.to_string());
         let mut document = before;
         for entry in found.entries {
             let there = document.pointer(&entry.pointer).cloned();

@@ -98,11 +98,8 @@ fn page(tree: &Tree, at: &NamespacePath, after: Option<&ConfigKey>, limit: usize
         rest.map(|(name, found)| Ok::<_, Infallible>(own_key(name, *found)))
     });
     let page = EffectiveKeys::over(layers).take(limit);
-    page.map(|found| match found {
-        Ok(found) => found,
-        Err(never) => match never {},
-    })
-    .collect()
+    let Ok(page) = page.collect::<Result<Vec<_>, Infallible>>();
+    page
 }
 
 proptest! {

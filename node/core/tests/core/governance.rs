@@ -21,11 +21,15 @@ pub(crate) fn payments(own: Option<Workflow>) -> Governance {
     }
 }
 
+/// Declares `/payments` as the user `root`.
+fn declare_payments(world: &mut World, governance: Governance) -> String {
+    result_label(&world.declare("root", "/payments", "payments", governance))
+}
+
 /// A world in which `/payments` requires two approvers and `/` requires one.
 fn world() -> World {
     let mut world = World::new();
-    let declared = world.declare("root", "/payments", "payments", payments(Some(workflow(2))));
-    assert_eq!(result_label(&declared), "ok");
+    assert_eq!(declare_payments(&mut world, payments(Some(workflow(2)))), "ok");
     world
 }
 
@@ -47,30 +51,16 @@ pub(crate) fn revoke_role(governance: &mut Governance, role: Role, name: &str) {
 #[test]
 fn loosening_by_any_admin_needs_approval() {
     let two = Some(workflow(2));
+    let granting = |role, name: &str| payments_with(two, |new| grant_role(new, role, name));
     let looser = [
         ("fewer approvers", payments(Some(workflow(1)))),
         ("no workflow of its own", payments(None)),
         ("inherit is cut", payments_with(two, |new| new.inherit = false)),
-        (
-            "a new viewer",
-            payments_with(two, |new| grant_role(new, Role::Viewer, "zoe")),
-        ),
-        (
-            "a new group",
-            payments_with(two, |new| grant_role(new, Role::Editor, "group:staff")),
-        ),
-        (
-            "a stronger role",
-            payments_with(two, |new| grant_role(new, Role::Publisher, "ada")),
-        ),
-        (
-            "another realm's user",
-            payments_with(two, |new| grant_role(new, Role::Editor, "user:oidc/ada")),
-        ),
-        (
-            "a machine",
-            payments_with(two, |new| grant_role(new, Role::Admin, "serviceaccount:ci/bot")),
-        ),
+        ("a new viewer", granting(Role::Viewer, "zoe")),
+        ("a new group", granting(Role::Editor, "group:staff")),
+        ("a stronger role", granting(Role::Publisher, "ada")),
+        ("another realm's user", granting(Role::Editor, "user:oidc/ada")),
+        ("a machine", granting(Role::Admin, "serviceaccount:ci/bot")),
     ];
     for (what, looser) in looser {
         for admin in ["root", "ann"] {
@@ -89,9 +79,9 @@ fn request_reason_lists_every_loosening() {
     });
     let declared = world.declare("ann", "/payments", "payments", looser);
     let Ok(Outcome::GovernancePending { request_id, .. }) = declared else {
-        unreachable!("others decide: {declared:?}")
+        unreachable!("expected a governance request: {declared:?}")
     };
-    let request = world.request(request_id.as_str()).expect("it waits");
+    let request = world.request(request_id.as_str()).expect("a request");
     assert_eq!(
         request.reason(),
         Some("user:mallory becomes admin; user:zoe becomes viewer; workflow.minApprovers goes from 2 to 1")
@@ -104,7 +94,7 @@ fn object_loosening_needs_another_admins_stamp() {
     let looser = payments(Some(workflow(1)));
     let declared = world.declare("ann", "/payments", "payments", looser.clone());
     let Ok(Outcome::GovernancePending { request_id, .. }) = declared else {
-        unreachable!("others decide: {declared:?}")
+        unreachable!("expected a governance request: {declared:?}")
     };
     let id = request_id.to_string();
     assert_eq!(result_label(&world.approve("ann", &id)), "SelfApproval");
@@ -112,10 +102,8 @@ fn object_loosening_needs_another_admins_stamp() {
     // A stamp for another object must not count for this one.
     let mut other = world.review_statement("root", &id, Decision::Approve);
     other.object_uid = "orders-uid".to_owned();
-    assert_eq!(
-        result_label(&world.apply(stamped_review_command(&id, sign(other, KEY)))),
-        "InvalidStamp"
-    );
+    let result = world.apply(stamped_review_command(&id, sign(other, KEY)));
+    assert_eq!(result_label(&result), "InvalidStamp");
     assert_eq!(result_label(&world.approve("root", &id)), "ok");
     let present = world.namespace("/payments");
     assert_eq!(present.expect("it exists").settings.governance, looser);
@@ -125,27 +113,18 @@ fn object_loosening_needs_another_admins_stamp() {
 fn restoring_inherit_also_needs_approval() {
     let mut world = World::new();
     let alone = payments_with(None, |new| new.inherit = false);
-    assert_eq!(
-        result_label(&world.declare("root", "/payments", "payments", alone)),
-        "ok"
-    );
-    let declared = world.declare("root", "/payments", "payments", payments(None));
-    assert_eq!(result_label(&declared), "pending");
+    assert_eq!(declare_payments(&mut world, alone), "ok");
+    assert_eq!(declare_payments(&mut world, payments(None)), "pending");
 }
 
 #[test]
 fn tightening_applies_immediately() {
     let two = Some(workflow(2));
+    let revoking = |role, name: &str| payments_with(two, |new| revoke_role(new, role, name));
     let tighter = [
         ("more approvers", payments(Some(workflow(3)))),
-        (
-            "an editor less",
-            payments_with(two, |new| revoke_role(new, Role::Editor, "eve")),
-        ),
-        (
-            "no admin of its own",
-            payments_with(two, |new| revoke_role(new, Role::Admin, "ann")),
-        ),
+        ("an editor less", revoking(Role::Editor, "eve")),
+        ("no admin of its own", revoking(Role::Admin, "ann")),
         (
             "a weaker role",
             payments_with(two, |new| {
@@ -170,18 +149,11 @@ fn tightening_applies_immediately() {
 #[test]
 fn disabling_require_approval_needs_approval() {
     let mut world = World::with_floor(UNREVIEWED);
-    assert_eq!(
-        result_label(&world.declare("root", "/payments", "payments", payments(None))),
-        "ok"
-    );
+    assert_eq!(declare_payments(&mut world, payments(None)), "ok");
     let reviewed = payments(Some(workflow(1)));
-    assert_eq!(
-        result_label(&world.declare("root", "/payments", "payments", reviewed)),
-        "ok"
-    );
+    assert_eq!(declare_payments(&mut world, reviewed), "ok");
     for looser in [None, Some(UNREVIEWED)] {
-        let declared = world.declare("root", "/payments", "payments", payments(looser));
-        assert_eq!(result_label(&declared), "pending", "{looser:?}");
+        assert_eq!(declare_payments(&mut world, payments(looser)), "pending", "{looser:?}");
     }
 }
 
@@ -216,18 +188,14 @@ fn lowering_root_min_approvers_needs_approval() {
 fn root_without_workflow_keeps_default_floor() {
     let mut world = World::new();
     assert_eq!(declare_root(&mut world, None), "ok");
-    let declared = world.declare("root", "/payments", "payments", payments(Some(UNREVIEWED)));
-    assert_eq!(result_label(&declared), "BelowFloor");
+    assert_eq!(declare_payments(&mut world, payments(Some(UNREVIEWED))), "BelowFloor");
 }
 
 #[test]
 fn removing_root_workflow_keeps_descendants_reviewed() {
     let mut world = World::with_floor(UNREVIEWED);
     let unreviewed = payments(Some(UNREVIEWED));
-    assert_eq!(
-        result_label(&world.declare("root", "/payments", "payments", unreviewed)),
-        "ok"
-    );
+    assert_eq!(declare_payments(&mut world, unreviewed), "ok");
     assert_eq!(declare_root(&mut world, Some(workflow(1))), "ok");
     assert_eq!(result_label(&world.put("bob", "1")), "ApprovalRequired");
     assert_eq!(declare_root(&mut world, None), "ok");
@@ -246,10 +214,7 @@ fn root_without_admin_is_rejected() {
 fn workflow_floor_applies_even_without_inherit() {
     let mut world = World::with_floor(workflow(2));
     let three = payments(Some(workflow(3)));
-    assert_eq!(
-        result_label(&world.declare("root", "/payments", "payments", three)),
-        "ok"
-    );
+    assert_eq!(declare_payments(&mut world, three), "ok");
     let own = |own: Workflow, inherit: bool| Governance {
         inherit,
         workflow: Some(own),
@@ -272,10 +237,8 @@ fn workflow_floor_applies_even_without_inherit() {
         let declared = world.declare("root", "/payments/eu", "eu", own(off, inherit));
         assert_eq!(result_label(&declared), "BelowFloor");
     }
-    assert_eq!(
-        result_label(&world.declare("root", "/payments/eu", "eu", governance(&[]))),
-        "ok"
-    );
+    let result = world.declare("root", "/payments/eu", "eu", governance(&[]));
+    assert_eq!(result_label(&result), "ok");
     let lineage = lineage(&world.state, &path("/payments/eu"));
     assert_eq!(effective_workflow(lineage.iter().map(AsRef::as_ref)), workflow(3));
 }
@@ -309,38 +272,25 @@ fn inserted_intermediate_namespace_may_only_tighten() {
         ..governance(&[(Role::Admin, &["amy"])])
     };
     world.declare("root", "/a/b/c", "c", alone).expect("a declaration");
+    let stricter = Governance {
+        workflow: Some(workflow(2)),
+        ..governance(&[])
+    };
+    let cut = Governance {
+        inherit: false,
+        ..governance(&[])
+    };
+    let with_viewer = governance(&[(Role::Viewer, &["zoe"])]);
     let between = [
         ("root", governance(&[]), "ok"),
-        (
-            "root",
-            Governance {
-                workflow: Some(workflow(2)),
-                ..governance(&[])
-            },
-            "ok",
-        ),
+        ("root", stricter, "ok"),
         ("ann", governance(&[]), "Forbidden"),
-        (
-            "root",
-            governance(&[(Role::Viewer, &["zoe"])]),
-            "LooseningNeedsApproval",
-        ),
-        (
-            "root",
-            Governance {
-                inherit: false,
-                ..governance(&[])
-            },
-            "LooseningNeedsApproval",
-        ),
+        ("root", with_viewer, "LooseningNeedsApproval"),
+        ("root", cut, "LooseningNeedsApproval"),
     ];
     for (name, governance, expected) in between {
-        let mut world = world.clone();
-        assert_eq!(
-            result_label(&world.declare(name, "/a/b", "b", governance.clone())),
-            expected,
-            "{name}: {governance:?}"
-        );
+        let declared = world.clone().declare(name, "/a/b", "b", governance.clone());
+        assert_eq!(result_label(&declared), expected, "{name}: {governance:?}");
     }
 }
 
@@ -355,10 +305,8 @@ fn release_deletes_only_empty_opted_in_namespaces() {
         let at = format!("/{name}");
         assert_eq!(result_label(&world.declare("root", &at, name, governance)), "ok");
     }
-    assert_eq!(
-        result_label(&world.apply(put_entry_command("root", "/full", "rate", "1"))),
-        "ok"
-    );
+    let result = world.apply(put_entry_command("root", "/full", "rate", "1"));
+    assert_eq!(result_label(&result), "ok");
     for (name, is_left) in [("stays", true), ("goes", false), ("full", true)] {
         world.release(name);
         let found = world.namespace(&format!("/{name}"));

@@ -90,8 +90,8 @@ fn last_verdict(world: &World) -> Option<Verdict> {
 fn schema_edit_outdates_verdict_but_keeps_approvals() {
     let text = scenario("schema-edited.txt");
     let (before, edited) = text.split_once("# A new revision").expect("the schema is edited");
-    let old_verdict = last_verdict(&run_to_world("before", before).expect("it comes out as written"));
-    let mut world = run_to_world("edited", &format!("{before}# {edited}")).expect("it comes out as written");
+    let old_verdict = last_verdict(&run_to_world("before", before).expect("the scenario passes"));
+    let mut world = run_to_world("edited", &format!("{before}# {edited}")).expect("the scenario passes");
     let current_verdict = last_verdict(&world);
     let mut approve = |verdict: Option<Verdict>| {
         let statement = world.review_statement("carol", "pr-4", Decision::Approve);
@@ -101,11 +101,7 @@ fn schema_edit_outdates_verdict_but_keeps_approvals() {
         }
         world.apply(command)
     };
-    assert_eq!(
-        approve(old_verdict),
-        Err(Rejection::VerdictOutdated),
-        "the last judgement was by the old schema"
-    );
+    assert_eq!(approve(old_verdict), Err(Rejection::VerdictOutdated), "old schema");
     let passing_verdict = current_verdict.map(|verdict| Verdict {
         violations: Vec::new(),
         ..verdict
@@ -115,7 +111,7 @@ fn schema_edit_outdates_verdict_but_keeps_approvals() {
     assert_eq!(
         live.approvers,
         ["bob", "carol"].map(Principal::user),
-        "the approval from before counts"
+        "earlier approval"
     );
 }
 
@@ -152,7 +148,7 @@ const CANARY: &str = "
 
 #[test]
 fn audit_events_and_deliveries_contain_no_values() {
-    let world = run_to_world("canary", CANARY).expect("it comes out as written");
+    let world = run_to_world("canary", CANARY).expect("the scenario passes");
     let deliveries: Vec<_> = world.state.deliveries().collect();
     assert_eq!(deliveries.len(), 3, "of the request, the approval and the publication");
     let dump = format!("{deliveries:?} {:?}", world.state.audit());
@@ -195,10 +191,8 @@ fn sensitive_version_stays_sensitive_after_rollback() {
     let Command::PutEntry(mut secret) = put_entry_command("bob", "/payments", "rate", "1") else {
         unreachable!("it is a direct write")
     };
-    secret.value = secret
-        .value
-        .with_keyed_digest("first", Digest::of(b"keyed"))
-        .expect("a digest");
+    let keyed = secret.value.with_keyed_digest("first", Digest::of(b"keyed"));
+    secret.value = keyed.expect("a digest");
     secret.verdict = Some(Verdict {
         rules: KeyRules {
             sensitive: true,

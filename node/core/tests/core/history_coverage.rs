@@ -19,29 +19,29 @@ use crate::oracle::version_of;
 const MIN_COUNTS: [(&str, usize); 25] = [
     ("a change set is published", 10),
     ("a change set is superseded", 2),
-    ("a deletion is asked for by an object", 100),
-    ("a deletion is asked for over HTTP", 100),
-    ("a deletion that several had to approve is published", 5),
+    ("a deletion is requested by an object", 100),
+    ("a deletion is requested over HTTP", 100),
+    ("a deletion with several approvers", 5),
     ("a deletion is published by the last approval", 40),
-    ("a deletion is published by hand", 5),
-    ("a deletion is of the past", 10),
-    ("a deleted key comes again", 10),
+    ("a deletion is published manually", 5),
+    ("a deletion is superseded", 10),
+    ("a deleted key is recreated", 10),
     ("a key is written directly", 40),
     ("a key is deleted directly", 40),
     ("a deletion is refused without approval", 100),
     ("a draft is written", 100),
-    ("a draft is thrown away", 100),
-    ("a draft is thrown away that an open request came from", 20),
-    ("what is approved waits", 100),
+    ("a draft is deleted", 100),
+    ("an open request's draft is deleted", 20),
+    ("an approved request waits", 100),
     ("a publisher publishes over HTTP", 40),
     ("a publisher publishes by a stamp", 40),
     ("a publisher finds that the base has moved", 5),
     ("a publisher finds too few approvals", 5),
     ("a request stays manual", 2),
     ("a key is described at once", 100),
-    ("another admin agrees to what is said of a key", 40),
-    ("another admin agrees to looser settings", 40),
-    ("a key is refused that a namespace above keeps", 20),
+    ("looser key metadata is approved", 40),
+    ("looser settings are approved", 40),
+    ("a final key is not overridden", 20),
 ];
 const HISTORIES: usize = 1024;
 
@@ -89,24 +89,22 @@ impl Coverage {
     }
 
     fn on_draft_deleted(&mut self, command: &DeleteDraft) {
-        self.count("a draft is thrown away", true);
+        self.count("a draft is deleted", true);
         let comes_from_it = |request: &PublishRequest| {
             let is_of_it = request.namespace == command.namespace && request.key() == Some(&command.key);
             let by_draft = request.spec().is_some_and(|spec| spec.draft.is_some());
             is_of_it && by_draft && request.state == RequestState::PendingReview
         };
         let is_needed = self.state.requests().any(comes_from_it);
-        self.count("a draft is thrown away that an open request came from", is_needed);
+        self.count("an open request's draft is deleted", is_needed);
     }
 
     fn on_request_updated(&mut self, command: &Command, request: &PublishRequest) {
         let is_pending_deletion = request.state == RequestState::PendingReview && is_deletion(request);
-        let (by_object, by_http) = (
-            matches!(command, Command::SubmitRequest(_)),
-            matches!(command, Command::OpenRequest(_)),
-        );
-        self.count("a deletion is asked for by an object", by_object && is_pending_deletion);
-        self.count("a deletion is asked for over HTTP", by_http && is_pending_deletion);
+        let by_object = matches!(command, Command::SubmitRequest(_));
+        let by_http = matches!(command, Command::OpenRequest(_));
+        self.count("a deletion is requested by an object", by_object && is_pending_deletion);
+        self.count("a deletion is requested over HTTP", by_http && is_pending_deletion);
         if let Command::ApproveRequest(_) = command {
             self.on_approved(request);
         }
@@ -123,7 +121,7 @@ impl Coverage {
         let are_too_few = matches!(rejection, Rejection::NotEnoughApprovals { .. });
         self.count("a publisher finds too few approvals", is_manual && are_too_few);
         let is_final = matches!(rejection, Rejection::FinalKey { .. });
-        self.count("a key is refused that a namespace above keeps", is_final);
+        self.count("a final key is not overridden", is_final);
     }
 
     fn on_version_published(&mut self, version: &Version) {
@@ -134,7 +132,7 @@ impl Coverage {
                 .and_then(|version| version.value)
         };
         let was_gone = version.number > 1 && value_of(version.number - 1).is_none();
-        self.count("a deleted key comes again", was_gone && version.value.is_some());
+        self.count("a deleted key is recreated", was_gone && version.value.is_some());
     }
 
     fn on_approved(&mut self, request: &PublishRequest) {
@@ -145,14 +143,14 @@ impl Coverage {
                 let is_deleted = is_published && is_deletion(request);
                 self.count("a deletion is published by the last approval", is_deleted);
                 let waits = request.state == RequestState::Approved;
-                self.count("what is approved waits", waits);
+                self.count("an approved request waits", waits);
                 let is_automatic = !self.is_manual(&request.namespace);
                 self.count("a request stays manual", waits && is_automatic);
             }
             Subject::Governance(change) => match change.as_ref() {
-                GovernanceChange::Settings(_) => self.count("another admin agrees to looser settings", is_published),
+                GovernanceChange::Settings(_) => self.count("looser settings are approved", is_published),
                 GovernanceChange::Entry { .. } => {
-                    self.count("another admin agrees to what is said of a key", is_published);
+                    self.count("looser key metadata is approved", is_published);
                 }
                 GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) | GovernanceChange::Cluster(_) => {}
             },
@@ -168,7 +166,7 @@ impl Coverage {
         };
         self.count(by, is_published);
         self.count("a publisher finds that the base has moved", !is_published);
-        self.count("a deletion is published by hand", is_published && is_deletion(request));
+        self.count("a deletion is published manually", is_published && is_deletion(request));
     }
 
     /// Counts the cases of a request that was published or superseded, automatically or manually.
@@ -178,11 +176,8 @@ impl Coverage {
         self.count("a change set is published", is_published && request.is_set());
         self.count("a change set is superseded", is_superseded && request.is_set());
         let by_several = is_published && request.required_approvals > 1;
-        self.count(
-            "a deletion that several had to approve is published",
-            by_several && is_deletion(request),
-        );
-        self.count("a deletion is of the past", is_superseded && is_deletion(request));
+        self.count("a deletion with several approvers", by_several && is_deletion(request));
+        self.count("a deletion is superseded", is_superseded && is_deletion(request));
     }
 
     fn is_manual(&self, namespace: &NamespacePath) -> bool {
@@ -205,5 +200,5 @@ fn random_histories_cover_every_key_operation() {
         .filter(|(case, min)| counted(case) < *min)
         .collect();
     assert_eq!(missing, [], "of {:#?}", coverage.counts);
-    assert_eq!(coverage.counts.len(), MIN_COUNTS.len(), "every deed has its least");
+    assert_eq!(coverage.counts.len(), MIN_COUNTS.len(), "every case has a minimum");
 }

@@ -13,12 +13,19 @@ use confman_core::state::Change;
 use confman_testing::acts::any_history;
 use confman_testing::builders::reason;
 use confman_testing::history::play;
-use confman_testing::world::{World, changes_governed_state};
+use confman_testing::world::{LoggedProposal, World, changes_governed_state};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::TestRunner;
 
 use crate::oracle::{Oracle, version_of};
+
+fn check_log(log: &[LoggedProposal]) {
+    let mut oracle = Oracle::default();
+    for entry in log {
+        oracle.check_entry(entry);
+    }
+}
 
 fn config() -> ProptestConfig {
     ProptestConfig {
@@ -34,10 +41,7 @@ proptest! {
 
     #[test]
     fn published_had_enough_distinct_eligible_approvers(history in any_history()) {
-        let mut oracle = Oracle::default();
-        for entry in play(&history).log {
-            oracle.check_entry(&entry);
-        }
+        check_log(&play(&history).log);
     }
 
     #[test]
@@ -157,8 +161,7 @@ pub(crate) fn sample_worlds(count: usize) -> impl Iterator<Item = World> {
 #[test]
 fn oracle_accepts_fixed_sample_of_histories() {
     for world in sample_worlds(512) {
-        let mut oracle = Oracle::default();
-        world.log.iter().for_each(|entry| oracle.check_entry(entry));
+        check_log(&world.log);
     }
 }
 
@@ -224,23 +227,18 @@ fn histories_include_roles_revoked_after_approval() {
 #[test]
 fn oracle_detects_tampered_logs() {
     let worlds: Vec<World> = sample_worlds(16).collect();
-    let count_failures = |change: fn(&mut Vec<confman_testing::world::LoggedProposal>)| {
+    let count_failures = |change: fn(&mut Vec<LoggedProposal>)| {
         let mut caught = 0;
         for world in &worlds {
             let mut log = world.log.clone();
             change(&mut log);
-            let result = std::panic::catch_unwind(|| {
-                let mut oracle = Oracle::default();
-                for entry in &log {
-                    oracle.check_entry(entry);
-                }
-            });
+            let result = std::panic::catch_unwind(|| check_log(&log));
             caught += usize::from(result.is_err());
         }
         caught
     };
     assert_eq!(count_failures(|_| {}), 0);
-    let without_first_approvals = |log: &mut Vec<confman_testing::world::LoggedProposal>| {
+    let without_first_approvals = |log: &mut Vec<LoggedProposal>| {
         let mut seen = BTreeSet::new();
         log.retain(|entry| {
             let Command::ApproveRequest(review) = &entry.proposal.command else {
@@ -251,17 +249,11 @@ fn oracle_detects_tampered_logs() {
             changes.is_empty() || published || !seen.insert(review.request_id.clone())
         });
     };
-    assert!(
-        count_failures(without_first_approvals) > 0,
-        "an approval that is missing is missed"
-    );
-    let under_a_higher_floor = |log: &mut Vec<confman_testing::world::LoggedProposal>| {
+    assert!(count_failures(without_first_approvals) > 0, "missing approval");
+    let under_a_higher_floor = |log: &mut Vec<LoggedProposal>| {
         if let Command::InitialiseCluster(initialise) = &mut log[0].proposal.command {
             initialise.workflow.min_approvers = 16;
         }
     };
-    assert!(
-        count_failures(under_a_higher_floor) > 0,
-        "a floor that was not met is missed"
-    );
+    assert!(count_failures(under_a_higher_floor) > 0, "unmet floor");
 }

@@ -1,8 +1,7 @@
 //! Boundary tests: each limit accepts its maximum and rejects one more.
 
 use confman_core::access::Role;
-use confman_core::namespace::{Claim, Governance, NamespaceSettings, Workflow};
-use confman_core::principal::Principal;
+use confman_core::namespace::{Claim, NamespaceSettings, Workflow};
 use confman_core::proposal::{Command, InitialiseCluster, RaiseClusterVersion};
 use confman_core::publish_request::{Decision, RequestSpec};
 use confman_core::stamp::{RequesterStatement, StampedUser};
@@ -68,10 +67,8 @@ fn requested_value_is_limited_to_128_kib() {
 fn put_requires_value_and_accepts_null() {
     assert_eq!(submit(|spec| spec.value = None), "InvalidField");
     assert_eq!(submit(|spec| spec.value = Some(value("null"))), "ok");
-    assert_eq!(
-        submit(|spec| spec.value = Some(ConfigValue::from_text("").expect("a value"))),
-        "ok"
-    );
+    let submitted = submit(|spec| spec.value = Some(ConfigValue::from_text("").expect("a value")));
+    assert_eq!(submitted, "ok");
 }
 
 #[test]
@@ -99,11 +96,8 @@ fn on_behalf_of_is_limited_to_16_users() {
 #[test]
 fn huge_expected_version_is_rejected_as_mismatch() {
     for expected in [1, (1 << 53) - 1, 1 << 53, (1 << 53) + 1, u64::MAX] {
-        assert_eq!(
-            submit(|spec| spec.expected_version = Some(expected)),
-            "VersionMismatch",
-            "{expected}"
-        );
+        let submitted = submit(|spec| spec.expected_version = Some(expected));
+        assert_eq!(submitted, "VersionMismatch", "{expected}");
     }
     assert_eq!(submit(|spec| spec.expected_version = Some(0)), "ok");
 }
@@ -151,27 +145,17 @@ fn min_approvers_must_be_1_to_16() {
         (17, "InvalidField"),
         (255, "InvalidField"),
     ] {
-        assert_eq!(
-            declare(|settings| settings.governance.workflow = Some(workflow(min))),
-            expected,
-            "{min}"
-        );
-        assert_eq!(
-            bootstrap(|command| command.workflow = workflow(min)),
-            expected,
-            "{min} at bootstrap"
-        );
+        let declared = declare(|settings| settings.governance.workflow = Some(workflow(min)));
+        assert_eq!(declared, expected, "{min}");
+        let initialised = bootstrap(|command| command.workflow = workflow(min));
+        assert_eq!(initialised, expected, "{min} at bootstrap");
     }
     assert_eq!(Workflow::MAX_APPROVERS, 16);
 }
 
 #[test]
 fn bootstrap_requires_1_to_64_admins() {
-    let admins = |count: usize| {
-        (0..count)
-            .map(|at| subject(&format!("u{at}")))
-            .collect::<Vec<Principal>>()
-    };
+    let admins = |count: usize| (0..count).map(|at| subject(&format!("u{at}"))).collect::<Vec<_>>();
     assert_limit(64, |count| bootstrap(|command| command.root_admins = admins(count)));
     assert_eq!(bootstrap(|command| command.root_admins.clear()), "InvalidField");
 }
@@ -188,25 +172,19 @@ fn invalid_kubernetes_names_are_rejected() {
         ("a\u{0}b", "InvalidField"),
         ("ü", "InvalidField"),
     ] {
-        assert_eq!(
-            bootstrap(|command| name.clone_into(&mut command.name)),
-            expected,
-            "cluster {name:?}"
-        );
-        let kubernetes_namespace = bootstrap(|command| name.clone_into(&mut command.kubernetes_namespace));
-        assert_eq!(kubernetes_namespace, expected, "Kubernetes namespace {name:?}");
-        assert_eq!(
-            claim_with(|claim| name.clone_into(&mut claim.name)),
-            expected,
-            "object {name:?}"
-        );
-        assert_eq!(
-            claim_with(|claim| name.clone_into(&mut claim.uid)),
-            expected,
-            "uid {name:?}"
-        );
-        let submitted = submit_with(|statement| name.clone_into(&mut statement.name));
-        assert_eq!(submitted, expected, "request {name:?}");
+        let results = [
+            ("cluster", bootstrap(|command| name.clone_into(&mut command.name))),
+            (
+                "namespace",
+                bootstrap(|it| name.clone_into(&mut it.kubernetes_namespace)),
+            ),
+            ("object", claim_with(|claim| name.clone_into(&mut claim.name))),
+            ("uid", claim_with(|claim| name.clone_into(&mut claim.uid))),
+            ("request", submit_with(|statement| name.clone_into(&mut statement.name))),
+        ];
+        for (what, result) in results {
+            assert_eq!(result, expected, "{what} {name:?}");
+        }
     }
 }
 
@@ -214,7 +192,7 @@ fn claim_with(change: impl FnOnce(&mut Claim)) -> String {
     let mut world = World::new();
     let mut claim = confman_testing::builders::claim("payments");
     change(&mut claim);
-    let governance: Governance = governance(&[]);
+    let governance = governance(&[]);
     let statement = world.governance_statement("root", "/payments", &claim.name, &governance);
     let mut command = declare_namespace("payments", sign(statement, KEY), settings(governance));
     command.claim = claim;
@@ -290,11 +268,8 @@ fn stamped_user_needs_valid_names_and_at_most_64_groups() {
         (with("oidc/ada", Vec::new()), "Forbidden"),
     ];
     for (user, expected) in cases {
-        assert_eq!(
-            submit_with(|statement| statement.user = user.clone()),
-            expected,
-            "{user:?}"
-        );
+        let submitted = submit_with(|statement| statement.user = user.clone());
+        assert_eq!(submitted, expected, "{user:?}");
     }
 }
 

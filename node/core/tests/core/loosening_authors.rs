@@ -80,13 +80,10 @@ impl Model {
 
     fn viewers(&self) -> BTreeSet<String> {
         let root = self.memory.namespace(&NamespacePath::root());
-        let root = root.expect("memory is always readable").expect("it begins with one");
+        let root = root.expect("memory is always readable").expect("the root namespace");
         let viewers = root.settings.governance.roles.get(&Role::Viewer);
-        viewers
-            .into_iter()
-            .flatten()
-            .map(|viewer| viewer.name.clone())
-            .collect()
+        let viewers = viewers.into_iter().flatten();
+        viewers.map(|viewer| viewer.name.clone()).collect()
     }
 
     fn write(&mut self, admin: usize, viewers: &[&'static str]) {
@@ -122,7 +119,7 @@ impl Model {
         });
         match self.apply(command) {
             Ok(Outcome::Request(request)) => Some(request.state),
-            Ok(other) => unreachable!("a review comes to {other:?}"),
+            Ok(other) => unreachable!("unexpected outcome {other:?}"),
             Err(_) => None,
         }
     }
@@ -135,14 +132,10 @@ impl Model {
                 if self.review(admin, Command::ApproveRequest) != Some(RequestState::Published) {
                     return;
                 }
-                assert_ne!(self.requester, admin, "who asked has agreed: {:?}", self.history);
+                assert_ne!(self.requester, admin, "self-approval: {:?}", self.history);
                 for (viewer, writer) in &self.manifest {
                     let is_new = !before.contains(*viewer);
-                    assert!(
-                        !is_new || *writer != admin,
-                        "{viewer} is their own word: {:?}",
-                        self.history
-                    );
+                    assert!(!is_new || *writer != admin, "{viewer}: {:?}", self.history);
                 }
             }
             Action::Reject(admin) => drop(self.review(admin, Command::RejectRequest)),
@@ -156,13 +149,8 @@ impl Model {
                 let mut model = self.clone();
                 model.write(admin, &[]);
                 model.write(admin, &[viewer]);
-                let agreed = model.review(1 - admin, Command::ApproveRequest);
-                assert_eq!(
-                    agreed,
-                    Some(RequestState::Published),
-                    "{viewer} after {:?}",
-                    self.history
-                );
+                let state = model.review(1 - admin, Command::ApproveRequest);
+                assert_eq!(state, Some(RequestState::Published), "{viewer}: {:?}", self.history);
             }
         }
     }

@@ -108,7 +108,7 @@ impl Model {
                 index: at as u64 + 1,
             };
             let applied = apply(&memory, at, &proposal(command)).expect("memory is always readable");
-            applied.result.expect("a beginning");
+            applied.result.expect("a bootstrap");
             memory.commit(applied.changes);
         }
         memory
@@ -142,12 +142,8 @@ impl Model {
         let digests = state.oracle.requests.len().max(1);
         for request in 0..2 {
             for login in 0..LOGINS.len() {
-                let seen = (0..digests).filter(|seen| *seen == 0 || !state.oracle.digests_are_equal());
-                actions.extend(seen.map(|digest_of| Action::Approve {
-                    login,
-                    request,
-                    digest_of,
-                }));
+                let candidates = (0..digests).filter(|seen| *seen == 0 || !state.oracle.digests_are_equal());
+                actions.extend(candidates.map(|seen| Action::Approve { login, request, seen }));
             }
             actions.push(Action::Reject { login: 2, request });
             if self.publish.is_some() {
@@ -172,10 +168,8 @@ impl Model {
         let mut next = last.clone();
         let newest = changes.iter().find_map(version_of).cloned();
         let versions = changes.iter().filter_map(version_of).count();
-        assert!(
-            [0, 1 + usize::from(last.oracle.is_set)].contains(&versions),
-            "all keys or none"
-        );
+        let keys = 1 + usize::from(last.oracle.is_set);
+        assert!([0, keys].contains(&versions), "all keys or none");
         next.memory.commit(changes);
         next.oracle.record(action);
         if let Some(newest) = newest {
@@ -265,15 +259,8 @@ fn check(publish: Option<PublishMode>, is_set: bool) {
     let exploration = Model { publish, is_set }.explore(depth() - usize::from(is_set));
     eprintln!("{exploration:?}");
     assert_eq!(exploration.violations, BTreeSet::new());
-    let reached = [
-        exploration.published,
-        exploration.published_for_robot,
-        exploration.superseded,
-    ];
-    assert!(
-        reached.iter().all(|count| *count > 0),
-        "the model is too small: {exploration:?}"
-    );
+    let publishes = exploration.published > 0 && exploration.published_for_robot > 0;
+    assert!(publishes && exploration.superseded > 0, "the model is too small");
 }
 
 #[test]

@@ -94,17 +94,13 @@ fn invalid_key_error_names_character() {
 fn ids_are_limited_to_64_plain_characters() {
     let longest = "i".repeat(64);
     for good in ["a", "7f1d1f7e-0000-4000-8000-000000000001", "_", longest.as_str()] {
-        assert!(
-            ClusterId::parse(good).is_ok() && RequestId::parse(good).is_ok(),
-            "{good:?}"
-        );
+        assert!(ClusterId::parse(good).is_ok(), "{good:?}");
+        assert!(RequestId::parse(good).is_ok(), "{good:?}");
     }
     let too_long = "i".repeat(65);
     for bad in ["", "a/b", "a.b", "a b", "ä", "a\0", too_long.as_str()] {
-        assert!(
-            ClusterId::parse(bad).is_err() && RequestId::parse(bad).is_err(),
-            "{bad:?}"
-        );
+        assert!(ClusterId::parse(bad).is_err(), "{bad:?}");
+        assert!(RequestId::parse(bad).is_err(), "{bad:?}");
     }
 }
 
@@ -196,19 +192,11 @@ fn key_and_namespace_cannot_share_path() {
     let mut unreviewed = World::with_floor(confman_testing::builders::UNREVIEWED);
     unreviewed.add_namespace("/payments", governance(&[]));
     let written = unreviewed.apply(put_entry_command("root", "/", "payments", "1"));
-    assert_eq!(
-        result_label(&written),
-        "NameTaken",
-        "a direct write where a namespace is"
-    );
+    assert_eq!(result_label(&written), "NameTaken", "a write where a namespace is");
     world
         .declare("root", "/payments/rate", "rate", governance(&[]))
         .expect("no key is live there yet");
-    assert_eq!(
-        result_label(&world.approve("bob", "r1")),
-        "NameTaken",
-        "looked at again at the decision"
-    );
+    assert_eq!(result_label(&world.approve("bob", "r1")), "NameTaken", "rechecked");
     let mut published = World::with_request(workflow(1));
     published.approve("bob", "r1").expect("a publication");
     let declared = published.declare("root", "/payments/rate", "rate", governance(&[]));
@@ -239,7 +227,7 @@ fn rejections_do_not_reveal_unreadable_namespaces() {
             expected_revision: None,
         };
         let refused = world.apply(Command::DeleteNamespace(removal));
-        refused.expect_err("something is in it").to_string()
+        refused.expect_err("it is not empty").to_string()
     };
     let (by_ann, by_root) = (removed("ann"), removed("root"));
     assert!(!by_ann.contains("secret"), "{by_ann}");

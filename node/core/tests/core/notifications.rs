@@ -35,15 +35,17 @@ fn world(floor: Workflow) -> World {
     world
 }
 
-fn queued_deliveries(world: &World) -> Vec<Delivery> {
+pub(crate) fn queued_deliveries(world: &World) -> Vec<Delivery> {
     world.state.deliveries().cloned().collect()
 }
 
-fn health(world: &World) -> TargetHealth {
+fn queued_events(world: &World) -> Vec<WebhookEvent> {
+    world.state.deliveries().map(|delivery| delivery.event).collect()
+}
+
+pub(crate) fn health(world: &World) -> TargetHealth {
     let found = world.state.target_health(&path("/payments"), "hook");
-    found
-        .expect("memory is always readable")
-        .expect("it was told something")
+    found.expect("memory is always readable").expect("a health record")
 }
 
 fn record(world: &mut World, delivery: &Delivery, result: DeliveryResult) {
@@ -69,10 +71,7 @@ fn two_events_in_one_entry_queue_two_deliveries() {
     let mut world = world(workflow(1));
     world.submit("ada", "r1", "1").expect("a submission");
     world.approve("bob", "r1").expect("a publication");
-    let events: BTreeSet<_> = queued_deliveries(&world)
-        .iter()
-        .map(|delivery| delivery.event)
-        .collect();
+    let events: BTreeSet<_> = queued_events(&world).into_iter().collect();
     let all = [WebhookEvent::Submitted, WebhookEvent::Approved, WebhookEvent::Published];
     assert_eq!(events, BTreeSet::from(all));
     assert_eq!(health(&world).waiting, 3);
@@ -89,11 +88,7 @@ fn finished_deliveries_leave_queue() {
     record(&mut world, &deliveries[0], DELIVERED);
     record(&mut world, &deliveries[1], GONE);
     let now = health(&world);
-    assert_eq!(
-        (now.waiting, now.delivered, now.dead),
-        (1, 1, 1),
-        "a repeat counts once"
-    );
+    assert_eq!((now.waiting, now.delivered, now.dead), (1, 1, 1), "no double count");
     assert_eq!(queued_deliveries(&world).len(), 1);
 }
 
@@ -106,10 +101,8 @@ fn target_is_failing_from_first_failure_until_success() {
     let deliveries = queued_deliveries(&world);
     record(&mut world, &deliveries[0], DOWN);
     let first = health(&world);
-    assert_eq!(
-        (first.state(), first.failing_since),
-        (TargetState::Failing, first.last_attempt_at)
-    );
+    assert_eq!(first.state(), TargetState::Failing);
+    assert_eq!(first.failing_since, first.last_attempt_at);
     record(&mut world, &deliveries[0], DOWN);
     assert_eq!(health(&world), first, "a repeat counts once");
     record(&mut world, &deliveries[1], GONE);
@@ -140,10 +133,8 @@ fn full_queue_drops_deliveries_until_slot_frees() {
 
     record(&mut world, &deliveries[0], DELIVERED);
     world.put("bob", "3").expect("a write");
-    assert_eq!(
-        (health(&world).waiting, queued_deliveries(&world).len()),
-        (TargetHealth::MAX_WAITING, 1)
-    );
+    assert_eq!(health(&world).waiting, TargetHealth::MAX_WAITING);
+    assert_eq!(queued_deliveries(&world).len(), 1);
 }
 
 #[test]
@@ -155,16 +146,13 @@ fn rotation_is_audited_and_notified_once_per_version() {
     let event = world.state.audit().last().expect("an event");
     assert_eq!(event.actor.principal, Principal::nodes());
     assert!(!event.actor.principal.is_human());
-    let change = event.change.clone().expect("it says which version");
+    let change = event.change.clone().expect("a change");
     assert_eq!((change.previous_version, change.new_version), (Some(1), Some(1)));
     assert_eq!(
         change.new_digest,
         world.live_version("/payments", "rate").and_then(|live| live.digest)
     );
-    let notified: Vec<_> = queued_deliveries(&world)
-        .iter()
-        .map(|delivery| delivery.event)
-        .collect();
+    let notified = queued_events(&world);
     assert_eq!(notified, [WebhookEvent::Published, WebhookEvent::RotationDue]);
 
     assert_eq!(world.propose(note_rotation(1)).changes, [], "a repeat");
@@ -172,11 +160,7 @@ fn rotation_is_audited_and_notified_once_per_version() {
     assert_eq!(world.propose(note_rotation(1)).changes, [], "it is not live any more");
     assert_eq!(world.propose(note_rotation(3)).changes, [], "there is no such version");
     assert_eq!(world.apply(note_rotation(2)), Ok(Outcome::RotationNoted));
-    assert_eq!(
-        world.last_events(),
-        [AuditAction::RotationDue],
-        "the new version is due in its turn"
-    );
+    assert_eq!(world.last_events(), [AuditAction::RotationDue], "the new version");
     let live = world.live_version("/payments", "rate").expect("it is live");
     assert_eq!(live.number, 2, "a note makes no version");
 }

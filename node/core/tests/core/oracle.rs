@@ -98,16 +98,13 @@ impl Oracle {
             Command::DescribeEntry(command) => {
                 self.assert_role(&command.actor, Role::Admin, &command.namespace);
                 let location = key_path(&command.namespace, &command.key);
-                assert!(
-                    self.keys.only_tightens(&location, &command.meta),
-                    "one admin alone loosened"
-                );
+                assert!(self.keys.only_tightens(&location, &command.meta), "needs review");
                 self.keys.set_meta(location, command.meta.clone());
             }
             Command::RejectRequest(review) => self.on_close(review.request_id.as_str()),
             Command::WithdrawRequest(command) => self.on_close(command.request_id.as_str()),
             Command::RegisterStampKey(_) | Command::RetireStampKey(_) | Command::AddStampKey(_) => {}
-            Command::SetIdentity(_) => unreachable!("one admin alone says who is who"),
+            Command::SetIdentity(_) => unreachable!("an identity change needs a second admin"),
             Command::DeleteNamespace(_)
             | Command::GovernCluster(_)
             | Command::PutSchema(_)
@@ -122,10 +119,7 @@ impl Oracle {
             | Command::CompareReplicas(_)
             | Command::RaiseClusterVersion(_) => unreachable!("histories do not try {:?}", entry.proposal.command),
         }
-        assert!(
-            published.is_empty() || may_publish,
-            "only approvals, publishers and direct writes publish"
-        );
+        assert!(published.is_empty() || may_publish, "this command may not publish");
         for version in published {
             self.assert_not_final(version);
             self.keys.add_version(version);
@@ -140,7 +134,7 @@ impl Oracle {
             self.keys.is_final(&location)
         };
         let final_in = above.into_iter().find(is_final);
-        assert!(version.value.is_none() || final_in.is_none(), "{final_in:?} keeps it");
+        assert!(version.value.is_none() || final_in.is_none(), "final in {final_in:?}");
     }
 
     fn on_initialise(&mut self, command: &InitialiseCluster) {
@@ -156,11 +150,8 @@ impl Oracle {
 
     fn on_put_draft(&mut self, command: &PutDraft) {
         self.assert_role(&command.actor, Role::Editor, &command.namespace);
-        self.keys.put_draft(
-            key_path(&command.namespace, &command.key),
-            command.value.clone(),
-            command.actor.principal.clone(),
-        );
+        let (location, author) = (key_path(&command.namespace, &command.key), &command.actor.principal);
+        self.keys.put_draft(location, command.value.clone(), author.clone());
     }
 
     /// Checks a version that was published without review.
@@ -176,10 +167,8 @@ impl Oracle {
         };
         assert_eq!((&version.namespace, &version.key), (namespace, key));
         assert_eq!(version.value.as_ref(), expected);
-        assert!(
-            expected.is_some() || self.keys.is_live(&key_path(namespace, key)),
-            "it was gone"
-        );
+        let is_live = self.keys.is_live(&key_path(namespace, key));
+        assert!(expected.is_some() || is_live, "deleted a key that was not live");
         let workflow = self.rights.workflow(namespace.as_str());
         assert!(!workflow.require_approval, "approval was required in {namespace}");
         self.assert_role(by, Role::Publisher, namespace);
@@ -187,12 +176,8 @@ impl Oracle {
 
     /// Asserts that `who` has at least `min_role`.
     fn assert_role(&self, who: &Actor, min_role: Role, namespace: &NamespacePath) {
-        let rank = self.rights.strongest_role(namespace.as_str(), who);
-        assert!(
-            rank >= Some(min_role),
-            "{:?} is no {min_role} in {namespace}",
-            who.principal
-        );
+        let role = self.rights.strongest_role(namespace.as_str(), who);
+        assert!(role >= Some(min_role), "{who:?} is no {min_role} in {namespace}");
     }
 }
 
@@ -208,9 +193,7 @@ pub(crate) fn version_of(change: &Change) -> Option<&Version> {
 fn assert_signed<S: Statement>(signed: &Signed<S>) {
     let signature = Signature::from_slice(&signed.signature).expect("64 bytes");
     let public = signing_key(&signed.key_id).verifying_key();
-    assert!(
-        public.verify(&signed.statement.message(), &signature).is_ok(),
-        "a forged stamp was accepted"
-    );
+    let verified = public.verify(&signed.statement.message(), &signature);
+    assert!(verified.is_ok(), "a forged stamp was accepted");
     assert_ne!(signed.key_id, "nobodys");
 }

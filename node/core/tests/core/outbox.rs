@@ -6,10 +6,11 @@ use confman_core::access::Role;
 use confman_core::namespace::NamespaceSettings;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, RecordDelivery};
-use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, DeliveryResult, WebhookEvent, WebhookTarget};
-use confman_testing::builders::{UNREVIEWED, governance, path, put_namespace_command, settings, webhook_target};
+use confman_testing::builders::{UNREVIEWED, governance, put_namespace_command, settings, webhook_target};
 use confman_testing::world::World;
+
+use crate::notifications::{health, queued_deliveries};
 
 const REFUSED: DeliveryResult = DeliveryResult::Refused {
     status: 500,
@@ -34,10 +35,6 @@ fn world() -> World {
     world
 }
 
-fn queued_deliveries(world: &World) -> Vec<Delivery> {
-    world.state.deliveries().cloned().collect()
-}
-
 /// Returns whether the attempt changed anything.
 fn record(world: &mut World, delivery: &Delivery, attempt: u32, result: DeliveryResult) -> bool {
     let applied = world.propose(Command::RecordDelivery(RecordDelivery {
@@ -58,10 +55,7 @@ fn each_publish_queues_one_delivery() {
     world.put("bob", "1").expect("the same again");
     assert_eq!(queued_deliveries(&world).len(), 1);
     world.put("bob", "2").expect("a write");
-    let ids: BTreeSet<String> = queued_deliveries(&world)
-        .into_iter()
-        .map(|delivery| delivery.id)
-        .collect();
+    let ids: BTreeSet<_> = world.state.deliveries().map(|delivery| &delivery.id).collect();
     assert_eq!(ids.len(), 2);
 }
 
@@ -72,20 +66,13 @@ fn duplicate_attempt_counts_once() {
     let delivery = queued_deliveries(&world).remove(0);
     assert!(record(&mut world, &delivery, 0, REFUSED));
     assert!(!record(&mut world, &delivery, 0, REFUSED), "the same attempt");
-    assert!(
-        !record(&mut world, &delivery, 0, DELIVERED),
-        "the word of another sender"
-    );
-    assert!(
-        !record(&mut world, &delivery, 2, DELIVERED),
-        "an attempt that was not yet made"
-    );
+    assert!(!record(&mut world, &delivery, 0, DELIVERED), "another sender");
+    assert!(!record(&mut world, &delivery, 2, DELIVERED), "a future attempt");
     assert_eq!(queued_deliveries(&world)[0].attempts, 1);
     assert!(record(&mut world, &delivery, 1, DELIVERED));
-    assert_eq!(queued_deliveries(&world), [], "what is delivered waits no more");
+    assert_eq!(queued_deliveries(&world), [], "it was delivered");
     assert!(!record(&mut world, &delivery, 1, DELIVERED));
-    let health = world.state.target_health(&path("/payments"), "hook");
-    let health = health.expect("memory is always readable").expect("there were attempts");
+    let health = health(&world);
     assert_eq!((health.delivered, health.dead, health.failures_in_a_row), (1, 0, 0));
 }
 

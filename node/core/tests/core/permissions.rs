@@ -163,14 +163,9 @@ fn strongest_of_several_roles_applies() {
     let zoe = Actor::new(Principal::user("zoe"));
     assert!(!is_authorized(&lineage(&world), &zoe, Action::Review));
     assign(&mut world, "/a", Role::Publisher, "zoe");
-    assert!(
-        is_authorized(&lineage(&world), &zoe, Action::Review),
-        "a weaker role below takes nothing away"
-    );
-    assert!(
-        !is_authorized(&lineage(&world), &zoe, Action::Govern),
-        "two roles are no stronger one"
-    );
+    let may = |action| is_authorized(&lineage(&world), &zoe, action);
+    assert!(may(Action::Review), "a weaker role below takes nothing away");
+    assert!(!may(Action::Govern), "two roles do not add up to a stronger one");
 }
 
 #[test]
@@ -227,13 +222,7 @@ fn attempt(world: &mut World, name: &str, command: &str) -> String {
         "submit" => world.submit_spec(name, "r2", spec("b", "limit", "2")),
         "approve" => world.review(name, "r1", Decision::Approve),
         "reject" => world.review(name, "r1", Decision::Reject),
-        "write" => {
-            let mut command = put_entry_command(name, "/a/b", "other", "3");
-            if let Command::PutEntry(put) = &mut command {
-                put.actor.groups = user(name).actor().groups;
-            }
-            world.apply(command)
-        }
+        "write" => world.apply(put_entry_command(name, "/a/b", "other", "3")),
         "tighten" => {
             let mut tighter = stored(world, "/a/b").settings.governance;
             tighter.workflow = Some(confman_testing::builders::workflow(3));
@@ -246,10 +235,8 @@ fn attempt(world: &mut World, name: &str, command: &str) -> String {
         principal, namespace, ..
     }) = &result
     {
-        assert_eq!(
-            (&principal.name, namespace),
-            (&user(name).actor().principal.name, &path("/a/b"))
-        );
+        assert_eq!(principal.name, user(name).actor().principal.name);
+        assert_eq!(namespace, &path("/a/b"));
     }
     result_label(&result)
 }

@@ -36,12 +36,7 @@ fn recovery_changes_id_and_withdraws_open_requests() {
     let command = recovery(&world, "c2");
     let kept = world.next_position().index - 1;
     let outcome = world.apply(command).expect("a recovery");
-    assert_eq!(
-        outcome,
-        Outcome::ClusterRecovered {
-            cluster_id: cluster_id("c2")
-        }
-    );
+    assert!(matches!(outcome, Outcome::ClusterRecovered { cluster_id } if cluster_id.as_str() == "c2"));
     assert_eq!(
         world.last_events(),
         [AuditAction::ClusterRecovered, AuditAction::RequestWithdrawn]
@@ -53,10 +48,7 @@ fn recovery_changes_id_and_withdraws_open_requests() {
     let state = |id| world.request(id).map(|request| request.state);
     assert_eq!(state("published"), Some(RequestState::Published));
     assert_eq!(state("open"), Some(RequestState::Withdrawn));
-    assert!(
-        world.live_version("/payments", "rate").is_some(),
-        "what was published stays"
-    );
+    assert!(world.live_version("/payments", "rate").is_some(), "values are kept");
 }
 
 #[test]

@@ -25,11 +25,11 @@ fn would_be_counted(world: &World, request: &PublishRequest, name: &str) -> bool
     !applied.changes.is_empty() || matches!(applied.result, Err(Rejection::FinalKey { .. }))
 }
 
-fn eligible(world: &World, id: &str) -> Vec<String> {
+fn eligible(world: &World, id: &str) -> String {
     let request = world.request(id).expect("a request");
     let lineage = lineage(&world.state, &request.namespace);
     let subjects = eligible_subjects(&request, &lineage, &world.cluster().identity);
-    subjects.iter().map(ToString::to_string).collect()
+    subjects.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
 }
 
 proptest! {
@@ -41,8 +41,9 @@ proptest! {
         let open = world.state.requests().filter(|request| request.state == RequestState::PendingReview);
         for request in open.filter(|request| request.object.is_some()) {
             for name in PEOPLE {
-                let (told, counted) = (waits_for_name(&world, request, name), would_be_counted(&world, request, name));
-                prop_assert_eq!(told, counted, "{} and {}", name, request.id);
+                let predicted = waits_for_name(&world, request, name);
+                let counted = would_be_counted(&world, request, name);
+                prop_assert_eq!(predicted, counted, "{} and {}", name, request.id);
             }
         }
     }
@@ -53,29 +54,19 @@ fn eligible_subjects_exclude_machines_and_contributors() {
     let mut world = World::with_request(workflow(2));
     assert_eq!(
         eligible(&world, "r1"),
-        [
-            "user:ann",
-            "user:bob",
-            "user:carol",
-            "user:dan",
-            "user:root",
-            "user:ruth"
-        ]
+        "user:ann user:bob user:carol user:dan user:root user:ruth"
     );
     world.submit("bob", "r2", "2").expect("publishers are editors, too");
     assert_eq!(
         eligible(&world, "r2"),
-        ["user:ann", "user:carol", "user:dan", "user:root", "user:ruth"]
+        "user:ann user:carol user:dan user:root user:ruth"
     );
     let for_carol = confman_core::publish_request::RequestSpec {
         on_behalf_of: std::iter::once("carol".to_owned()).collect(),
         ..spec("payments", "rate", "3")
     };
     world.submit_spec("ada", "r3", for_carol).expect("ada is editor");
-    assert_eq!(
-        eligible(&world, "r3"),
-        ["user:ann", "user:bob", "user:dan", "user:root", "user:ruth"]
-    );
+    assert_eq!(eligible(&world, "r3"), "user:ann user:bob user:dan user:root user:ruth");
 }
 
 #[test]

@@ -113,9 +113,7 @@ fn safeguards_label_is_ungoverned_before_version_3() {
     let mut world = World::new();
     for safeguards in [Some(&stages(&json!({}))), Some(&json!(1)), None] {
         let declared = world.apply_declaration(&declaration(&world, "root", safeguards));
-        assert!(
-            matches!(declared, Ok(Outcome::NamespaceDeclared { .. })),
-            "{declared:?}"
-        );
+        let is_declared = matches!(declared, Ok(Outcome::NamespaceDeclared { .. }));
+        assert!(is_declared, "{declared:?}");
     }
 }

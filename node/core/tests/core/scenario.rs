@@ -23,6 +23,7 @@ use confman_core::digest::Digest;
 use confman_core::idempotency::Idempotency;
 use confman_core::outcome::Outcome;
 use confman_core::state::StateView as _;
+use confman_core::webhook::Delivery;
 use confman_testing::builders::{action_name, key, path, reason, seconds, user};
 use confman_testing::world::World;
 use step::Step;
@@ -50,9 +51,9 @@ pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
         }
         checked += 1;
     }
-    assert!(checked > 0, "{name} says something");
+    assert!(checked > 0, "{name} is empty");
     audit::verify(runner.world.state.audit(), &runner.world.audit_head())
-        .map_err(|error| format!("{name}: the trail does not hold: {error:?}"))?;
+        .map_err(|error| format!("{name}: the audit log is invalid: {error:?}"))?;
     Ok(runner.world)
 }
 
@@ -132,23 +133,17 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
         }
         ["draft", namespace, name] => {
             let draft = world.state.draft(&path(namespace), &key(name));
-            draft.expect("memory is always readable").map_or_else(
-                || "nothing".to_owned(),
-                |draft| {
-                    let people: Vec<String> = draft.contributors.iter().map(ToString::to_string).collect();
-                    format!("{} by {}", draft.value.to_json_text(), people.join(" "))
-                },
-            )
+            let Some(draft) = draft.expect("memory is always readable") else {
+                return "nothing".to_owned();
+            };
+            let people: Vec<String> = draft.contributors.iter().map(ToString::to_string).collect();
+            format!("{} by {}", draft.value.to_json_text(), people.join(" "))
         }
         ["counted", name] => {
             let request = world.request(&id(name)).expect("the request exists");
             let approvers: Vec<String> = request.approvers().map(|approver| approver.name.clone()).collect();
-            format!(
-                "{} of {}: {}",
-                approvers.len(),
-                request.required_approvals,
-                approvers.join(" ")
-            )
+            let (count, required) = (approvers.len(), request.required_approvals);
+            format!("{count} of {required}: {}", approvers.join(" "))
         }
         ["noted", name] => {
             let request = world.request(&id(name)).expect("the request exists");
@@ -156,20 +151,10 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
             note.unwrap_or_default()
         }
         ["deliveries"] => {
-            let due = world.state.deliveries();
-            let due: Vec<String> = due
-                .map(|delivery| {
-                    format!(
-                        "{}:{}@{}",
-                        delivery.event.payload_type(),
-                        delivery.target,
-                        delivery.namespace
-                    )
-                })
-                .collect();
-            due.join(" ")
+            let label = |it: &Delivery| format!("{}:{}@{}", it.event.payload_type(), it.target, it.namespace);
+            world.state.deliveries().map(label).collect::<Vec<_>>().join(" ")
         }
-        other => unreachable!("no line begins so: {other:?}"),
+        other => unreachable!("unknown query: {other:?}"),
     }
 }
 
@@ -215,11 +200,5 @@ fn format_result(applied: &Transition, events: &[audit::AuditAction]) -> String 
 #[test]
 fn scenario_user_syntax_parses_groups() {
     assert_eq!(user("ada+staff").groups, ["staff"]);
-    assert!(
-        World::new()
-            .state
-            .cluster()
-            .expect("memory is always readable")
-            .is_some()
-    );
+    assert!(matches!(World::new().state.cluster(), Ok(Some(_))));
 }

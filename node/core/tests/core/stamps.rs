@@ -51,36 +51,26 @@ fn submit_with(change: impl FnOnce(&mut RequesterStatement)) -> String {
 }
 
 /// The result of each review of r1 whose statement is changed before signing.
-fn review_with(change: impl Fn(&mut ReviewStatement)) -> Vec<String> {
+fn review_with(change: impl Fn(&mut ReviewStatement)) -> [String; 3] {
     let outcome = |(name, decision)| {
         let mut world = world();
         let mut statement = world.review_statement(name, "r1", decision);
         change(&mut statement);
         result_label(&world.apply(stamped_review_command("r1", sign(statement, KEY))))
     };
-    REVIEWS.into_iter().map(outcome).collect()
-}
-
-fn all(expected: &str) -> Vec<String> {
-    vec![expected.to_owned(); 3]
+    REVIEWS.map(outcome)
 }
 
 #[test]
 fn unmodified_stamp_is_accepted() {
     assert_eq!(submit_with(|_| {}), "ok");
-    assert_eq!(review_with(|_| {}), all("ok"));
+    assert_eq!(review_with(|_| {}), ["ok"; 3]);
 }
 
 #[test]
 fn requester_stamp_is_bound_to_cluster_and_spec() {
-    assert_eq!(
-        submit_with(|statement| statement.cluster_id = cluster_id("c2")),
-        "InvalidStamp"
-    );
-    assert_eq!(
-        submit_with(|statement| statement.spec_digest = Digest::of(b"other")),
-        "InvalidStamp"
-    );
+    assert_eq!(submit_with(|it| it.cluster_id = cluster_id("c2")), "InvalidStamp");
+    assert_eq!(submit_with(|it| it.spec_digest = Digest::of(b"other")), "InvalidStamp");
 }
 
 #[test]
@@ -98,32 +88,19 @@ fn requester_stamp_is_bound_to_every_spec_field() {
         let mut desired = spec("payments", "limit", "5");
         let statement = world.requester_statement("ada", "r2", &desired);
         change(&mut desired);
-        assert_eq!(
-            submit(&mut world, desired, sign(statement, KEY)),
-            "InvalidStamp",
-            "change {at}"
-        );
+        let submitted = submit(&mut world, desired, sign(statement, KEY));
+        assert_eq!(submitted, "InvalidStamp", "change {at}");
     }
 }
 
 #[test]
 fn review_stamp_is_bound_to_cluster_object_requester_and_digest() {
-    assert_eq!(
-        review_with(|statement| statement.cluster_id = cluster_id("c2")),
-        all("InvalidStamp")
-    );
-    assert_eq!(
-        review_with(|statement| statement.object_uid = "r2".to_owned()),
-        all("InvalidStamp")
-    );
-    assert_eq!(
-        review_with(|statement| statement.requester = "eve".to_owned()),
-        all("InvalidStamp")
-    );
-    assert_eq!(
-        review_with(|statement| statement.digest = Digest::of(b"other")),
-        all("DigestMismatch")
-    );
+    let invalid = ["InvalidStamp"; 3];
+    assert_eq!(review_with(|it| it.cluster_id = cluster_id("c2")), invalid);
+    assert_eq!(review_with(|it| it.object_uid = "r2".to_owned()), invalid);
+    assert_eq!(review_with(|it| it.requester = "eve".to_owned()), invalid);
+    let other = Digest::of(b"other");
+    assert_eq!(review_with(|it| it.digest = other), ["DigestMismatch"; 3]);
 }
 
 #[test]
@@ -143,11 +120,8 @@ fn review_stamp_is_bound_to_its_decision() {
                 withdraw.cause = confman_core::proposal::WithdrawCause::ByRequester(Box::new(stamp));
             }
             let expected = if carried == decision { "ok" } else { "WrongDecision" };
-            assert_eq!(
-                result_label(&world.apply(command)),
-                expected,
-                "{decision} carried as {carried}"
-            );
+            let result = result_label(&world.apply(command));
+            assert_eq!(result, expected, "{decision} carried as {carried}");
         }
     }
 }
@@ -170,11 +144,8 @@ fn governance_stamp_is_bound_to_cluster_object_path_and_fields() {
         let mut statement = world.governance_statement("root", "/orders", "orders", &governance(&[]));
         change(&mut statement);
         let command = declare_namespace("orders", sign(statement, KEY), settings(governance(&[])));
-        assert_eq!(
-            result_label(&world.apply_declaration(&command)),
-            "InvalidStamp",
-            "{what}"
-        );
+        let result = result_label(&world.apply_declaration(&command));
+        assert_eq!(result, "InvalidStamp", "{what}");
     }
 }
 
@@ -290,10 +261,8 @@ fn expired_key_allows_description_edit_but_not_new_stamp() {
         time: world.now,
         ..statement
     };
-    assert_eq!(
-        result_label(&world.apply(declare(sign(again, KEY), "Orders"))),
-        "StampKeyExpired"
-    );
+    let result = result_label(&world.apply(declare(sign(again, KEY), "Orders")));
+    assert_eq!(result, "StampKeyExpired");
 }
 
 #[test]
@@ -307,9 +276,16 @@ fn key_expiry_uses_log_time_despite_clock_skew() {
     assert_eq!(result_labels(&world, "k2", "k2"), ["StampKeyExpired"; 6]);
 }
 
+/// The result of bob's approval of r1, changed after signing.
+fn approve_tampered(alter: impl FnOnce(&mut Signed<ReviewStatement>)) -> String {
+    let mut world = world();
+    let mut review = sign(world.review_statement("bob", "r1", Decision::Approve), KEY);
+    alter(&mut review);
+    result_label(&world.apply(stamped_review_command("r1", review)))
+}
+
 #[test]
 fn tampered_signature_is_rejected() {
-    let statement = |world: &World| world.review_statement("bob", "r1", Decision::Approve);
     let alterations: [fn(&mut Vec<u8>); 4] = [
         |signature| signature[0] ^= 1,
         |signature| signature[63] ^= 0x80,
@@ -317,13 +293,7 @@ fn tampered_signature_is_rejected() {
         Vec::clear,
     ];
     for alter in alterations {
-        let mut world = world();
-        let mut review = sign(statement(&world), KEY);
-        alter(&mut review.signature);
-        assert_eq!(
-            result_label(&world.apply(stamped_review_command("r1", review))),
-            "InvalidStamp"
-        );
+        assert_eq!(approve_tampered(|it| alter(&mut it.signature)), "InvalidStamp");
     }
 }
 
@@ -337,13 +307,7 @@ fn tampered_statement_is_rejected() {
         |statement| statement.time = seconds(1),
     ];
     for alter in alterations {
-        let mut world = world();
-        let mut review = sign(world.review_statement("bob", "r1", Decision::Approve), KEY);
-        alter(&mut review.statement);
-        assert_eq!(
-            result_label(&world.apply(stamped_review_command("r1", review))),
-            "InvalidStamp"
-        );
+        assert_eq!(approve_tampered(|it| alter(&mut it.statement)), "InvalidStamp");
     }
 }
 
@@ -368,24 +332,17 @@ fn reused_nonce_is_rejected() {
     let desired = spec("payments", "limit", "5");
     let mut statement = world.requester_statement("ada", "r2", &desired);
     statement.nonce = nonce("r1");
-    assert_eq!(
-        submit(&mut world, desired.clone(), sign(statement, KEY)),
-        "StampReplayed"
-    );
-    let same = sign(
-        world.requester_statement("ada", "r1", &spec("payments", "rate", "1000")),
-        KEY,
-    );
-    let replayed = submit(&mut world, spec("payments", "rate", "1000"), same);
+    let submitted = submit(&mut world, desired.clone(), sign(statement, KEY));
+    assert_eq!(submitted, "StampReplayed");
+    let first = spec("payments", "rate", "1000");
+    let same = sign(world.requester_statement("ada", "r1", &first), KEY);
+    let replayed = submit(&mut world, first, same);
     assert_eq!(replayed, "StampReplayed", "the very stamp of r1 under another uid");
     world.withdraw("ada", "r1").expect("a withdrawal");
     let mut statement = world.requester_statement("ada", "r2", &desired);
     statement.nonce = nonce("r1");
-    assert_eq!(
-        submit(&mut world, desired, sign(statement, KEY)),
-        "StampReplayed",
-        "after its request has ended"
-    );
+    let submitted = submit(&mut world, desired, sign(statement, KEY));
+    assert_eq!(submitted, "StampReplayed", "after its request has ended");
 }
 
 #[test]
@@ -397,10 +354,7 @@ fn nonce_must_be_32_hex_digits() {
         ("0123456789abcdef0123456789abcdeg", "InvalidStamp"),
         ("", "InvalidStamp"),
     ] {
-        assert_eq!(
-            submit_with(|statement| given.clone_into(&mut statement.nonce)),
-            expected,
-            "{given:?}"
-        );
+        let submitted = submit_with(|statement| given.clone_into(&mut statement.nonce));
+        assert_eq!(submitted, expected, "{given:?}");
     }
 }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use confman_core::publish_request::{Decision, RequestState};
 use confman_core::state::Change;
-use confman_testing::builders::{action_name, reason, sign, spec, stamped_review_command, workflow};
+use confman_testing::builders::{KEY, action_name, reason, sign, spec, stamped_review_command, workflow};
 use confman_testing::world::World;
 
 /// The expected result of each action. Ada is the requester and carol has approved; bob may review and eve may not.
@@ -190,15 +190,9 @@ fn last_approval_publishes_as_last_approver() {
     world.approve("bob", "r1").expect("a publication");
     assert_eq!(outcome(&world), "Published [request.approved config.published]");
     let version = world.live_version("/payments", "rate").expect("it is live");
-    let names: Vec<&str> = version
-        .approvers
-        .iter()
-        .map(|approver| approver.name.as_str())
-        .collect();
-    assert_eq!(
-        (version.number, version.published_by.name.as_str(), names),
-        (1, "bob", vec!["carol", "bob"])
-    );
+    let names: Vec<&str> = version.approvers.iter().map(|it| it.name.as_str()).collect();
+    assert_eq!(names, ["carol", "bob"]);
+    assert_eq!((version.number, version.published_by.name.as_str()), (1, "bob"));
     assert_eq!(version.request_id.expect("a request").as_str(), "r1");
 }
 
@@ -219,11 +213,8 @@ fn superseded_request_drops_approval_and_names_both_versions() {
     world.approve("carol", "r1").expect("supersedes");
     let request = world.request("r1").expect("it exists");
     assert_eq!(request.approvers().count(), 0);
-    let note = request
-        .steps
-        .last()
-        .and_then(|step| step.comment.clone())
-        .expect("a note");
+    let last = request.steps.last().expect("a step");
+    let note = last.comment.as_deref().expect("a note");
     assert!(note.contains("version 0") && note.contains("version 1"), "{note}");
 }
 
@@ -242,13 +233,10 @@ fn request_digest_covers_key_value_and_base() {
         digests.push(world.request(&id).expect("it exists").digest);
     }
     world.approve("bob", "r2").expect("a publication");
-    world
-        .submit_spec("ada", "r3", spec("payments", "limit", "2"))
-        .expect("a submission");
+    let limit = |text| spec("payments", "limit", text);
+    world.submit_spec("ada", "r3", limit("2")).expect("a submission");
     world.approve("bob", "r3").expect("a publication");
-    world
-        .submit_spec("ada", "r4", spec("payments", "limit", "1").clone())
-        .expect("a submission");
+    world.submit_spec("ada", "r4", limit("1")).expect("a submission");
     digests.push(world.request("r4").expect("it exists").digest);
     let mut distinct = digests.clone();
     distinct.sort();
@@ -256,11 +244,7 @@ fn request_digest_covers_key_value_and_base() {
     assert_eq!(distinct.len(), digests.len(), "also by the version it was made against");
     let mut statement = world.review_statement("bob", "r4", Decision::Approve);
     statement.digest = digests[2];
-    world
-        .apply(stamped_review_command(
-            "r4",
-            sign(statement, confman_testing::builders::KEY),
-        ))
-        .expect_err("r2's content");
+    let approval = stamped_review_command("r4", sign(statement, KEY));
+    world.apply(approval).expect_err("r2's content");
     assert_eq!(outcome(&world), "refused DigestMismatch");
 }

@@ -83,10 +83,10 @@ fn numbers_that_would_round_are_rejected() {
         "1e99999999999999999999",
         "[1,{\"a\":9007199254740993}]",
     ] {
+        let parsed = json(given);
         assert!(
-            matches!(json(given), Err(ValueError::InexactNumber(_))),
-            "{given}: {:?}",
-            json(given)
+            matches!(parsed, Err(ValueError::InexactNumber(_))),
+            "{given}: {parsed:?}"
         );
     }
 }
@@ -128,11 +128,8 @@ fn invalid_i_json_is_rejected() {
         "[",
         "\u{feff}1",
     ] {
-        assert!(
-            matches!(json(given), Err(ValueError::Malformed(_))),
-            "{given:?}: {:?}",
-            json(given)
-        );
+        let parsed = json(given);
+        assert!(matches!(parsed, Err(ValueError::Malformed(_))), "{given:?}: {parsed:?}");
     }
 }
 
@@ -187,10 +184,8 @@ fn base64_is_standard_and_padded() {
     );
     assert_eq!(ConfigValue::from_base64("").expect("base64").canonical_bytes(), [0; 0]);
     for bad in ["A", "AP8", "AP8Q=", "_-8=", "AP 8Q", "AP8Q\n", "AB=="] {
-        assert!(
-            matches!(ConfigValue::from_base64(bad), Err(ValueError::BadBase64(_))),
-            "{bad:?}"
-        );
+        let decoded = ConfigValue::from_base64(bad);
+        assert!(matches!(decoded, Err(ValueError::BadBase64(_))), "{bad:?}");
     }
 }
 

@@ -13,12 +13,8 @@ use proptest::prelude::*;
 fn delivery() -> Delivery {
     let (namespace, targets) = (path("/teams"), [target("hook")]);
     let lineage = [(&namespace, targets.as_slice())];
-    let mut made = deliveries_for(
-        lineage,
-        WebhookEvent::Published,
-        "evt_7_0",
-        Timestamp::from_millis(1000),
-    );
+    let now = Timestamp::from_millis(1000);
+    let mut made = deliveries_for(lineage, WebhookEvent::Published, "evt_7_0", now);
     made.pop().expect("the target wants every event")
 }
 
@@ -238,12 +234,8 @@ fn event_reaches_own_and_recursive_ancestor_targets() {
     };
     let (own_targets, parent_targets) = ([target("hook"), rejected_only], [recursive, target("own-only")]);
     let lineage = [(&own, own_targets.as_slice()), (&parent, parent_targets.as_slice())];
-    let made = deliveries_for(
-        lineage,
-        WebhookEvent::Submitted,
-        "evt_7_1",
-        Timestamp::from_millis(1000),
-    );
+    let now = Timestamp::from_millis(1000);
+    let made = deliveries_for(lineage, WebhookEvent::Submitted, "evt_7_1", now);
     let ids: Vec<_> = made.iter().map(|delivery| delivery.id.as_str()).collect();
     assert_eq!(ids, ["msg_evt_7_1_2_hook", "msg_evt_7_1_1_hook"]);
     assert!(
@@ -289,21 +281,12 @@ fn retry_after_extends_delay_up_to_one_day() {
             status,
             retry_after_s: Some(seconds),
         };
-        delivery()
-            .after_attempt(result, Timestamp::from_millis(0), 0)
-            .next_attempt_at
-            .as_millis()
-            / 1000
+        let after = delivery().after_attempt(result, Timestamp::from_millis(0), 0);
+        after.next_attempt_at.as_millis() / 1000
     };
-    assert_eq!(
-        (
-            delay_for(429, 60),
-            delay_for(503, 60),
-            delay_for(429, 1),
-            delay_for(500, 60)
-        ),
-        (60, 60, 5, 5)
-    );
+    for (status, seconds, expected) in [(429, 60, 60), (503, 60, 60), (429, 1, 5), (500, 60, 5)] {
+        assert_eq!(delay_for(status, seconds), expected, "{status} with {seconds}");
+    }
     assert_eq!(delay_for(429, u32::MAX), 24 * 3600);
 }
 

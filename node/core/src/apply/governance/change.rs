@@ -343,12 +343,8 @@ pub(crate) fn open_request_with_verdict<V: StateView>(
     }
     let groups = granting_groups(&caller.actor, Action::Govern, lineage);
     let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &current.path);
-    journal.record(
-        event
-            .caller(caller, groups)
-            .for_request(&request)
-            .comment(reason.as_deref()),
-    );
+    let event = event.caller(caller, groups).for_request(&request);
+    journal.record(event.comment(reason.as_deref()));
     journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?;
     journal.put_all(link);
     let outcome = Outcome::GovernancePending {

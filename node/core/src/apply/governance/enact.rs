@@ -99,12 +99,10 @@ pub(crate) fn write_entry_meta<V: StateView>(
     entry: ConfigEntry,
     meta: &EntryMeta,
 ) -> AuditChange {
-    let change = AuditChange {
-        previous_version: None,
-        new_version: None,
-        previous_digest: Some(Digest::of_canonical(&entry.meta)),
-        new_digest: Some(Digest::of_canonical(meta)),
-    };
+    let change = AuditChange::from_digests(
+        Some(Digest::of_canonical(&entry.meta)),
+        Some(Digest::of_canonical(meta)),
+    );
     for number in entry.meta.pins.difference(&meta.pins) {
         if *number < entry.oldest_version {
             journal.put(Change::DeleteVersion {
@@ -134,12 +132,10 @@ pub(crate) fn apply_identity<V: StateView>(
     identity: &Identity,
 ) -> ApplyResult<GovernanceAudit, V> {
     let mut cluster = context.cluster()?.clone();
-    let change = AuditChange {
-        previous_version: None,
-        new_version: None,
-        previous_digest: Some(Digest::of_canonical(&cluster.identity)),
-        new_digest: Some(Digest::of_canonical(identity)),
-    };
+    let change = AuditChange::from_digests(
+        Some(Digest::of_canonical(&cluster.identity)),
+        Some(Digest::of_canonical(identity)),
+    );
     cluster.identity = identity.clone();
     cluster.identity_set_at = Some(context.time);
     journal.put(Change::PutCluster(cluster));
@@ -180,12 +176,7 @@ pub(crate) fn apply_cluster_governance<V: StateView>(
     }
     Ok(GovernanceAudit {
         action: AuditAction::ClusterGoverned,
-        change: AuditChange {
-            previous_version: None,
-            new_version: None,
-            previous_digest: Some(before.digest()),
-            new_digest: Some(governance.digest()),
-        },
+        change: AuditChange::from_digests(Some(before.digest()), Some(governance.digest())),
     })
 }
 
@@ -199,12 +190,7 @@ pub(crate) fn apply_stamp_key<V: StateView>(
     journal.put(Change::PutStampKey(key.clone()));
     Ok(GovernanceAudit {
         action: AuditAction::StampKeyRegistered,
-        change: AuditChange {
-            previous_version: None,
-            new_version: None,
-            previous_digest: None,
-            new_digest: Some(Digest::of_canonical(key)),
-        },
+        change: AuditChange::from_digests(None, Some(Digest::of_canonical(key))),
     })
 }
 

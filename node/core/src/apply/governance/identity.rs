@@ -48,7 +48,8 @@ pub(crate) fn is_sole_admin_adoption(before: &ClusterGovernance, desired: &Ident
         ..current.clone()
     };
     let admins = &before.root_admins;
-    // The EKS preset gives AWS sessions the roles of the users they name. An admin who is such a session has no other choice.
+    // The EKS preset gives AWS sessions the roles of the users they name. An admin who is such a session has no
+    // other choice.
     let is_session = |admin| desired.canonical(admin) != current.canonical(admin);
     let may_adopt = desired.preset != Some(Preset::Eks) || admins.iter().any(is_session);
     let only_tightens = current.preset.is_none() && may_adopt && *desired == only_preset;

@@ -80,11 +80,9 @@ fn could_be_profile<V: StateView>(
     };
     let viewers = parent.settings.governance.roles.get(&Role::Viewer);
     let has_viewers = viewers.into_iter().flatten().any(|it| *it != Principal::operator());
-    Ok(has_viewers
-        && is_protected(ancestors, context.cluster()?)
-        && !context
-            .view
-            .list_keys(&parent.path, 1)
-            .map_err(ApplyError::Storage)?
-            .is_empty())
+    if !has_viewers || !is_protected(ancestors, context.cluster()?) {
+        return Ok(false);
+    }
+    let keys = context.view.list_keys(&parent.path, 1).map_err(ApplyError::Storage)?;
+    Ok(!keys.is_empty())
 }

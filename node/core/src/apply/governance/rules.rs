@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::access::{Action, Role};
+use crate::access::Role;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_length, invalid_field};
 use crate::audit::AuditChange;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
@@ -13,7 +13,7 @@ use crate::loosening::Loosening;
 use crate::namespace::{
     Channels, ConfigNamespace, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RoleAssignments,
     RollbackMode, SchemaBinding, SchemaReference, WarningMode, Workflow, effective_channels, effective_retention,
-    effective_workflow, governance_digest, is_authorized, iter_lineage,
+    effective_workflow, governance_digest, iter_lineage,
 };
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
@@ -25,19 +25,11 @@ use crate::webhook::WebhookTarget;
 
 /// The audit record of a settings change: the governance digests before and after.
 pub(crate) fn settings_audit_change(before: Option<&NamespaceSettings>, after: &NamespaceSettings) -> AuditChange {
-    AuditChange {
-        previous_version: None,
-        new_version: None,
-        previous_digest: before.map(governance_digest),
-        new_digest: Some(governance_digest(after)),
-    }
+    AuditChange::from_digests(before.map(governance_digest), Some(governance_digest(after)))
 }
 
 pub(crate) fn deletion_audit_change(settings: &NamespaceSettings) -> AuditChange {
-    AuditChange {
-        new_digest: None,
-        ..settings_audit_change(Some(settings), settings)
-    }
+    AuditChange::from_digests(Some(governance_digest(settings)), None)
 }
 
 pub(crate) fn check_settings<V: StateView>(
@@ -151,11 +143,7 @@ pub(crate) fn check_new_schema<V: StateView>(
     governance: &Governance,
 ) -> ApplyResult<(), V> {
     if let Some(reference) = governance.newly_bound(before)
-        && !is_authorized(
-            iter_lineage(&context.lineage(&reference.path)?),
-            actor,
-            Action::ReadPublished,
-        )
+        && !context.may_read(actor, &reference.path)?
     {
         Err(schema_not_found(reference))?;
     }
@@ -190,18 +178,11 @@ pub(crate) fn check_references<V: StateView>(
         return Ok(());
     }
     let read = |reference: &SchemaReference| -> ApplyResult<Option<String>, V> {
-        if !is_authorized(
-            iter_lineage(&context.lineage(&reference.path)?),
-            actor,
-            Action::ReadPublished,
-        ) {
+        if !context.may_read(actor, &reference.path)? {
             return Ok(None);
         }
-        Ok(context
-            .view
-            .schema(reference)
-            .map_err(ApplyError::Storage)?
-            .map(|stored| stored.text))
+        let stored = context.view.schema(reference).map_err(ApplyError::Storage)?;
+        Ok(stored.map(|stored| stored.text))
     };
     load_referenced(text, read)??;
     Ok(())

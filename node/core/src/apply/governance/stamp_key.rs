@@ -13,12 +13,8 @@ use crate::state::{Change, StateView};
 
 /// Rejects a key that has an invalid ID, is not a valid Ed25519 key, has expired, or expires too far in the future.
 pub(crate) fn validate(key: &StampKey, now: Timestamp) -> Result<(), Rejection> {
-    let has_valid_id = (1..=64).contains(&key.key_id.len())
-        && key
-            .key_id
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'));
-    if !has_valid_id {
+    let is_id_byte = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
+    if !(1..=64).contains(&key.key_id.len()) || !key.key_id.bytes().all(is_id_byte) {
         return Err(invalid_field("keyId", "it must match [A-Za-z0-9._-]{1,64}"));
     }
     let is_valid_key = <[u8; 32]>::try_from(key.public_key.as_slice())

@@ -148,20 +148,12 @@ pub(crate) fn supersede<V: StateView>(context: &Context<'_, V>, review: Review<'
         mut request, reviewer, ..
     } = review;
     request.state = RequestState::Superseded;
-    request.steps.push(new_step(
-        context,
-        StepKind::Superseded,
-        reviewer.principal(),
-        Some(note),
-    ));
+    let step = new_step(context, StepKind::Superseded, reviewer.principal(), Some(note));
+    request.steps.push(step);
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, reviewer.principal(), &request.namespace);
-    journal.record(
-        event
-            .caller(&reviewer, groups)
-            .for_request(&request)
-            .comment(Some(note)),
-    );
+    let event = event.caller(&reviewer, groups).for_request(&request);
+    journal.record(event.comment(Some(note)));
     journal.put(Change::PutRequest(Box::new(request.clone())));
     journal.finish(Outcome::Request(Box::new(request)))
 }

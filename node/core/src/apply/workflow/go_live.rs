@@ -101,11 +101,8 @@ fn publish_keys<V: StateView>(
     } = publication;
     let namespace = &request.namespace;
     check_key_count(lineage, request.effective_changes().count())?;
-    check_verdict(
-        context,
-        &ValidationTarget::for_request(context, request, lineage, effect)?,
-        verdict,
-    )?;
+    let target = ValidationTarget::for_request(context, request, lineage, effect)?;
+    check_verdict(context, &target, verdict)?;
     let (mut versions, mut changes) = (Vec::new(), Vec::new());
     for change in request.changes() {
         let (key, rules) = (change.key, rules_for_key(verdict, change.key));
@@ -138,11 +135,8 @@ fn publish_keys<V: StateView>(
     }
     if let Some(effect) = effect {
         // Record the inherited values that applications read until now. An undo may reveal only those.
-        request
-            .inheritance
-            .get_or_insert_default()
-            .inherited
-            .clone_from(effect.inherited());
+        let inheritance = request.inheritance.get_or_insert_default();
+        inheritance.inherited.clone_from(effect.inherited());
     }
     request.state = RequestState::Published;
     request.steps.push(publisher.published_step(context));

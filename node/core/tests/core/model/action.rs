@@ -14,32 +14,18 @@ use super::{LOGINS, id};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Action {
-    Draft {
-        login: usize,
-        value: u8,
-    },
-    Submit {
-        login: usize,
-        value: u8,
-        by_draft: bool,
-    },
-    Approve {
-        login: usize,
-        request: usize,
-        digest_of: usize,
-    },
-    Reject {
-        login: usize,
-        request: usize,
-    },
-    Withdraw {
-        login: usize,
-        request: usize,
-    },
-    Publish {
-        login: usize,
-        request: usize,
-    },
+    /// Writes `value` to the key's draft.
+    Draft { login: usize, value: u8 },
+    /// Requests `value`, inline or by the digest of its draft.
+    Submit { login: usize, value: u8, by_draft: bool },
+    /// Approves `request` with the digest of the request `seen`.
+    Approve { login: usize, request: usize, seen: usize },
+    /// Rejects `request` with its own digest.
+    Reject { login: usize, request: usize },
+    /// Withdraws `request`, which only its requester may do.
+    Withdraw { login: usize, request: usize },
+    /// Publishes `request` manually.
+    Publish { login: usize, request: usize },
 }
 
 impl Action {
@@ -51,12 +37,7 @@ impl Action {
     }
 
     pub(super) fn command(self, oracle: &Oracle) -> Command {
-        let digest_of = |request: usize| {
-            oracle
-                .requests
-                .get(request)
-                .map_or(Digest::ZERO, |tracked| tracked.digest)
-        };
+        let digest_of = |request: usize| oracle.requests.get(request).map_or(Digest::ZERO, |it| it.digest);
         let review = |login, digest| AuthenticatedReview {
             actor: actor(login),
             digest,
@@ -95,11 +76,9 @@ impl Action {
                 resubmits: None,
                 verdict: None,
             }),
-            Action::Approve {
-                login,
-                request,
-                digest_of: seen,
-            } => Command::ApproveRequest(reviewing(login, request, digest_of(seen))),
+            Action::Approve { login, request, seen } => {
+                Command::ApproveRequest(reviewing(login, request, digest_of(seen)))
+            }
             Action::Reject { login, request } => Command::RejectRequest(reviewing(login, request, digest_of(request))),
             Action::Publish { login, request } => {
                 Command::PublishApproved(reviewing(login, request, digest_of(request)))

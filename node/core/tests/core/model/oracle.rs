@@ -41,10 +41,7 @@ impl Oracle {
     pub(super) fn record(&mut self, action: Action) {
         match action {
             Action::Draft { login, value } => {
-                let mut contributors = self
-                    .draft
-                    .take()
-                    .map_or_else(BTreeSet::new, |(_, contributors)| contributors);
+                let (_, mut contributors) = self.draft.take().unwrap_or_default();
                 contributors.insert(person(login));
                 self.draft = Some((value, contributors));
             }
@@ -80,13 +77,8 @@ impl Oracle {
                     is_closed: false,
                 });
             }
-            Action::Approve {
-                login,
-                request,
-                digest_of,
-            } => {
-                let seen = self.requests[digest_of].digest;
-                if seen == self.requests[request].digest && person(login) != ROBOT {
+            Action::Approve { login, request, seen } => {
+                if self.requests[seen].digest == self.requests[request].digest && person(login) != ROBOT {
                     self.requests[request].approvers.insert(person(login));
                 }
             }
@@ -102,11 +94,11 @@ impl Oracle {
         let tracked = &self.requests[request];
         let approvals = tracked.approvers.difference(&tracked.contributors).count();
         self.violation = if tracked.is_closed {
-            Some("it was rejected or taken back")
+            Some("it was rejected or withdrawn")
         } else if tracked.base != self.live {
             Some("it was made against another version")
         } else if approvals < 1 + usize::from(tracked.by_robot) {
-            Some("not enough others have seen it")
+            Some("it has too few approvals")
         } else {
             None
         };

@@ -171,14 +171,11 @@ fn put_payments(freeze: Option<Freeze>) -> Command {
         (Role::Editor, &["ada", "eve"]),
         (Role::Publisher, &["bob", "carol"]),
     ];
-    put_namespace_command(
-        "root",
-        "/payments",
-        settings(Governance {
-            freeze,
-            ..governance(roles)
-        }),
-    )
+    let governance = Governance {
+        freeze,
+        ..governance(roles)
+    };
+    put_namespace_command("root", "/payments", settings(governance))
 }
 
 impl SystemUnderTest {
@@ -277,11 +274,8 @@ fn no_command_order_publishes_or_undoes_at_wrong_time() {
                     assert_eq!(is_accepted, oracle != before, "{action:?} after {path:?}");
                 }
                 if seen.insert(oracle.clone()) {
-                    frontier.push((
-                        oracle,
-                        real.after(action, applied),
-                        [path.as_slice(), &[action]].concat(),
-                    ));
+                    let path = [path.as_slice(), &[action]].concat();
+                    frontier.push((oracle, real.after(action, applied), path));
                 }
             }
         }

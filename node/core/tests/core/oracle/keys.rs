@@ -57,8 +57,8 @@ impl Keys {
 
     pub(super) fn set_meta(&mut self, location: KeyPath, meta: EntryMeta) {
         let last = self.last_version(&location);
-        assert!(last > 0, "what is described is there, or was");
-        assert!(meta.pins.iter().all(|pin| (1..=last).contains(pin)), "a pin of nothing");
+        assert!(last > 0, "metadata for a key without versions");
+        assert!(meta.pins.iter().all(|pin| (1..=last).contains(pin)), "unknown version");
         self.meta.insert(location, meta);
     }
 

@@ -37,16 +37,12 @@ impl Pending {
             governance: settings.governance.clone(),
         };
         let (by, change) = if let Command::SetIdentity(command) = command {
-            (
-                command.actor.clone(),
-                PendingChange::Aliases(command.identity.aliases.clone()),
-            )
+            let aliases = command.identity.aliases.clone();
+            (command.actor.clone(), PendingChange::Aliases(aliases))
         } else if let Command::DescribeEntry(command) = command {
             let location = key_path(&command.namespace, &command.key);
-            (
-                command.actor.clone(),
-                PendingChange::EntryMeta(location, command.meta.clone()),
-            )
+            let change = PendingChange::EntryMeta(location, command.meta.clone());
+            (command.actor.clone(), change)
         } else if let Command::DeclareNamespace(command) = command {
             let change = settings(&command.path, Some(command.claim.name.clone()), &command.settings);
             (command.governance.statement.user.actor(), change)
@@ -66,12 +62,12 @@ impl Oracle {
     /// Applies a pending change that another root admin has approved.
     pub(super) fn on_governance_approved(&mut self, review: &ReviewRequest) {
         let pending = self.pending.remove(review.request_id.as_str());
-        let Pending { by, change } = pending.expect("it is there");
+        let Pending { by, change } = pending.expect("a pending change");
         let Review::Authenticated(review) = &review.review else {
-            unreachable!("nobody stamps that");
+            unreachable!("histories approve governance over HTTP");
         };
         let approver = &review.actor;
-        assert_ne!(approver.principal, by, "another one agreed");
+        assert_ne!(approver.principal, by, "self-approval");
         self.assert_role(approver, Role::Admin, &NamespacePath::root());
         match change {
             PendingChange::Settings {

@@ -53,12 +53,8 @@ impl Oracle {
         assert!(self.nonces.insert(statement.nonce.clone()), "a nonce twice");
         let claimed = self.claims.get(&command.spec.namespace_ref);
         let namespace = claimed.expect("a declared namespace").clone();
-        self.track_request(
-            command.request_id.as_str(),
-            &namespace,
-            &command.spec,
-            &statement.user.actor(),
-        );
+        let requester = statement.user.actor();
+        self.track_request(command.request_id.as_str(), &namespace, &command.spec, &requester);
     }
 
     pub(super) fn on_rollback(&mut self, command: &RollBackEntry, outcome: &Outcome) {
@@ -171,8 +167,8 @@ impl Oracle {
             Review::Authenticated(review) => (review.actor.clone(), review.digest),
         };
         let tracked = self.requests.get(id).expect("it was submitted");
-        assert_eq!(digest, tracked.digest, "they said it of what was asked for");
-        assert!(!tracked.is_closed, "what has ended stays so");
+        assert_eq!(digest, tracked.digest, "the review has another digest");
+        assert!(!tracked.is_closed, "the request is closed");
         actor
     }
 
@@ -215,7 +211,7 @@ impl Oracle {
             let counted: BTreeSet<Principal> = version.approvers.iter().cloned().collect();
             assert_eq!(counted, eligible);
             assert_eq!(version.approvers.len(), eligible.len(), "each of them once");
-            assert_eq!(version.value, key.value, "what was asked for is what is live");
+            assert_eq!(version.value, key.value, "another value was published");
             assert_eq!((&version.namespace, &version.key), (&tracked.namespace, &key.key));
         }
         let tracked = self.requests.get_mut(id).expect("it was submitted");

@@ -90,7 +90,7 @@ impl Rights {
                 });
             }
         }
-        strictest.expect("the top says something")
+        strictest.expect("the root has a workflow")
     }
 
     pub(super) fn is_manual(&self, namespace: &str) -> bool {

@@ -92,7 +92,7 @@ impl Step<'_> {
             }),
             "adds-stamp-key" => Command::AddStampKey(AddStampKey {
                 actor,
-                key: self.stamp_key(world),
+                key: self.stamp_key(world, self.target),
             }),
             "identifies" => self.set_identity(world, actor),
             "issues" => self.issue(actor),
@@ -251,10 +251,8 @@ impl Step<'_> {
             .map(|owner| (owner.path.clone(), owner.revision - early))
             .collect();
         let live = world.live_version(namespace.as_str(), key.as_str());
-        let content = world
-            .state
-            .content_revision(namespace)
-            .expect("memory is always readable");
+        let content = world.state.content_revision(namespace);
+        let content = content.expect("memory is always readable") + u64::from(outdated == Some("content"));
         let violation = |number: u64| Violation {
             pointer: format!("/{key}"),
             keyword: "maximum".to_owned(),
@@ -264,9 +262,7 @@ impl Step<'_> {
         let warning = |number: u64| Warning::new(Warning::TYPE_CHANGED, key, format!("warning {number}"));
         Some(Verdict {
             namespaces,
-            content_revision: self
-                .has("content")
-                .then_some(content + u64::from(outdated == Some("content"))),
+            content_revision: self.has("content").then_some(content),
             live_version: Some(live.map_or(0, |version| version.number) + u64::from(outdated == Some("live"))),
             rules: KeyRules {
                 encrypted: self.has("encrypted"),
@@ -274,7 +270,7 @@ impl Step<'_> {
                 ..KeyRules::default()
             },
             violations: (0..self.number("violations").unwrap_or(0)).map(violation).collect(),
-            key_rules: std::collections::BTreeMap::new(),
+            key_rules: BTreeMap::new(),
             warnings: self.number("warned").map(|count| (0..count).map(warning).collect()),
             views: None,
         })

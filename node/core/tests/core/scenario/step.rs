@@ -94,13 +94,10 @@ impl<'a> Step<'a> {
     }
 
     pub(super) fn settings(&self) -> NamespaceSettings {
+        let soak = self.option("soak").map(|soak| (SOAK_LABEL.to_owned(), soak.to_owned()));
         NamespaceSettings {
             webhooks: self.webhooks(),
-            labels: self
-                .option("soak")
-                .map(|soak| (SOAK_LABEL.to_owned(), soak.to_owned()))
-                .into_iter()
-                .collect(),
+            labels: soak.into_iter().collect(),
             ..settings(self.governance())
         }
     }
@@ -234,7 +231,7 @@ impl<'a> Step<'a> {
             "writes" => self.write(world),
             other => self
                 .http_command(world, other)
-                .unwrap_or_else(|| unreachable!("nobody {other} anything")),
+                .unwrap_or_else(|| unreachable!("unknown verb {other}")),
         };
         let unused = self.options.borrow();
         assert!(unused.is_empty(), "no such options: {unused:?}");
@@ -242,9 +239,7 @@ impl<'a> Step<'a> {
     }
 
     fn initialise(&self, world: &World) -> Command {
-        let days = i64::try_from(self.number("days").unwrap_or(90)).expect("a few days");
-        let not_after = Timestamp::from_millis(world.now.as_millis() + days * 86_400_000);
-        let key = stamp_key(self.option_or("key", KEY), not_after);
+        let key = self.stamp_key(world, self.option_or("key", KEY));
         let floor = self.workflow().unwrap_or(Workflow::REVIEWED);
         let mut command = initialise(self.target, &self.list("admins"), floor, Some(key));
         if let Command::InitialiseCluster(initialise) = &mut command {
@@ -257,7 +252,7 @@ impl<'a> Step<'a> {
     /// Builds a `GovernCluster` command. Settings that the line omits keep their current values.
     fn govern(&self, world: &World) -> Command {
         let (cluster, root) = (world.cluster(), world.namespace("/"));
-        let current = ClusterGovernance::in_force(&cluster, &root.expect("it begins with a cluster"));
+        let current = ClusterGovernance::in_force(&cluster, &root.expect("the root namespace"));
         let admins = self.list("admins");
         let aliases = self.aliases();
         let mut humans = current.identity.humans.clone();
@@ -311,18 +306,18 @@ impl<'a> Step<'a> {
         Some(delegations.into_iter().collect())
     }
 
-    /// The stamp key that the line targets, valid for `days=` from now.
-    pub(super) fn stamp_key(&self, world: &World) -> StampKey {
+    /// The stamp key `key_id`, valid for `days=` from now.
+    pub(super) fn stamp_key(&self, world: &World, key_id: &str) -> StampKey {
         let days = i64::try_from(self.number("days").unwrap_or(90)).expect("a few days");
         let not_after = Timestamp::from_millis(world.now.as_millis() + days * 86_400_000);
-        stamp_key(self.target, not_after)
+        stamp_key(key_id, not_after)
     }
 
     fn register(&self, world: &World) -> Command {
         Command::RegisterStampKey(RegisterStampKey {
             key: self.signed(StampKeyStatement {
                 cluster_id: cluster_id(self.option_or("cluster", "c1")),
-                key: self.stamp_key(world),
+                key: self.stamp_key(world, self.target),
             }),
         })
     }
@@ -424,7 +419,6 @@ impl<'a> Step<'a> {
             expected: self
                 .option("if")
                 .map_or(Precondition::Any, |text| Precondition::Digest(value(text).digest())),
-            key: key(name),
             verdict: self.verdict(world, &namespace, &key(name)),
             ..put
         })

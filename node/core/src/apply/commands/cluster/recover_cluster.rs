@@ -21,13 +21,9 @@ const CLUSTER_RECOVERED: &str = "cluster-recovered";
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverCluster) -> ApplyResult<StateUpdate, V> {
     let lost = context.cluster()?;
     if lost.cluster_id == command.cluster_id {
-        Err(invalid_field(
-            "clusterId",
-            format!(
-                "{} is the lost cluster; the new one needs an id of its own",
-                lost.cluster_id
-            ),
-        ))?;
+        let id = &lost.cluster_id;
+        let detail = format!("{id} is the lost cluster; the new one needs an id of its own");
+        Err(invalid_field("clusterId", detail))?;
     }
     if command.kept_index >= context.position.index {
         let detail = format!(

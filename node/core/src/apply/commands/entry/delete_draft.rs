@@ -2,7 +2,7 @@
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyError, ApplyResult, Context, authorize, granting_groups};
+use crate::apply::context::{ApplyResult, Context, authorize, granting_groups};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::{AuditAction, AuditChange};
 use crate::outcome::{Outcome, Rejection};
@@ -15,10 +15,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteDraf
     let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::EditDraft, &lineage, &command.namespace)?;
-    let current = context
-        .view
-        .draft(&command.namespace, &command.key)
-        .map_err(ApplyError::Storage)?;
+    let current = context.draft(&command.namespace, &command.key)?;
     let digest = current.map(|draft| draft.value.digest());
     check_precondition(command.expected, digest)?;
     if digest.is_none() {
@@ -27,12 +24,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteDraf
             key: command.key.clone(),
         })?;
     }
-    let change = AuditChange {
-        previous_version: None,
-        new_version: None,
-        previous_digest: digest,
-        new_digest: None,
-    };
+    let change = AuditChange::from_digests(digest, None);
     let mut journal = Journal::new(context);
     let groups = granting_groups(&caller.actor, Action::EditDraft, &lineage);
     let event = AuditEventBuilder::new(AuditAction::DraftDeleted, caller.principal(), &command.namespace);

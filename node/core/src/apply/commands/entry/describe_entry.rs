@@ -42,14 +42,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEn
             key: command.key.clone(),
             meta: command.meta.clone(),
         };
-        return change::open_request_with_verdict(
-            context,
-            journal,
-            &caller,
-            &lineage,
-            change,
-            command.verdict.as_ref(),
-        );
+        let verdict = command.verdict.as_ref();
+        return change::open_request_with_verdict(context, journal, &caller, &lineage, change, verdict);
     }
     let change = enact::write_entry_meta(context, &mut journal, entry, &command.meta);
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
@@ -68,10 +62,8 @@ fn effect_of_final_change<V: StateView>(
     if entry.meta.is_final == command.meta.is_final {
         return Ok(None);
     }
-    let (edit, verdict) = (
-        Edit::Final(&command.key, command.meta.is_final),
-        command.verdict.as_ref(),
-    );
+    let edit = Edit::Final(&command.key, command.meta.is_final);
+    let verdict = command.verdict.as_ref();
     match effect_of(context, lineage, &edit, verdict)? {
         Some(effect) => {
             check_governance_verdict(context, Some(&effect), verdict)?;

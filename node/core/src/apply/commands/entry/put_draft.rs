@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::context::{
-    ApplyError, ApplyResult, Context, authorize, check_key_is_not_namespace, granting_groups, invalid_field,
+    ApplyResult, Context, authorize, check_key_is_not_namespace, granting_groups, invalid_field,
 };
 use crate::apply::inheritance::effect_of_write;
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -25,10 +25,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::EditDraft, &lineage, &command.namespace)?;
     check_key_is_not_namespace(context, &command.namespace, &command.key)?;
-    let current = context
-        .view
-        .draft(&command.namespace, &command.key)
-        .map_err(ApplyError::Storage)?;
+    let current = context.draft(&command.namespace, &command.key)?;
     check_precondition(command.expected, current.as_ref().map(|draft| draft.value.digest()))?;
     let live = context.live_head(&command.namespace, &command.key)?;
     let edit = Edit::value(&command.key, Some(&command.value));
@@ -66,12 +63,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
         updated_by: caller.principal().clone(),
         revision: context.position.index,
     };
-    let change = AuditChange {
-        previous_version: None,
-        new_version: None,
-        previous_digest,
-        new_digest: Some(ConfigValue::digest(&draft.value)),
-    };
+    let change = AuditChange::from_digests(previous_digest, Some(ConfigValue::digest(&draft.value)));
     let mut journal = Journal::new(context);
     let groups = granting_groups(&caller.actor, Action::EditDraft, &lineage);
     let event = AuditEventBuilder::new(AuditAction::DraftUpdated, caller.principal(), &command.namespace);

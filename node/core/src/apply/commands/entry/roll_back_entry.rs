@@ -44,19 +44,17 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     }
     check_channel(&lineage, &caller, is_instant || is_managed_from(&lineage, &caller))?;
     if !is_instant {
-        return open_request(
-            context,
-            Submission {
-                id: new_request_id(context)?,
-                object: None,
-                namespace: &command.namespace,
-                lineage: &lineage,
-                spec: &rollback_spec(command),
-                caller: &caller,
-                resubmits: None,
-                verdict: command.verdict.as_ref(),
-            },
-        );
+        let submission = Submission {
+            id: new_request_id(context)?,
+            object: None,
+            namespace: &command.namespace,
+            lineage: &lineage,
+            spec: &rollback_spec(command),
+            caller: &caller,
+            resubmits: None,
+            verdict: command.verdict.as_ref(),
+        };
+        return open_request(context, submission);
     }
     let live = context.live_head(&command.namespace, &command.key)?;
     let (namespace, key) = (&command.namespace, &command.key);

@@ -8,7 +8,7 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::ids::NamespacePath;
 use crate::loosening::Loosening;
-use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, is_authorized, iter_lineage};
+use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Actor;
 use crate::proposal::DeleteNamespace;
@@ -83,21 +83,13 @@ fn check_loosens_nothing<V: StateView>(
 
 fn check_empty<V: StateView>(context: &Context<'_, V>, actor: &Actor, path: &NamespacePath) -> ApplyResult<(), V> {
     let below = context.view.namespaces_below(path).map_err(ApplyError::Storage)?;
-    let occupant = if let Some(child) = below.first() {
-        Some(
-            if is_authorized(
-                iter_lineage(&context.lineage(&child.path)?),
-                actor,
-                Action::ReadPublished,
-            ) {
-                format!("the namespace {} below it", child.path)
-            } else {
-                "a namespace below it that you may not read".to_owned()
-            },
-        )
-    } else {
-        let occupant = context.view.occupant(path).map_err(ApplyError::Storage)?;
-        occupant.map(|occupant| occupant.to_string())
+    let occupant = match below.first() {
+        Some(child) if context.may_read(actor, &child.path)? => Some(format!("the namespace {} below it", child.path)),
+        Some(_) => Some("a namespace below it that you may not read".to_owned()),
+        None => {
+            let occupant = context.view.occupant(path).map_err(ApplyError::Storage)?;
+            occupant.map(|occupant| occupant.to_string())
+        }
     };
     match occupant {
         Some(occupant) => Err(Rejection::NamespaceNotEmpty {

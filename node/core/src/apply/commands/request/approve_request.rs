@@ -60,18 +60,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     request.is_held = is_ready && (hold.is_some() || is_frozen(context, effect)?);
     if is_ready && !request.is_held {
         let publisher = approvals.approvers.last().unwrap_or(&request.requested_by).clone();
-        publish_request(
-            context,
-            &mut journal,
-            Publication {
-                request: &mut request,
-                lineage: &lineage,
-                publisher: Publisher::LastApprover(&publisher),
-                approvers: approvals.approvers,
-                verdict: command.verdict.as_ref(),
-                effect,
-            },
-        )?;
+        let publication = Publication {
+            request: &mut request,
+            lineage: &lineage,
+            publisher: Publisher::LastApprover(&publisher),
+            approvers: approvals.approvers,
+            verdict: command.verdict.as_ref(),
+            effect,
+        };
+        publish_request(context, &mut journal, publication)?;
     }
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))

@@ -43,19 +43,17 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
         check_key_is_not_namespace(context, &command.namespace, key)?;
     }
     check_resubmitted(context, command)?;
-    open_request(
-        context,
-        Submission {
-            id: new_request_id(context)?,
-            object: None,
-            namespace: &command.namespace,
-            lineage: &lineage,
-            spec: &spec,
-            caller: &caller,
-            resubmits: command.resubmits.clone(),
-            verdict: command.verdict.as_ref(),
-        },
-    )
+    let submission = Submission {
+        id: new_request_id(context)?,
+        object: None,
+        namespace: &command.namespace,
+        lineage: &lineage,
+        spec: &spec,
+        caller: &caller,
+        resubmits: command.resubmits.clone(),
+        verdict: command.verdict.as_ref(),
+    };
+    open_request(context, submission)
 }
 
 /// Checks that the resubmitted request shares a key with the new one and was closed without being published.

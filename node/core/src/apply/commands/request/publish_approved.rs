@@ -41,18 +41,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     } = review;
     let approvers = require_approvals(context, &mut request, &lineage, effect)?;
     let mut journal = Journal::new(context);
-    publish_request(
-        context,
-        &mut journal,
-        Publication {
-            request: &mut request,
-            lineage: &lineage,
-            publisher: Publisher::Manual(&reviewer, comment),
-            approvers,
-            verdict: command.verdict.as_ref(),
-            effect,
-        },
-    )?;
+    let publication = Publication {
+        request: &mut request,
+        lineage: &lineage,
+        publisher: Publisher::Manual(&reviewer, comment),
+        approvers,
+        verdict: command.verdict.as_ref(),
+        effect,
+    };
+    publish_request(context, &mut journal, publication)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

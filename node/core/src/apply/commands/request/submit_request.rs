@@ -31,23 +31,21 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
     for key in command.spec.keys() {
         check_key_is_not_namespace(context, &path, key)?;
     }
-    let mut update = open_request(
-        context,
-        Submission {
-            id: command.request_id.clone(),
-            object: Some(RequestObject {
-                kubernetes_namespace: statement.kubernetes_namespace.clone(),
-                name: statement.name.clone(),
-                requested_by_username: statement.user.username.clone(),
-            }),
-            namespace: &path,
-            lineage: &lineage,
-            spec: &command.spec,
-            caller: &caller,
-            resubmits: None,
-            verdict: command.verdict.as_ref(),
-        },
-    )?;
+    let submission = Submission {
+        id: command.request_id.clone(),
+        object: Some(RequestObject {
+            kubernetes_namespace: statement.kubernetes_namespace.clone(),
+            name: statement.name.clone(),
+            requested_by_username: statement.user.username.clone(),
+        }),
+        namespace: &path,
+        lineage: &lineage,
+        spec: &command.spec,
+        caller: &caller,
+        resubmits: None,
+        verdict: command.verdict.as_ref(),
+    };
+    let mut update = open_request(context, submission)?;
     update.changes.push(Change::PutNonce {
         nonce: statement.nonce.clone(),
         request_id: command.request_id.clone(),

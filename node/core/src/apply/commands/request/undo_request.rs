@@ -11,14 +11,12 @@ use crate::state::StateView;
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
     let review = Review::load(context, command, Decision::Undo)?;
     let groups = review.check_undoer()?;
-    undo(
-        context,
-        Undo {
-            request: review.request,
-            lineage: &review.lineage,
-            by: Some((&review.reviewer, groups)),
-            comment: review.comment,
-            verdict: command.verdict.as_ref(),
-        },
-    )
+    let order = Undo {
+        request: review.request,
+        lineage: &review.lineage,
+        by: Some((&review.reviewer, groups)),
+        comment: review.comment,
+        verdict: command.verdict.as_ref(),
+    };
+    undo(context, order)
 }

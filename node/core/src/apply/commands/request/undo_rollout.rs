@@ -1,4 +1,5 @@
-//! Undoes a request whose rollout or watch failed, if its reviewers allowed that. It is the operator's only way to change a value.
+//! Undoes a request whose rollout or watch failed, if its reviewers allowed that. It is the operator's only way to
+//! change a value.
 
 use crate::access::Role;
 use crate::apply::StateUpdate;
@@ -39,14 +40,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
             "{namespace} has no projection, and so no rollout"
         )))?;
     }
-    undo(
-        context,
-        Undo {
-            request,
-            lineage: &lineage,
-            by: None,
-            comment: Some(cause),
-            verdict: command.verdict.as_ref(),
-        },
-    )
+    let order = Undo {
+        request,
+        lineage: &lineage,
+        by: None,
+        comment: Some(cause),
+        verdict: command.verdict.as_ref(),
+    };
+    undo(context, order)
 }
