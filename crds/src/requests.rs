@@ -31,9 +31,8 @@ impl Requests {
             "d" => 86_400,
             _ => return None,
         };
-        Some(Duration::from_secs(
-            number.parse::<u32>().map(u64::from).ok()? * seconds,
-        ))
+        let number: u32 = number.parse().ok()?;
+        Some(Duration::from_secs(u64::from(number) * seconds))
     }
 }
 

@@ -113,10 +113,8 @@ mod tests {
         };
         assert_eq!(request("ä".repeat(1024), "ä".repeat(256)), Ok(()));
         let rejected = request("ä".repeat(1025), "ada".to_owned());
-        assert_eq!(
-            rejected,
-            Err("spec.reason: it has 2050 bytes, the limit is 2048".to_owned())
-        );
+        let expected = "spec.reason: it has 2050 bytes, the limit is 2048";
+        assert_eq!(rejected, Err(expected.to_owned()));
         assert!(request(String::new(), "ä".repeat(257)).is_err());
     }
 

@@ -147,10 +147,8 @@ mod tests {
 
     #[test]
     fn summary_names_origin_only_if_inherited() {
-        let (inherited, own) = (
-            effective_value("/env", "30", false),
-            effective_value("/env/prod", "3", false),
-        );
+        let inherited = effective_value("/env", "30", false);
+        let own = effective_value("/env/prod", "3", false);
         assert_eq!(change(Some(&inherited), Some(&own)).summary, "30 (from /env) → 3");
         assert_eq!(change(Some(&own), None).summary, "3 → (none)");
     }

@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::config::PositionView;
-use crate::diff::DiffView;
+use crate::diff::{DiffView, present};
 
 /// One version of a key.
 #[expect(
@@ -29,11 +29,7 @@ pub struct VersionView {
     /// True if the version is pinned, so that history retention never deletes it.
     pub pinned: bool,
     /// The value, with `values=true`: any JSON, binary as a base64 string. Always absent for a sensitive version.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "crate::diff::present"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     #[schema(value_type = Option<Value>)]
     pub value: Option<Box<RawValue>>,
     /// Type of the value.

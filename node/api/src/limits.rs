@@ -115,11 +115,7 @@ limits! {
 pub fn table() -> String {
     let mut text = String::from("| Limit | Value | Description |\n|---|---|---|\n");
     for limit in ALL {
-        let row = writeln!(
-            text,
-            "| `{}` | {} {} | {} |",
-            limit.name, limit.value, limit.unit, limit.about
-        );
+        let row = writeln!(text, "| `{}` | {} | {} |", limit.name, limit.text(), limit.about);
         row.expect("writing to a string does not fail");
     }
     text

@@ -31,11 +31,7 @@ const BASIC_SCHEME: &str = "basic";
 /// # Panics
 /// Never: the document has only string keys.
 pub fn document() -> String {
-    let mut text = openapi()
-        .to_pretty_json()
-        .expect("the document is made of our own literals");
-    text.push('\n');
-    text
+    openapi().to_pretty_json().expect("all keys are strings") + "\n"
 }
 
 fn openapi() -> OpenApi {
@@ -98,11 +94,8 @@ fn operation(route: &Route) -> utoipa::openapi::path::Operation {
     for query in route.query {
         builder = builder.parameter(parameter(query.name, ParameterIn::Query, query.about));
     }
-    for (name, about) in headers::if_match(route)
-        .iter()
-        .chain(&headers::if_none_match(route))
-        .chain(route.id.operation().headers)
-    {
+    let preconditions = [headers::if_match(route), headers::if_none_match(route)];
+    for (name, about) in preconditions.iter().flatten().chain(route.id.operation().headers) {
         builder = builder.parameter(parameter(name, ParameterIn::Header, about));
     }
     builder = builder.request_body(request_body(route.id.operation().body));

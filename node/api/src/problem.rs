@@ -290,11 +290,7 @@ mod tests {
     fn every_problem_type_round_trips_through_uri() {
         for kind in ProblemType::ALL {
             assert_eq!(ProblemType::from_uri(kind.uri()), Some(*kind));
-            assert!(
-                (400..600).contains(&kind.status()),
-                "{} has an error status",
-                kind.name()
-            );
+            assert!((400..600).contains(&kind.status()), "{}", kind.name());
         }
     }
 

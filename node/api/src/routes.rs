@@ -335,12 +335,8 @@ mod tests {
     #[test]
     fn operator_routes_are_exactly_internal_port_routes() {
         for row in ROUTES {
-            assert_eq!(
-                row.port == Port::Internal,
-                row.access == Access::Courier,
-                "{:?}",
-                row.id
-            );
+            let is_internal = row.port == Port::Internal;
+            assert_eq!(is_internal, row.access == Access::Courier, "{:?}", row.id);
         }
     }
 }

@@ -100,10 +100,7 @@ impl SpringTarget {
     pub fn profile_namespaces(&self) -> impl Iterator<Item = (NamespacePath, &str)> {
         let profiles = self.profiles.iter().filter(|profile| !profile.contains('/'));
         profiles.flat_map(|profile| {
-            let paths = self
-                .applications
-                .iter()
-                .map(|application| child_path(application, profile));
+            let paths = self.applications.iter().map(|parent| child_path(parent, profile));
             paths.filter_map(|path| Some((NamespacePath::parse(&path).ok()?, profile.as_str())))
         })
     }

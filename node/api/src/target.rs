@@ -160,10 +160,8 @@ mod tests {
                 namespace: namespace.clone(),
                 key: ConfigKey::parse(name).expect("a key"),
             };
-            let (plain, meta) = (
-                key_path(&namespace, &target.key),
-                suffixed_path(&namespace, &target.key, META),
-            );
+            let plain = key_path(&namespace, &target.key);
+            let meta = suffixed_path(&namespace, &target.key, META);
             // As our client sends it, as a generated client sends it, and as a proxy may forward it.
             for (from, to) in [("", ""), (":", "%3A"), ("%3A", ":")] {
                 let (plain, meta) = (plain.replace(from, to), meta.replace(from, to));

@@ -124,17 +124,9 @@ fn write_flow(json: &Json<'_>, out: &mut String) {
                 out.push_str(if position > 0 { ", " } else { "" });
                 let mut written = String::new();
                 write_text(name, &mut written);
-                out.push_str(if written.len() > MAX_IMPLICIT_KEY_BYTES {
-                    "? "
-                } else {
-                    ""
-                });
-                out.push_str(&written);
-                out.push_str(if written.len() > MAX_IMPLICIT_KEY_BYTES {
-                    " : "
-                } else {
-                    ": "
-                });
+                let is_explicit = written.len() > MAX_IMPLICIT_KEY_BYTES;
+                let (before, after) = if is_explicit { ("? ", " : ") } else { ("", ": ") };
+                out.extend([before, &written, after]);
                 write_flow(value, out);
             }
             out.push('}');
@@ -243,7 +235,7 @@ fn write_text(text: &str, out: &mut String) {
                 } else {
                     write!(out, "\\U{code:08x}")
                 };
-                written.expect("a string takes everything");
+                written.expect("writing to a string does not fail");
             }
         }
     }
@@ -266,7 +258,7 @@ mod tests {
     use super::*;
 
     fn yaml(value: &Value) -> String {
-        from_json(&value.to_string()).expect("JSON has a form in YAML")
+        from_json(&value.to_string()).expect("valid JSON")
     }
 
     /// Parses with an independent YAML implementation.
@@ -295,70 +287,18 @@ requestId: null
 
     #[test]
     fn ambiguous_strings_are_quoted() {
-        for text in [
-            "",
-            "no",
-            "NO",
-            "On",
-            "y",
-            "true",
-            "False",
-            "null",
-            "Null",
-            "~",
-            "1",
-            "1e3",
-            "0x1",
-            "0o7",
-            "0b1",
-            "1_000",
-            "-1",
-            "+1",
-            ".5",
-            ".nan",
-            ".inf",
-            "-.inf",
-            "NaN",
-            "2001-01-01",
-            "2001-01-01T00:00:00Z",
-            "12:30:45",
-            "=",
-            "<<",
-            "*a",
-            "&a",
-            "!a",
-            "|",
-            ">",
-            "@a",
-            "`a",
-            "%a",
-            "- a",
-            "-",
-            "?",
-            ":",
-            "a: b",
-            "a #b",
-            "#a",
-            "[a",
-            "{a",
-            "'a'",
-            "\"a\"",
-            " a",
-            "a ",
-            "a\nb",
-            "\ta",
-            "---",
-            "...",
-            "a,b",
-            "\u{feff}",
-            "\u{85}",
-            "\u{2028}",
-            "\u{7f}",
-            "\0",
-            "\u{1f600}",
-            "\u{fffe}",
-            "\u{1ffff}",
-        ] {
+        let keywords = ["", "no", "NO", "On", "y", "true", "False", "null", "Null", "~"];
+        let numbers = [
+            "1", "1e3", "0x1", "0o7", "0b1", "1_000", "-1", "+1", ".5", ".nan", ".inf", "-.inf", "NaN",
+        ];
+        let times = ["2001-01-01", "2001-01-01T00:00:00Z", "12:30:45"];
+        let syntax = [
+            "=", "<<", "*a", "&a", "!a", "|", ">", "@a", "`a", "%a", "- a", "-", "?", ":", "a: b", "a #b", "#a", "[a",
+            "{a", "'a'", "\"a\"", " a", "a ", "a\nb", "\ta", "---", "...", "a,b",
+        ];
+        let unprintable = ["\u{feff}", "\u{85}", "\u{2028}", "\u{7f}", "\0"];
+        let high = ["\u{1f600}", "\u{fffe}", "\u{1ffff}"];
+        for text in [&keywords[..], &numbers, &times, &syntax, &unprintable, &high].concat() {
             let written = yaml(&json!(text));
             assert!(written.starts_with('"'), "{text:?} is written {written}");
             assert_eq!(read_back(&written), json!(text), "{written}");
@@ -397,13 +337,9 @@ requestId: null
     fn deep_nesting_does_not_inflate_output() {
         let (deep, items) = (60, vec!["1"; 10_000].join(","));
         let json = format!("{}{items}{}", "[".repeat(deep), "]".repeat(deep));
-        let written = from_json(&json).expect("JSON has a form in YAML");
-        assert!(
-            written.len() < 2 * json.len(),
-            "{} bytes of {}",
-            written.len(),
-            json.len()
-        );
+        let written = from_json(&json).expect("valid JSON");
+        let (input, output) = (json.len(), written.len());
+        assert!(output < 2 * input, "{output} bytes of {input}");
         assert_eq!(read_back(&written), serde_json::from_str::<Value>(&json).expect("JSON"));
         let members = json!({"n".repeat(3_000): 1, "a b": [{}, []], "c": {"d": "no"}});
         let nested = (0..12).fold(members, |inner, _| json!([inner]));

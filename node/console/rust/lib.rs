@@ -104,10 +104,8 @@ pub fn accepts_gzip(headers: &HeaderMap) -> bool {
         .flat_map(|line| line.split(','));
     codings.any(|coding| {
         let (name, weight) = coding.split_once(';').unwrap_or((coding, "q=1"));
-        let weight = weight
-            .trim()
-            .strip_prefix("q=")
-            .and_then(|weight| weight.parse::<f32>().ok());
+        let weight = weight.trim().strip_prefix("q=");
+        let weight = weight.and_then(|weight| weight.parse::<f32>().ok());
         name.trim().eq_ignore_ascii_case("gzip") && weight.is_some_and(|weight| weight > 0.0)
     })
 }
@@ -200,11 +198,8 @@ mod tests {
             ("gzip;q=0", false),
             ("br", false),
         ] {
-            assert_eq!(
-                accepts_gzip(&headers(ACCEPT_ENCODING, accepted)),
-                expected,
-                "{accepted}"
-            );
+            let headers = headers(ACCEPT_ENCODING, accepted);
+            assert_eq!(accepts_gzip(&headers), expected, "{accepted}");
         }
     }
 

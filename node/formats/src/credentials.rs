@@ -164,12 +164,8 @@ fn has_password(rest: &str) -> bool {
 
 /// Returns `true` if `text` is `name=value` or `name: value` with a credential.
 fn is_credential_setting(text: &str) -> bool {
-    let separator = text
-        .find('=')
-        .into_iter()
-        .chain(text.find(": "))
-        .chain(text.find("\":"))
-        .min();
+    let separators = ["=", ": ", "\":"].into_iter();
+    let separator = separators.filter_map(|separator| text.find(separator)).min();
     separator.is_some_and(|at| {
         let value = text[at + 1..].trim_start_matches([':', ' ']);
         let value = value.split(" #").next().unwrap_or_default();

@@ -67,21 +67,13 @@ pub fn to_config_map(values: &Values, name: &str) -> Result<Value, ExportError> 
     let mut manifest = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}});
     for (key, value) in values {
         let key = key.as_str();
-        if key.starts_with("..")
-            || !key
-                .bytes()
-                .all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
-        {
-            return Err(ExportError::new(
-                key,
-                "a ConfigMap key has only letters, digits, -, _ and .",
-            ));
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+        if key.starts_with("..") || !key.bytes().all(is_allowed) {
+            let reason = "a ConfigMap key has only letters, digits, -, _ and .";
+            return Err(ExportError::new(key, reason));
         }
-        let field = if value.value_type() == ValueType::Binary {
-            "binaryData"
-        } else {
-            "data"
-        };
+        let is_binary = value.value_type() == ValueType::Binary;
+        let field = if is_binary { "binaryData" } else { "data" };
         manifest[field][key] = to_flat_text(value).into();
     }
     Ok(manifest)

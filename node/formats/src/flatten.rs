@@ -32,12 +32,8 @@ impl Flattening<'_> {
     fn check_separator(self, name: &str, line: usize, message: &mut Option<Message>) {
         if message.is_none() && format!("{name}{}", self.separator).find(self.separator) != Some(name.len()) {
             let text = "a name contains the separator, so a nested export splits it";
-            *message = Some(
-                Message::note(text)
-                    .at_line(line)
-                    .for_key(name)
-                    .suggest_option("flatten", "chooses another separator"),
-            );
+            let note = Message::note(text).at_line(line).for_key(name);
+            *message = Some(note.suggest_option("flatten", "chooses another separator"));
         }
     }
 
@@ -48,10 +44,8 @@ impl Flattening<'_> {
         let Some((inner, node)) = members.iter().find(|(inner, _)| !is_key(inner)) else {
             return true;
         };
-        let text = format!(
-            "kept as one object, because {:?} cannot be part of a key",
-            excerpt(inner)
-        );
+        let inner = excerpt(inner);
+        let text = format!("kept as one object, because {inner:?} cannot be part of a key");
         report.add(Message::warning(text).at_line(node.line).for_key(name));
         false
     }

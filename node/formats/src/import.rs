@@ -55,9 +55,7 @@ pub fn import(sources: &[Source<'_>], options: &Options) -> ImportResult {
             importer.report.add(message);
         }
     }
-    let Importer {
-        report, mut imported, ..
-    } = importer;
+    let (report, mut imported) = (importer.report, importer.imported);
     if report.has_errors() {
         imported.entries.clear();
     }

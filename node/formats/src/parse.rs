@@ -29,18 +29,11 @@ pub struct Source<'a> {
 /// Returns the format that `source` was parsed as, and the members that become its keys.
 pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<(Format, Members), Message> {
     if source.bytes.len() > limits::FILE_BYTES {
-        return Err(Message::error(format!(
-            "the file has more than {} bytes",
-            limits::FILE_BYTES
-        )));
+        let text = format!("the file has more than {} bytes", limits::FILE_BYTES);
+        return Err(Message::error(text));
     }
-    let named = || {
-        source
-            .key
-            .map(|_| Format::Raw)
-            .or_else(|| Format::from_file_name(source.name))
-    };
-    let format = options.format.or_else(named);
+    let format = options.format.or(source.key.map(|_| Format::Raw));
+    let format = format.or_else(|| Format::from_file_name(source.name));
     if format == Some(Format::Raw) {
         return Ok((Format::Raw, read_raw(source, options, report)?));
     }
@@ -138,10 +131,8 @@ fn sniff_format(text: &str) -> Result<Format, Message> {
     if start.starts_with('{') || (start.starts_with(['[', '/']) && syntax::parse_json(text).is_ok()) {
         return Ok(Format::Json);
     }
-    if ["---", "%YAML", "apiVersion:"]
-        .iter()
-        .any(|mark| start.starts_with(mark))
-    {
+    let yaml_marks = ["---", "%YAML", "apiVersion:"];
+    if yaml_marks.iter().any(|mark| start.starts_with(mark)) {
         return Ok(Format::Yaml);
     }
     let message = Message::error("the file name does not tell the format");
@@ -180,10 +171,8 @@ fn select_documents(documents: Vec<Node>, options: &Options, report: &mut Report
             .suggest("document", "1,2", "merges these in order, as Spring does for a profile"));
     }
     if numbers.len() > limits::DOCUMENTS {
-        return Err(Message::error(format!(
-            "at most {} documents are merged",
-            limits::DOCUMENTS
-        )));
+        let text = format!("at most {} documents are merged", limits::DOCUMENTS);
+        return Err(Message::error(text));
     }
     if numbers.is_empty() {
         numbers.extend(1..=count);
@@ -191,15 +180,10 @@ fn select_documents(documents: Vec<Node>, options: &Options, report: &mut Report
     let mut documents: Vec<_> = documents.into_iter().map(Some).collect();
     let mut merged: Option<Node> = None;
     for number in numbers {
-        let missing = || {
-            Message::error(format!(
-                "document {number} is missing or named twice: the file has {count}"
-            ))
+        let Some(mut document) = documents.get_mut(number - 1).and_then(Option::take) else {
+            let text = format!("document {number} is missing or named twice: the file has {count}");
+            return Err(Message::error(text));
         };
-        let mut document = documents
-            .get_mut(number - 1)
-            .and_then(Option::take)
-            .ok_or_else(missing)?;
         deduplicate(&mut document, options, report);
         match &mut merged {
             Some(base) => merge(base, document),

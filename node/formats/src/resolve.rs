@@ -197,10 +197,8 @@ impl Resolver<'_> {
                 (Message::warning(found), text)
             }
         };
-        self.report_at(
-            as_text(message).suggest("numbers", "number", "reads them as decimal numbers"),
-            line,
-        );
+        let message = as_text(message).suggest("numbers", "number", "reads them as decimal numbers");
+        self.report_at(message, line);
         value
     }
 }

@@ -136,11 +136,8 @@ fn layer_groups<'l>(
     target: &SpringTarget,
     flattener: &mut Flattener,
 ) -> Result<Vec<PropertyGroup<'l>>, SpringError> {
-    let mut keys: Vec<_> = layer
-        .keys
-        .iter()
-        .map(|key| (KeyKind::classify(key, target), key))
-        .collect();
+    let keys = layer.keys.iter().map(|key| (KeyKind::classify(key, target), key));
+    let mut keys: Vec<_> = keys.collect();
     keys.sort_by_key(|(kind, _)| *kind);
     let mut groups = Vec::new();
     for (kind, key) in keys.into_iter().rev() {

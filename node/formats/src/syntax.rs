@@ -96,10 +96,8 @@ pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'
             if let Some(first) = message.get_mut(..1) {
                 first.make_ascii_lowercase();
             }
-            Err(SyntaxError::new(
-                LineIndex::new(text).line_at(error.range().start),
-                message,
-            ))
+            let line = LineIndex::new(text).line_at(error.range().start);
+            Err(SyntaxError::new(line, message))
         }
     }
 }
@@ -161,10 +159,8 @@ fn check_toml_size(text: &str) -> Result<(), SyntaxError> {
         } else {
             continue;
         };
-        return Err(SyntaxError::new(
-            LineIndex::new(text).line_at(token.span().start()),
-            message,
-        ));
+        let line = LineIndex::new(text).line_at(token.span().start());
+        return Err(SyntaxError::new(line, message));
     }
     Ok(())
 }
@@ -198,11 +194,7 @@ mod tests {
             ("app.json", "", 1),
             ("app.toml", "a = 1\na = 2\n", 2),
         ] {
-            assert_eq!(
-                check_syntax(name, text).map_err(|error| error.line),
-                Err(line),
-                "{text}"
-            );
+            assert_eq!(check_syntax(name, text).expect_err(text).line, line, "{text}");
         }
     }
 

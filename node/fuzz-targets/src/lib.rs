@@ -84,10 +84,8 @@ pub fn file(bytes: &[u8]) {
     use Format::{Dotenv, Ini, Json, Properties, Toml, Yaml};
     let plain = Some(text(bytes)).filter(|text| !text.is_empty() && !text.contains(['\0', '\u{feff}']));
     let utf16 = plain.map(|text| {
-        format!("\u{feff}{text}")
-            .encode_utf16()
-            .flat_map(u16::to_be_bytes)
-            .collect::<Vec<_>>()
+        let marked = format!("\u{feff}{text}");
+        marked.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<_>>()
     });
     for format in [Dotenv, Properties, Ini, Json, Yaml, Toml] {
         let options = Options {
@@ -157,10 +155,8 @@ pub fn token(bytes: &[u8]) {
 pub fn idempotency_key(bytes: &[u8]) {
     if let Ok(key) = IdempotencyKey::parse_header(text(bytes)) {
         let escaped = key.as_str().replace('\\', "\\\\").replace('"', "\\\"");
-        assert_eq!(
-            IdempotencyKey::parse_header(&format!("\"{escaped}\"")).as_ref(),
-            Ok(&key)
-        );
+        let quoted = IdempotencyKey::parse_header(&format!("\"{escaped}\""));
+        assert_eq!(quoted.as_ref(), Ok(&key));
         assert_eq!(IdempotencyKey::parse(key.as_str()), Ok(key));
     }
 }
@@ -206,36 +202,26 @@ pub fn schema(bytes: &[u8]) {
         Err(error) => {
             let document = serde_json::from_str::<serde_json::Value>(source);
             let is_elsewhere = !error.pointer.starts_with('/');
-            assert!(
-                is_elsewhere
-                    || document
-                        .ok()
-                        .is_none_or(|document| document.pointer(&error.pointer).is_some())
-            );
+            let has_pointer = |document: serde_json::Value| document.pointer(&error.pointer).is_some();
+            assert!(is_elsewhere || document.ok().is_none_or(has_pointer));
             return;
         }
     };
-    let recompiled =
-        CompiledSchema::compile(&compiled.document().to_string()).expect("an accepted schema is one again");
+    let recompiled = CompiledSchema::compile(&compiled.document().to_string()).expect("the canonical form compiles");
     assert_eq!(recompiled.digest(), compiled.digest());
     assert_eq!(recompiled.is_property_only(), compiled.is_property_only());
     assert_eq!(recompiled.key_rules("a"), compiled.key_rules("a"));
 
     let [key, other] = ["a", "b"].map(|key| ConfigKey::parse(key).expect("a key"));
     let mut value = || {
-        Some(SchemaValue::from_value(
-            &ConfigValue::from_json_text(parts.next()?).ok()?,
-        ))
+        let value = ConfigValue::from_json_text(parts.next()?).ok()?;
+        Some(SchemaValue::from_value(&value))
     };
     let alone = NamespaceObject::default().with_change(&key, value());
     let (new_value, other_value) = (value(), value());
-    check_violations(
-        &SchemaSet::new(vec![Arc::new(compiled)]),
-        &key,
-        &alone,
-        &alone.with_change(&other, other_value),
-        new_value,
-    );
+    let with_other = alone.with_change(&other, other_value);
+    let schemas = SchemaSet::new(vec![Arc::new(compiled)]);
+    check_violations(&schemas, &key, &alone, &with_other, new_value);
 }
 
 /// Checks that violations are bounded, do not expose hidden values, and match the state after the change. For a
@@ -254,10 +240,8 @@ fn check_violations(
     let is_short = |text: &str| text.len() <= MAX_VIOLATION_TEXT_BYTES;
     for list in [&found, &remaining] {
         assert!(list.len() <= MAX_VIOLATIONS + 1);
-        assert!(
-            list.iter()
-                .all(|violation| is_short(&violation.pointer) && is_short(&violation.message))
-        );
+        let is_bounded = |violation: &Violation| is_short(&violation.pointer) && is_short(&violation.message);
+        assert!(list.iter().all(is_bounded));
         let inside = |violation: &Violation| violation.pointer.starts_with("/a/");
         assert!(!rules.is_hidden() || !list.iter().any(inside));
     }

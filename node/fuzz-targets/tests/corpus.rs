@@ -117,18 +117,16 @@ fn targets_pass_on_mutated_inputs() {
 #[test]
 fn targets_binaries_and_corpora_match() {
     let names_in = |directory: &str| -> BTreeSet<String> {
-        let files = std::fs::read_dir(self::fuzz_dir().join(directory)).expect("the folder is there");
+        let files = std::fs::read_dir(fuzz_dir().join(directory)).expect("a directory");
         let names = files.map(|file| file.expect("a file").file_name().to_string_lossy().into_owned());
         names.map(|name| name.trim_end_matches(".rs").to_owned()).collect()
     };
     let targets: BTreeSet<_> = targets::ALL.iter().map(|(name, _)| (*name).to_owned()).collect();
     assert_eq!(names_in("fuzz_targets"), targets);
     assert_eq!(names_in("corpus"), targets);
-    let manifest = std::fs::read_to_string(fuzz_dir().join("Cargo.toml")).expect("the manifest is there");
+    let manifest = std::fs::read_to_string(fuzz_dir().join("Cargo.toml")).expect("the manifest");
     for name in &targets {
-        assert!(
-            manifest.contains(&format!("name = \"{name}\"")),
-            "node/fuzz/Cargo.toml lacks {name}"
-        );
+        let entry = format!("name = \"{name}\"");
+        assert!(manifest.contains(&entry), "node/fuzz/Cargo.toml lacks {name}");
     }
 }

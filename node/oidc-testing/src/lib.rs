@@ -36,13 +36,13 @@ impl Signer {
     pub fn new(algorithm: &'static str, id: &str) -> Self {
         let random = SystemRandom::new();
         let ecdsa = |scheme| {
-            let pkcs8 = EcdsaKeyPair::generate_pkcs8(scheme, &random).expect("a key can be made");
-            Key::Ecdsa(EcdsaKeyPair::from_pkcs8(scheme, pkcs8.as_ref(), &random).expect("the key is good"))
+            let pkcs8 = EcdsaKeyPair::generate_pkcs8(scheme, &random).expect("a new key");
+            Key::Ecdsa(EcdsaKeyPair::from_pkcs8(scheme, pkcs8.as_ref(), &random).expect("a valid key"))
         };
         let rsa = |scheme: &'static dyn RsaEncoding| {
             let text: String = include_str!("../rsa-key.base64").split_whitespace().collect();
             let der = STANDARD.decode(text).expect("base64");
-            Key::Rsa(RsaKeyPair::from_der(&der).expect("the key is good"), scheme)
+            Key::Rsa(RsaKeyPair::from_der(&der).expect("a valid key"), scheme)
         };
         let key = match algorithm {
             "RS256" => rsa(&signature::RSA_PKCS1_SHA256),
@@ -54,8 +54,8 @@ impl Signer {
             "ES256" => ecdsa(&signature::ECDSA_P256_SHA256_FIXED_SIGNING),
             "ES384" => ecdsa(&signature::ECDSA_P384_SHA384_FIXED_SIGNING),
             "EdDSA" => {
-                let pkcs8 = Ed25519KeyPair::generate_pkcs8(&random).expect("a key can be made");
-                Key::Ed25519(Ed25519KeyPair::from_pkcs8(pkcs8.as_ref()).expect("the key is good"))
+                let pkcs8 = Ed25519KeyPair::generate_pkcs8(&random).expect("a new key");
+                Key::Ed25519(Ed25519KeyPair::from_pkcs8(pkcs8.as_ref()).expect("a valid key"))
             }
             other => unreachable!("{other} is not a supported algorithm"),
         };
@@ -104,14 +104,14 @@ impl Signer {
         let random = SystemRandom::new();
         let signed = match &*self.key {
             Key::Ecdsa(key) => {
-                let signed = key.sign(&random, message.as_bytes()).expect("it can sign");
+                let signed = key.sign(&random, message.as_bytes()).expect("a signature");
                 signed.as_ref().to_vec()
             }
             Key::Ed25519(key) => key.sign(message.as_bytes()).as_ref().to_vec(),
             Key::Rsa(key, scheme) => {
                 let mut signed = vec![0; key.public().modulus_len()];
                 key.sign(*scheme, &random, message.as_bytes(), &mut signed)
-                    .expect("it can sign");
+                    .expect("a signature");
                 signed
             }
         };
@@ -156,16 +156,16 @@ impl Server {
         let address = listener.local_addr().expect("it is bound");
         let mut params = CertificateParams::new([Self::NAME.to_owned()]).expect("a valid name");
         params.subject_alt_names.push(SanType::IpAddress(address.ip()));
-        let key = KeyPair::generate().expect("a key can be made");
-        let certificate = params.self_signed(&key).expect("it can sign itself");
+        let key = KeyPair::generate().expect("a new key");
+        let certificate = params.self_signed(&key).expect("a self-signed certificate");
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let key = rustls::pki_types::PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
         let config = rustls::ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
-            .expect("ring speaks TLS")
+            .expect("ring supports the default TLS versions")
             .with_no_client_auth()
             .with_single_cert(vec![certificate.der().clone()], key)
-            .expect("they belong together");
+            .expect("the key matches the certificate");
         let state = Arc::new(Mutex::new(State {
             behavior: Behavior::Serving,
             jwks: Value::Null,

@@ -153,11 +153,8 @@ pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError
             "would be ignored next to $ref in this draft: put the $ref in allOf",
         ));
         for (is_forbidden, why) in scope.restriction().into_iter().chain(beside_reference) {
-            if let Some(keyword) = subschema
-                .json
-                .as_object()
-                .and_then(|members| confman::find(members, is_forbidden))
-            {
+            let members = subschema.json.as_object();
+            if let Some(keyword) = members.and_then(|members| confman::find(members, is_forbidden)) {
                 let keyword = keyword.to_owned();
                 let pointer = format!("{}/{keyword}", subschema.pointer);
                 return Err(SchemaError::new(pointer, SchemaErrorKind::Misplaced { keyword, why }));

@@ -53,6 +53,7 @@ struct Engine {
 }
 
 /// The per-key rules from one subschema's `properties`, `patternProperties` and `additionalProperties`.
+#[derive(Default)]
 struct KeyRuleTable {
     named: BTreeMap<String, KeyRules>,
     matching: Vec<(Validator<Metered>, KeyRules)>,
@@ -106,10 +107,8 @@ impl CompiledSchema {
 
     /// Returns the combined `x-confman-*` rules of all subschemas that apply to `key` unconditionally.
     pub fn key_rules(&self, key: &str) -> KeyRules {
-        self.engine
-            .rule_tables
-            .iter()
-            .fold(KeyRules::default(), |rules, table| rules.and(table.rules_for(key)))
+        let rules = self.engine.rule_tables.iter().map(|table| table.rules_for(key));
+        rules.fold(KeyRules::default(), KeyRules::and)
     }
 
     /// Returns true if each key can be validated on its own, because no keyword relates several keys.
@@ -124,12 +123,8 @@ impl CompiledSchema {
     pub(super) fn any_rule(&self, predicate: fn(&KeyRules) -> bool) -> bool {
         self.engine.rule_tables.iter().any(|table| {
             let matching = table.matching.iter().map(|(_, rules)| rules);
-            table
-                .named
-                .values()
-                .chain(matching)
-                .chain([&table.additional])
-                .any(predicate)
+            let mut rules = table.named.values().chain(matching).chain([&table.additional]);
+            rules.any(predicate)
         })
     }
 }
@@ -159,11 +154,8 @@ impl Engine {
         analysis::check_placement(&graph)?;
         let patterns = collect_patterns(&graph);
         if patterns.len() > MAX_DISTINCT_PATTERNS {
-            return Err(SchemaError::too_many(
-                "",
-                "different regular expressions",
-                MAX_DISTINCT_PATTERNS,
-            ));
+            let what = "different regular expressions";
+            return Err(SchemaError::too_many("", what, MAX_DISTINCT_PATTERNS));
         }
         for (pattern, pointer) in &patterns {
             check_pattern_size(pattern, pointer)?;
@@ -180,34 +172,24 @@ impl Engine {
                     return Err(to_schema_error(&strict, &patterns, Syntax::Strict));
                 }
                 let built = build(documents, &costs, costs.compile_steps(), Syntax::Lenient)?;
-                (
-                    built.map_err(|error| to_schema_error(&error, &patterns, Syntax::Lenient))?,
-                    Syntax::Lenient,
-                )
+                let validator = built.map_err(|error| to_schema_error(&error, &patterns, Syntax::Lenient))?;
+                (validator, Syntax::Lenient)
             }
         };
         let root_subschemas = analysis::root_subschemas(&graph);
         let relates_keys = |index: &usize| {
             let subschema = &graph.subschemas[*index];
-            subschema
-                .members()
-                .any(|(keyword, _)| vocabulary::CROSS_KEY_KEYWORDS.contains(&keyword.as_str()))
+            let mut keywords = subschema.members().map(|(keyword, _)| keyword.as_str());
+            keywords.any(|keyword| vocabulary::CROSS_KEY_KEYWORDS.contains(&keyword))
                 || subschema.edges.iter().any(|edge| edge.applies == Applies::Sometimes)
         };
+        let rules = analysis::effective_rules(&graph, &order.leaves_first);
+        let is_version_one = is_version_one && syntax == Syntax::Strict;
         Ok(Self {
             validator,
-            rule_tables: build_rule_tables(
-                &graph,
-                &root_subschemas,
-                &analysis::effective_rules(&graph, &order.leaves_first),
-                syntax,
-            )?,
+            rule_tables: build_rule_tables(&graph, &root_subschemas, &rules, syntax)?,
             is_property_only: !root_subschemas.iter().any(relates_keys),
-            cluster_version: if is_version_one && syntax == Syntax::Strict {
-                1
-            } else {
-                2
-            },
+            cluster_version: if is_version_one { 1 } else { 2 },
         })
     }
 }
@@ -296,11 +278,9 @@ fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String
 fn collect_patterns<'a>(graph: &SchemaGraph<'a>) -> BTreeMap<&'a str, String> {
     let mut found = BTreeMap::new();
     for subschema in &graph.subschemas {
-        found.extend(
-            subschema
-                .pattern()
-                .map(|pattern| (pattern, format!("{}/pattern", subschema.pointer))),
-        );
+        if let Some(pattern) = subschema.pattern() {
+            found.insert(pattern, format!("{}/pattern", subschema.pointer));
+        }
         let name_patterns = subschema.name_patterns();
         found.extend(name_patterns.map(|(pattern, target)| (pattern, graph.subschemas[target].pointer.clone())));
     }
@@ -309,28 +289,20 @@ fn collect_patterns<'a>(graph: &SchemaGraph<'a>) -> BTreeMap<&'a str, String> {
 
 fn check_pattern_size(pattern: &str, pointer: &str) -> Result<(), SchemaError> {
     if pattern.len() > MAX_PATTERN_BYTES_V2 {
-        return Err(SchemaError::too_many(
-            pointer,
-            "bytes in one regular expression",
-            MAX_PATTERN_BYTES_V2,
-        ));
+        let what = "bytes in one regular expression";
+        return Err(SchemaError::too_many(pointer, what, MAX_PATTERN_BYTES_V2));
     }
     if pattern.matches(r"\p").count() + pattern.matches(r"\P").count() > MAX_UNICODE_CLASSES {
-        return Err(SchemaError::too_many(
-            pointer,
-            "Unicode classes in one regular expression",
-            MAX_UNICODE_CLASSES,
-        ));
+        let what = "Unicode classes in one regular expression";
+        return Err(SchemaError::too_many(pointer, what, MAX_UNICODE_CLASSES));
     }
     Ok(())
 }
 
 fn compile_pattern(pattern: &str, pointer: &str, syntax: Syntax) -> Result<Validator<Metered>, SchemaError> {
     options(syntax).build(&json!({ "pattern": pattern })).map_err(|_| {
-        let (pattern, why) = (
-            truncate_for_error(pattern),
-            "it is invalid, or too large when compiled".to_owned(),
-        );
+        let pattern = truncate_for_error(pattern);
+        let why = "it is invalid, or too large when compiled".to_owned();
         SchemaError::new(pointer, SchemaErrorKind::Pattern { pattern, why })
     })
 }
@@ -356,11 +328,7 @@ fn build_rule_tables(
             let what = "subschemas that apply x-confman keywords to keys";
             return Err(SchemaError::too_many(&subschema.pointer, what, MAX_SUBSCHEMAS));
         }
-        let mut table = KeyRuleTable {
-            named: BTreeMap::new(),
-            matching: Vec::new(),
-            additional: KeyRules::default(),
-        };
+        let mut table = KeyRuleTable::default();
         for edge in edges() {
             let rules = rules[edge.target].clone();
             if let Applies::Property(name) = edge.applies {

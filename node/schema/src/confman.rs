@@ -48,11 +48,8 @@ pub(super) fn read_rules(members: &Map<String, Value>, pointer: &str) -> Result<
             IMMUTABLE => rules.immutable = flag()?,
             DEPRECATED => {
                 let advice = value.as_str().filter(|advice| is_description(advice));
-                rules.deprecated = Some(
-                    advice
-                        .ok_or_else(|| shape_error("a string of 1 to 1024 bytes that says what to use instead"))?
-                        .to_owned(),
-                );
+                let wanted = "a string of 1 to 1024 bytes that says what to use instead";
+                rules.deprecated = Some(advice.ok_or_else(|| shape_error(wanted))?.to_owned());
             }
             ROTATION_DAYS => {
                 let days = value.as_u64().and_then(|days| u32::try_from(days).ok());
@@ -82,22 +79,16 @@ fn read_choices(value: &Value) -> Option<BTreeMap<String, String>> {
     if !(1..=MAX_ALLOWED_VALUES).contains(&members.len()) {
         return None;
     }
-    members
-        .iter()
-        .map(|(value, description)| {
-            let description = description
-                .as_str()
-                .filter(|text| text.len() <= MAX_DESCRIPTION_BYTES)?;
-            Some((value.clone(), description.to_owned()))
-        })
-        .collect()
+    let choices = members.iter().map(|(value, text)| {
+        let text = text.as_str().filter(|text| text.len() <= MAX_DESCRIPTION_BYTES)?;
+        Some((value.clone(), text.to_owned()))
+    });
+    choices.collect()
 }
 
 pub(super) fn find(members: &Map<String, Value>, predicate: fn(&str) -> bool) -> Option<&str> {
-    members
-        .keys()
-        .map(String::as_str)
-        .find(|name| is_confman_keyword(name) && predicate(name))
+    let mut names = members.keys().map(String::as_str);
+    names.find(|name| is_confman_keyword(name) && predicate(name))
 }
 
 /// Implements `x-confman-allowed-values` for the validator. The error message carries the allowed values as JSON.

@@ -111,12 +111,8 @@ fn to_findings(
     });
     let faults = match unexpected_properties(object, error) {
         Some(names) => {
-            let fault = |name: &String| {
-                (
-                    join(pointer, name),
-                    "is not a property that the schema knows".to_owned(),
-                )
-            };
+            let text = "is not a property that the schema knows";
+            let fault = |name: &String| (join(pointer, name), text.to_owned());
             names.iter().map(fault).collect()
         }
         None => vec![(pointer.to_owned(), message(error))],

@@ -62,11 +62,8 @@ impl Costs {
                 surcharge.per_name_byte = name_steps;
                 COMPILE_STEPS
             } else {
-                4 * u64::from(
-                    ["anyOf", "oneOf"]
-                        .iter()
-                        .any(|keyword| subschema.json.get(keyword).is_some()),
-                )
+                let has = |keyword: &str| subschema.json.get(keyword).is_some();
+                4 * u64::from(has("anyOf") || has("oneOf"))
             };
             // A parent pays for the children that cannot carry a keyword.
             let children = subschema.edges.iter().map(|edge| &graph.subschemas[edge.target]);
@@ -76,16 +73,12 @@ impl Costs {
             let is_free = subschema.edges.is_empty()
                 && surcharge.per_text_byte == 0
                 && surcharge.quoted_bytes <= FREE_QUOTED_BYTES;
-            subschemas.insert(
-                std::ptr::from_ref(subschema.json),
-                ((!is_free).then_some(surcharge), compile_steps),
-            );
+            let costs = ((!is_free).then_some(surcharge), compile_steps);
+            subschemas.insert(std::ptr::from_ref(subschema.json), costs);
         }
         // In the worst case, every subschema inherits every `x-confman-deprecated` message.
-        let advice = graph
-            .subschemas
-            .iter()
-            .filter_map(|subschema| subschema.rules.deprecated.as_ref());
+        let rules = graph.subschemas.iter().map(|subschema| &subschema.rules);
+        let advice = rules.filter_map(|rules| rules.deprecated.as_ref());
         Self {
             advice_bytes: (advice.map(String::len).sum::<usize>() as u64) * graph.subschemas.len() as u64,
             subschemas,
@@ -94,10 +87,8 @@ impl Costs {
     }
 
     pub(super) fn compile_steps(&self) -> u64 {
-        self.subschemas
-            .values()
-            .map(|(_, steps)| *steps)
-            .fold(self.advice_bytes, u64::saturating_add)
+        let steps = self.subschemas.values().map(|(_, steps)| *steps);
+        steps.fold(self.advice_bytes, u64::saturating_add)
     }
 
     /// Returns a copy of `document` with the surcharges added. `document` must be one that the graph was built from.

@@ -92,9 +92,7 @@ mod tests {
         ] {
             assert_eq!(pattern_steps(pattern), steps, "{pattern}");
         }
-        assert_eq!(
-            pattern_steps(&format!("{}a{}", "(".repeat(30), "){1000}".repeat(30))),
-            u64::MAX
-        );
+        let nested = format!("{}a{}", "(".repeat(30), "){1000}".repeat(30));
+        assert_eq!(pattern_steps(&nested), u64::MAX);
     }
 }

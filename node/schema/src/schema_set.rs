@@ -58,18 +58,20 @@ impl SchemaSet {
     }
 
     pub fn has_rotation_rules(&self) -> bool {
-        let rotates = |schema: &Arc<CompiledSchema>| schema.any_rule(|rules| rules.rotation_days.is_some());
-        self.schemas.iter().any(rotates)
+        self.any_rule(|rules| rules.rotation_days.is_some())
     }
 
     /// True if some key is encrypted or sensitive.
     pub fn has_secrets(&self) -> bool {
-        self.schemas.iter().any(|schema| schema.any_rule(KeyRules::is_hidden))
+        self.any_rule(KeyRules::is_hidden)
     }
 
     pub fn has_deprecated_keys(&self) -> bool {
-        let deprecates = |schema: &Arc<CompiledSchema>| schema.any_rule(|rules| rules.deprecated.is_some());
-        self.schemas.iter().any(deprecates)
+        self.any_rule(|rules| rules.deprecated.is_some())
+    }
+
+    fn any_rule(&self, predicate: fn(&KeyRules) -> bool) -> bool {
+        self.schemas.iter().any(|schema| schema.any_rule(predicate))
     }
 
     /// Returns true if a change can be validated with objects that contain only the changed key.
@@ -161,11 +163,8 @@ impl SchemaSet {
 
     /// Every violation, whether old or new.
     pub fn violations(&self, object: &NamespaceObject) -> Vec<Violation> {
-        let mut violations: Vec<_> = self
-            .secret_ref_violations(object)
-            .into_iter()
-            .map(|(_, violation)| violation)
-            .collect();
+        let references = self.secret_ref_violations(object).into_iter();
+        let mut violations: Vec<_> = references.map(|(_, violation)| violation).collect();
         let rules = |key: &str| self.key_rules(key);
         for schema in &self.schemas {
             match findings::validate(schema, object, &rules) {
@@ -220,24 +219,14 @@ impl SchemaSet {
 
     /// Returns a violation for each key that must hold a secret reference but does not.
     fn secret_ref_violations(&self, object: &NamespaceObject) -> Vec<(String, Violation)> {
-        if !self
-            .schemas
-            .iter()
-            .any(|schema| schema.any_rule(|rules| rules.secret_ref))
-        {
+        if !self.any_rule(|rules| rules.secret_ref) {
             return Vec::new();
         }
         let non_references = object.entries().filter(|(_, _, form)| *form != ValueForm::Reference);
         let offending = non_references.filter(|(key, ..)| self.key_rules(key).secret_ref);
         let message = "must be a reference to a secret (vault://…, keyvault://…, k8s://secret/…, env://…), not a value";
-        offending
-            .map(|(key, ..)| {
-                (
-                    key.to_owned(),
-                    key_violation(key, confman::SECRET_REF, message.to_owned()),
-                )
-            })
-            .collect()
+        let violation = |key: &str| key_violation(key, confman::SECRET_REF, message.to_owned());
+        offending.map(|(key, ..)| (key.to_owned(), violation(key))).collect()
     }
 }
 

@@ -112,10 +112,8 @@ impl<'a> SchemaGraph<'a> {
     ) -> Result<Self, SchemaError> {
         let root = &documents[0];
         if !is_schema(&root.json) {
-            return Err(SchemaError::new(
-                "",
-                shape_error("a schema", "an object, true or false"),
-            ));
+            let defect = shape_error("a schema", "an object, true or false");
+            return Err(SchemaError::new("", defect));
         }
         let mut graph = Self {
             is_small: documents.len() == 1 && text_bytes <= MAX_SCHEMA_BYTES,
@@ -203,18 +201,12 @@ impl<'a> SchemaGraph<'a> {
             return Ok(());
         }
         if self.pointer_bytes > MAX_POINTER_BYTES {
-            return Err(SchemaError::too_many(
-                "",
-                "bytes in the paths of all subschemas",
-                MAX_POINTER_BYTES,
-            ));
+            let what = "bytes in the paths of all subschemas";
+            return Err(SchemaError::too_many("", what, MAX_POINTER_BYTES));
         }
         if self.visited_bytes > MAX_VISITED_BYTES {
-            return Err(SchemaError::too_many(
-                "",
-                "bytes in the paths of all keywords",
-                MAX_VISITED_BYTES,
-            ));
+            let what = "bytes in the paths of all keywords";
+            return Err(SchemaError::too_many("", what, MAX_VISITED_BYTES));
         }
         Ok(())
     }
@@ -288,13 +280,10 @@ impl<'a> SchemaGraph<'a> {
             if let Err(why) = target {
                 let subschema = &mut self.subschemas[index];
                 let reference = truncate_for_error(reference);
-                let error = SchemaError::new(
-                    join(&subschema.pointer, keyword),
-                    SchemaErrorKind::Reference { reference, why },
-                );
-                subschema.unresolved = (!is_ignored(subschema, keyword))
-                    .then_some(error)
-                    .or(subschema.unresolved.take());
+                let defect = SchemaErrorKind::Reference { reference, why };
+                if !is_ignored(subschema, keyword) {
+                    subschema.unresolved = Some(SchemaError::new(join(&subschema.pointer, keyword), defect));
+                }
             }
             targets.push(target.ok());
         }
@@ -349,31 +338,21 @@ impl<'a> SchemaGraph<'a> {
         let uri = reference.split_once('#').map_or(reference, |(uri, _)| uri);
         let document = resolver.lookup(if uri.is_empty() { "#" } else { uri });
         let Some(document) = document.ok().filter(|document| is_schema(document.contents())) else {
-            return Ok(Err(if reference.starts_with('#') {
-                UNRESOLVED
-            } else {
-                EXTERNAL
-            }));
+            let is_local = reference.starts_with('#');
+            return Ok(Err(if is_local { UNRESOLVED } else { EXTERNAL }));
         };
         let (json, within, draft) = document.into_inner();
         let base = within.base_uri();
         let same_uri = self.resources.get(base.as_str()).map(Vec::as_slice).unwrap_or_default();
-        let differs = || {
-            same_uri
-                .iter()
-                .copied()
-                .any(|other| !std::ptr::eq(other, json) && other != json)
-        };
+        let is_different = |other: &Value| !std::ptr::eq(other, json) && other != json;
+        let differs = || same_uri.iter().copied().any(is_different);
         let known = self.ambiguous.entry((std::ptr::from_ref(json), same_uri.len()));
         if *known.or_insert_with(differs) {
             return Ok(Err("is ambiguous: two schemas have that $id"));
         }
         let document = self.add_subschema(registry, json, format!("{uri}#"), base, draft)?;
-        let Some(target) = resolver
-            .lookup(reference)
-            .ok()
-            .filter(|target| is_schema(target.contents()))
-        else {
+        let target = resolver.lookup(reference).ok();
+        let Some(target) = target.filter(|target| is_schema(target.contents())) else {
             return Ok(Err(UNRESOLVED));
         };
         let (json, within, draft) = target.into_inner();
@@ -389,10 +368,8 @@ impl<'a> SchemaGraph<'a> {
             if let Some((rest, keyword)) = find_confman_keyword(value, &entered) {
                 let why = "is under a keyword that JSON Schema does not define, so it would be ignored";
                 let keyword = truncate_for_error(keyword);
-                return Err(SchemaError::new(
-                    format!("{pointer}{rest}"),
-                    SchemaErrorKind::Misplaced { keyword, why },
-                ));
+                let defect = SchemaErrorKind::Misplaced { keyword, why };
+                return Err(SchemaError::new(format!("{pointer}{rest}"), defect));
             }
         }
         Ok(())
@@ -442,8 +419,6 @@ pub(super) fn shape_error(keyword: &str, wanted: &'static str) -> SchemaErrorKin
 }
 
 fn reference_error(pointer: &str, error: &jsonschema::ReferencingError) -> SchemaError {
-    SchemaError::new(
-        pointer,
-        SchemaErrorKind::Invalid(truncate_for_error(&error.to_string())),
-    )
+    let message = truncate_for_error(&error.to_string());
+    SchemaError::new(pointer, SchemaErrorKind::Invalid(message))
 }

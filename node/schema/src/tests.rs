@@ -33,22 +33,20 @@ fn rejection(text: &str) -> (String, String) {
 
 #[expect(clippy::needless_pass_by_value, reason = "tests pass schema literals inline")]
 fn schema_set<const N: usize>(schemas: [Value; N]) -> SchemaSet {
-    let compiled = schemas
-        .iter()
-        .map(|schema| compile(schema).expect("the schema of the test is accepted"));
+    let compiled = schemas.iter().map(|schema| compile(schema).expect("a valid schema"));
     SchemaSet::new(compiled.map(Arc::new).collect())
 }
 
 fn key(text: &str) -> ConfigKey {
-    ConfigKey::parse(text).expect("the key of the test is one")
+    ConfigKey::parse(text).expect("a key")
 }
 
 fn schema_value(json: &Value) -> SchemaValue {
-    SchemaValue::from_value(&ConfigValue::from_json_text(&json.to_string()).expect("the value of the test is one"))
+    SchemaValue::from_value(&ConfigValue::from_json_text(&json.to_string()).expect("a value"))
 }
 
 fn object(json: &Value) -> NamespaceObject {
-    let members = json.as_object().expect("the test gives an object");
+    let members = json.as_object().expect("an object");
     members
         .iter()
         .map(|(name, value)| (key(name), schema_value(value)))

@@ -154,11 +154,8 @@ fn max_child_evaluations(all: &[Subschema<'_>], leaves_first: &[usize], worst: &
         let mut own = BTreeMap::from([(None, other)]);
         for edge in &subschema.edges {
             if matches!(edge.applies, Applies::Property(_) | Applies::Item(_)) {
-                let every = if matches!(edge.applies, Applies::Item(_)) {
-                    items
-                } else {
-                    properties
-                };
+                let is_item = matches!(edge.applies, Applies::Item(_));
+                let every = if is_item { items } else { properties };
                 own.insert(Some(edge.applies), worst[edge.target].saturating_add(every));
             }
         }

@@ -45,11 +45,8 @@ pub fn is_truncated(text: &str) -> bool {
 /// Has no size limit.
 pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> String {
     let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
-    compare_sides(
-        before.map(DiffSide::from_value),
-        after.map(DiffSide::from_value),
-        &mut writer,
-    );
+    let [before, after] = [before, after].map(|value| value.map(DiffSide::from_value));
+    compare_sides(before, after, &mut writer);
     writer.text
 }
 
@@ -67,16 +64,11 @@ pub fn inverse(text: &str) -> String {
     let mut inverse = Vec::new();
     for run in lines.chunk_by(|one, next| is_change(one) && is_change(next)) {
         for (old, new) in [('+', '-'), ('-', '+')] {
-            inverse.extend(
-                run.iter()
-                    .filter_map(|line| Some(format!("{new}{}", line.strip_prefix(old)?))),
-            );
+            let changed = run.iter().filter_map(|line| line.strip_prefix(old));
+            inverse.extend(changed.map(|line| format!("{new}{line}")));
         }
-        inverse.extend(
-            run.iter()
-                .filter(|line| !is_change(line))
-                .map(|line| inverse_note(line)),
-        );
+        let notes = run.iter().filter(|line| !is_change(line));
+        inverse.extend(notes.map(|line| inverse_note(line)));
     }
     inverse.join("\n")
 }
@@ -178,12 +170,8 @@ fn compare_sides(before: Option<DiffSide>, after: Option<DiffSide>, writer: &mut
 /// length.
 fn compare_lines(before: &[String], after: &[String], writer: &mut DiffWriter) {
     let same = |(first, second): &(&String, &String)| first == second;
-    let front = before
-        .iter()
-        .zip(after)
-        .take_while(same)
-        .count()
-        .saturating_sub(CONTEXT_LINES);
+    let front = before.iter().zip(after).take_while(same).count();
+    let front = front.saturating_sub(CONTEXT_LINES);
     let (before, after) = (&before[front..], &after[front..]);
     let back = before.iter().rev().zip(after.iter().rev()).take_while(same).count();
     let back = back.saturating_sub(CONTEXT_LINES);
@@ -288,10 +276,8 @@ mod tests {
             ]))
         };
         let (old, new) = (json!([-1, "a\nb\nc"]), json!(["many", "a\n+x\ny\nc"]));
-        assert_eq!(
-            inverse(&change(old.clone(), new.clone(), "add")),
-            change(new, old, "remove")
-        );
+        let forward = change(old.clone(), new.clone(), "add");
+        assert_eq!(inverse(&forward), change(new, old, "remove"));
     }
 
     #[test]
@@ -304,10 +290,8 @@ mod tests {
         assert_eq!(text, expected);
         after[1_500] = "this too".to_owned();
         let text = render_replacement(&before.join("\n"), &after.join("\n"));
-        assert!(
-            text.contains("-line 1500\n+this too\n") && text.contains("\n ...\n"),
-            "{text}"
-        );
+        assert!(text.contains("-line 1500\n+this too\n"), "{text}");
+        assert!(text.contains("\n ...\n"), "{text}");
     }
 
     #[test]

@@ -14,10 +14,9 @@ use super::namespace::{convert_retention, convert_workflow};
 use super::{FieldError, parse_subjects};
 
 pub fn cluster_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance, FieldError> {
+    let root_admins = parse_subjects("spec.rootAdmins", &spec.root_admins)?;
     Ok(ClusterGovernance {
-        root_admins: parse_subjects("spec.rootAdmins", &spec.root_admins)?
-            .into_iter()
-            .collect(),
+        root_admins: root_admins.into_iter().collect(),
         identity: convert_identity("spec.identity", spec.identity.as_ref())?,
         delegations: convert_delegations(&spec.delegations)?,
     })
@@ -25,9 +24,7 @@ pub fn cluster_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance
 
 /// Returns a warning if fewer than two root admins can count as people. A group is assumed to have enough members.
 pub fn admins_warning(governance: &ClusterGovernance) -> Option<String> {
-    let ClusterGovernance {
-        root_admins, identity, ..
-    } = governance;
+    let (root_admins, identity) = (&governance.root_admins, &governance.identity);
     let people = root_admins.iter().filter(|admin| identity.may_be_human(admin));
     let people: BTreeSet<_> = people.map(|admin| identity.canonical(admin)).collect();
     if people.len() >= 2 || root_admins.iter().any(|admin| admin.kind == PrincipalKind::Group) {
@@ -52,10 +49,8 @@ pub fn cluster_defaults(spec: &ConfmanClusterSpec) -> Result<(Workflow, Option<H
     let workflow = given.map(|given| convert_workflow("spec.defaults.workflow", given));
     let given = defaults.history_retention.as_ref();
     let retention = given.map(|given| convert_retention("spec.defaults.historyRetention", given));
-    Ok((
-        workflow.transpose()?.unwrap_or(Workflow::REVIEWED),
-        retention.transpose()?,
-    ))
+    let workflow = workflow.transpose()?.unwrap_or(Workflow::REVIEWED);
+    Ok((workflow, retention.transpose()?))
 }
 
 fn convert_delegations(given: &[Delegation]) -> Result<Delegations, FieldError> {
@@ -83,7 +78,7 @@ mod tests {
                 paths: vec!["/teams/payments".to_owned(), path.to_owned()],
             }])
         };
-        let wrong = given("teams").expect_err("it is no path").to_string();
+        let wrong = given("teams").expect_err("an invalid path").to_string();
         assert!(wrong.starts_with("spec.delegations[0].paths[1]: "), "{wrong}");
         let good = given("/shared").expect("both are paths");
         let path = NamespacePath::parse("/shared/flags").expect("a path");

@@ -123,9 +123,8 @@ fn valid_terms(spec: &ConfigSetSpec) -> Option<Terms> {
 fn status(set: &ConfigSet) -> Status<'_> {
     // An unknown state counts as closed.
     let is_closed = |state: &str| {
-        serde_json::from_value(state.into())
-            .ok()
-            .is_none_or(RequestState::is_final)
+        let state: Option<RequestState> = serde_json::from_value(state.into()).ok();
+        state.is_none_or(RequestState::is_final)
     };
     set.status.as_ref().map_or_else(Status::default, |status| Status {
         request: status.request.as_deref(),
@@ -290,18 +289,10 @@ mod tests {
         assert!(edit(&stored, json!({"values": {"a": "1", "b": "x"}})).is_some());
         let mut again = stored.clone();
         again.metadata.annotations = Some([(RESUBMIT.to_owned(), "1".to_owned())].into());
-        assert!(matches!(
-            classify_write(Some(&stored), &again, "bob", now()),
-            Ok(WriteEffect::Edit(_))
-        ));
-        assert_eq!(
-            classify_write(Some(&again), &again, "bob", now()),
-            Ok(WriteEffect::Unchanged)
-        );
-        assert_eq!(
-            classify_write(Some(&again), &stored, "bob", now()),
-            Ok(WriteEffect::Unchanged)
-        );
+        let classify = |old: &ConfigSet, new: &ConfigSet| classify_write(Some(old), new, "bob", now());
+        assert!(matches!(classify(&stored, &again), Ok(WriteEffect::Edit(_))));
+        assert_eq!(classify(&again, &again), Ok(WriteEffect::Unchanged));
+        assert_eq!(classify(&again, &stored), Ok(WriteEffect::Unchanged));
     }
 
     #[test]
@@ -310,21 +301,16 @@ mod tests {
             let spec = json!({"values": {"a": 2}, "onBehalfOf": ["dan", "bob"]});
             edit(&edited_by_ada(status), spec).expect("an edit")["onBehalfOf"].clone()
         };
-        assert_eq!(
-            contributors(json!({"publishedEdit": "n0"})),
-            json!(["ada", "cleo", "dan"])
-        );
+        let unpublished = contributors(json!({"publishedEdit": "n0"}));
+        assert_eq!(unpublished, json!(["ada", "cleo", "dan"]));
         assert_eq!(contributors(json!({"publishedEdit": "n1"})), json!(["dan"]));
     }
 
     #[test]
     fn added_author_replaces_only_open_request() {
         let named = |status: Value, name: &str| {
-            edit(
-                &edited_by_ada(status),
-                json!({"values": {"a": 1, "b": "x"}, "onBehalfOf": [name]}),
-            )
-            .is_some()
+            let spec = json!({"values": {"a": 1, "b": "x"}, "onBehalfOf": [name]});
+            edit(&edited_by_ada(status), spec).is_some()
         };
         assert!(named(json!({"requestState": "PendingReview"}), "dan"));
         assert!(!named(json!({"requestState": "PendingReview"}), "cleo"));
@@ -352,14 +338,11 @@ mod tests {
         let spec = |a: i64| json!({"values": {"a": a, "b": "x"}, "publishAt": PAST});
         let mut stored = edited_by_ada(json!({"requestState": "PendingReview"}));
         let refused = classify_write(Some(&stored), &set(spec(1), Value::Null), "bob", now());
-        assert_eq!(refused.expect_err("it is past").field, "spec.publishAt");
+        assert_eq!(refused.expect_err("a past time").field, "spec.publishAt");
         stored.spec.publish_at = Some(PAST.to_owned());
         stored.spec.edit.as_mut().expect("an edit").publish_at = Some(PAST.to_owned());
-        assert_eq!(
-            edit(&stored, spec(1)),
-            None,
-            "a sync keeps the request and its approvals"
-        );
+        // A sync keeps the request and its approvals.
+        assert_eq!(edit(&stored, spec(1)), None);
         assert_eq!(edit(&stored, spec(2)).expect("an edit").get("publishAt"), None);
     }
 

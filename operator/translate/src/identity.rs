@@ -7,8 +7,8 @@ use confman_api::principal::Principal;
 use confman_crds::{Humans, Identity as Spec, IdentityPreset, Issuer};
 use serde_json::{Value, json};
 
-use super::FieldError;
 use super::namespace::parse_subject;
+use super::{FieldError, in_field};
 
 /// Converts and validates the identity settings at `field`. If they are absent, no login source is trusted.
 ///
@@ -32,9 +32,9 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
     let numbered = issuers.iter().enumerate();
     let issuers = numbered.map(|(index, given)| {
         let field = format!("{field}.issuers[{index}]");
+        let issuer = issuer_json(&field, given)?;
         // The only thing that can still be invalid is an algorithm name.
-        let unknown = |error| FieldError::new(&format!("{field}.algorithms"), error);
-        serde_json::from_value(issuer_json(&field, given)?).map_err(|error: serde_json::Error| unknown(error))
+        in_field(&format!("{field}.algorithms"), serde_json::from_value(issuer))
     });
     let mut identity = Identity {
         issuers: issuers.collect::<Result<_, _>>()?,
@@ -53,10 +53,8 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
         identity.humans.exclude = exclude;
     }
     identity.replacing(&Identity::default()).validate().map_err(|error| {
-        FieldError::new(
-            &format!("{field}.{}", error.field),
-            format!("it must be {}", error.limit),
-        )
+        let detail = format!("it must be {}", error.limit);
+        FieldError::new(&format!("{field}.{}", error.field), detail)
     })?;
     Ok(identity)
 }
@@ -92,10 +90,8 @@ fn issuer_json(field: &str, given: &Issuer) -> Result<Value, FieldError> {
         (Some(url), None) => Some(json!({"url": url})),
         (None, Some(text)) => Some(json!({"inline": text})),
         (Some(_), Some(_)) => {
-            return Err(FieldError::new(
-                &format!("{field}.jwks"),
-                "give it or jwksUrl, not both",
-            ));
+            let detail = "give it or jwksUrl, not both";
+            return Err(FieldError::new(&format!("{field}.jwks"), detail));
         }
     };
     let optional = [
@@ -131,22 +127,19 @@ fn parse_aliases(field: &str, given: &BTreeMap<String, String>) -> Result<BTreeM
 mod tests {
     use super::*;
 
-    fn spec(json: &str) -> Spec {
-        serde_json::from_str(json).expect("a spec")
+    fn convert(json: &str) -> Result<Identity, FieldError> {
+        let spec: Spec = serde_json::from_str(json).expect("a spec");
+        convert_identity("spec.identity", Some(&spec))
     }
 
     fn error_message(json: &str) -> String {
-        let refused = convert_identity("spec.identity", Some(&spec(json)));
-        refused.expect_err("it is refused").to_string()
+        convert(json).expect_err("an invalid spec").to_string()
     }
 
     #[test]
     fn empty_identity_spec_trusts_no_login_source() {
         assert_eq!(convert_identity("spec.identity", None), Ok(Identity::default()));
-        assert_eq!(
-            convert_identity("spec.identity", Some(&Spec::default())),
-            Ok(Identity::default())
-        );
+        assert_eq!(convert("{}"), Ok(Identity::default()));
     }
 
     #[test]
@@ -157,34 +150,26 @@ mod tests {
                 "algorithms": ["RS256", "EdDSA"], "subjects": "serviceAccounts", "jwks": "{jwks}"}}],
                 "aliases": {{"user:corp/ada": "user:ada"}}}}"#
         );
-        let identity = convert_identity("spec.identity", Some(&spec(&json))).expect("it holds");
+        let identity = convert(&json).expect("a valid spec");
         let [issuer] = identity.issuers.as_slice() else {
             unreachable!("one issuer: {identity:?}")
         };
         let written = serde_json::to_value(issuer).expect("JSON");
         assert_eq!(written["subjects"], "serviceAccounts");
         assert!(written["keys"]["inline"].is_string(), "{written}");
-        assert_eq!(
-            (&written["usernameClaim"], &written["groupsClaim"]),
-            (&json!("sub"), &Value::Null)
-        );
+        assert_eq!(written["usernameClaim"], "sub");
+        assert_eq!(written["groupsClaim"], Value::Null);
         assert_eq!(identity.aliases.len(), 1);
     }
 
     #[test]
     fn human_patterns_come_from_spec_or_defaults() {
-        let humans = |json: &str| {
-            convert_identity("spec.identity", Some(&spec(json)))
-                .expect("it holds")
-                .humans
-        };
+        let humans = |json: &str| convert(json).expect("a valid spec").humans;
         let usual = Identity::default().humans;
         assert_eq!(humans(r#"{"humans": {}, "groups": ["group:team-*"]}"#), usual);
         let without_robots = humans(r#"{"humans": {"exclude": ["user:*-bot"]}}"#);
-        assert_eq!(
-            (&without_robots.include, without_robots.exclude.len()),
-            (&usual.include, 1)
-        );
+        assert_eq!(without_robots.include, usual.include);
+        assert_eq!(without_robots.exclude.len(), 1);
         let wrong = error_message(r#"{"humans": {"include": ["corp/*"]}}"#);
         assert!(
             wrong.starts_with("spec.identity.humans.include[0]: it must be"),

@@ -41,16 +41,14 @@ pub fn governance_approvals(review: &ReviewView) -> Option<String> {
 /// Truncates `lines` to fit in a status, and appends a count of the omitted ones.
 pub fn excerpt(lines: &[String]) -> Vec<String> {
     let rest = lines.len().saturating_sub(MAX_LISTED_KEYS);
-    let listed = lines
-        .iter()
-        .take(MAX_LISTED_KEYS)
-        .map(|line| truncate(line, MAX_LINE_BYTES));
+    let listed = lines.iter().take(MAX_LISTED_KEYS);
+    let listed = listed.map(|line| truncate(line, MAX_LINE_BYTES));
     listed.chain((rest > 0).then(|| format!("and {rest} more"))).collect()
 }
 
 /// Returns whether an [`excerpt`] omits keys.
-pub fn is_truncated(writer: &[String]) -> bool {
-    writer.len() > MAX_LISTED_KEYS
+pub fn is_truncated(lines: &[String]) -> bool {
+    lines.len() > MAX_LISTED_KEYS
 }
 
 #[cfg(test)]

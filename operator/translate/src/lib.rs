@@ -65,10 +65,8 @@ pub const MAX_DEPTH: usize = 32;
 pub fn check_depth(field: &str, text: &str) -> Result<(), FieldError> {
     let depth = nesting_depth(text.as_bytes());
     if depth > MAX_DEPTH {
-        return Err(FieldError::new(
-            field,
-            format!("it is nested {depth} levels deep, the limit is {MAX_DEPTH}"),
-        ));
+        let detail = format!("it is nested {depth} levels deep, the limit is {MAX_DEPTH}");
+        return Err(FieldError::new(field, detail));
     }
     Ok(())
 }

@@ -58,20 +58,15 @@ fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldErr
         // like any other reader.
         roles.entry(Role::Viewer).or_default().insert(Principal::operator());
     }
-    let workflow = spec.workflow.as_ref();
+    let workflow = |given| convert_workflow("spec.workflow", given);
+    let retention = |given| convert_retention("spec.historyRetention", given);
     Ok(Governance {
         owner: spec.owner.clone(),
         inherit: spec.inherit,
         roles,
-        workflow: workflow
-            .map(|given| self::convert_workflow("spec.workflow", given))
-            .transpose()?,
+        workflow: spec.workflow.as_ref().map(workflow).transpose()?,
         schema: spec.schema.as_ref().map(convert_schema).transpose()?.flatten(),
-        history_retention: spec
-            .history_retention
-            .as_ref()
-            .map(|given| convert_retention("spec.historyRetention", given))
-            .transpose()?,
+        history_retention: spec.history_retention.as_ref().map(retention).transpose()?,
         goes_with_object: spec.deletion_policy == Some(DeletionPolicy::Delete),
         freeze: spec.freeze.as_ref().map(convert_freeze).transpose()?,
     })
@@ -152,20 +147,15 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
     let default_field = format!("{field}.defaultUndoWindow");
     let default_undo_window = terms::parse_undo_window(&default_field, default_undo_window.as_deref())?;
     let max_undo_window = terms::parse_undo_window(&format!("{field}.maxUndoWindow"), max_undo_window.as_deref())?;
-    if let Some((default, max)) = default_undo_window
-        .zip(max_undo_window)
-        .filter(|(default, max)| default > max)
-    {
+    let windows = default_undo_window.zip(max_undo_window);
+    if let Some((default, max)) = windows.filter(|(default, max)| default > max) {
         let detail = format!("{default} is longer than maxUndoWindow, {max}; shorten it, or raise the maximum");
         return Err(FieldError::new(&default_field, detail));
     }
     let in_range = |number: &u8| (1..=Workflow::MAX_APPROVERS).contains(number);
     let approvers = u8::try_from(*min_approvers).ok().filter(in_range).ok_or_else(|| {
-        let limit = Workflow::MAX_APPROVERS;
-        FieldError::new(
-            &format!("{field}.minApprovers"),
-            format!("{min_approvers} given, it must be 1 to {limit}"),
-        )
+        let detail = format!("{min_approvers} given, it must be 1 to {}", Workflow::MAX_APPROVERS);
+        FieldError::new(&format!("{field}.minApprovers"), detail)
     })?;
     Ok(Workflow {
         require_approval: *require_approval,
@@ -239,7 +229,7 @@ mod tests {
     }
 
     fn governance_with(extra: &str) -> Governance {
-        convert_governance(&spec(extra)).expect("it holds")
+        convert_governance(&spec(extra)).expect("a valid spec")
     }
 
     #[test]
@@ -249,9 +239,9 @@ mod tests {
 
     #[test]
     fn omitted_fields_default_as_over_http() {
-        let over_http: Governance = serde_json::from_str(r#"{"workflow":{}}"#).expect("nothing must be said");
+        let over_http: Governance = serde_json::from_str(r#"{"workflow":{}}"#).expect("no field is required");
         assert_eq!(over_http, governance_with(r#","workflow":{}"#));
-        let over_http: Governance = serde_json::from_str("{}").expect("nothing must be said");
+        let over_http: Governance = serde_json::from_str("{}").expect("no field is required");
         assert_eq!(over_http, governance_with(""));
     }
 
@@ -275,7 +265,7 @@ mod tests {
             r#","workflow":{"defaultUndoWindow":"1h"}"#,
             r#","workflow":{"maxUndoWindow":"1h"}"#,
         ]
-        .map(|extra| governance_digest(&spec(extra)).expect("it holds"));
+        .map(|extra| governance_digest(&spec(extra)).expect("a valid spec"));
         assert_eq!(BTreeSet::from(digests).len(), digests.len());
     }
 
@@ -284,7 +274,7 @@ mod tests {
         let with = governance_with(
             r#","projections":[{"configMapName":"payments","format":"json"}],"roles":{"viewer":["key:reader"]}"#,
         );
-        let readers = with.roles.get(&Role::Viewer).expect("there are readers");
+        let readers = with.roles.get(&Role::Viewer).expect("viewers");
         assert_eq!(readers.len(), 2);
         assert!(readers.contains(&Principal::operator()));
     }
@@ -309,9 +299,8 @@ mod tests {
     #[test]
     fn username_with_slash_is_not_parsed_as_realm() {
         let given = |text: &str| parse_subjects("spec.rootAdmins", &[text.to_owned()]);
-        let wrong = given("user:arn:aws:iam::1:user/ada")
-            .expect_err("it is no realm")
-            .to_string();
+        let wrong = given("user:arn:aws:iam::1:user/ada").expect_err("an invalid realm");
+        let wrong = wrong.to_string();
         assert!(wrong.starts_with("spec.rootAdmins[0]: "), "{wrong}");
         let right = "user:kubernetes/arn:aws:iam::1:user/ada";
         assert!(wrong.ends_with(right), "{wrong}");

@@ -31,19 +31,16 @@ pub(crate) fn labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String, Stri
     let mut formats = BTreeMap::<_, BTreeSet<_>>::new();
     for projection in projections {
         let label = formats_label(projection.effective.unwrap_or(false));
-        formats
-            .entry(label)
-            .or_default()
-            .insert(projection_format(projection).name());
+        let name = projection_format(projection).name();
+        formats.entry(label).or_default().insert(name);
     }
     let labels = formats.into_iter();
     let labels = labels.map(|(label, names)| (label.to_owned(), Vec::from_iter(names).join(",")));
     let soak = longest_soak(projections)?.map(|soak| (SOAK_LABEL.to_owned(), soak.to_string()));
     let safeguards = Some(safeguards(projections, spec.watch.as_ref())?).filter(|it| !it.is_empty());
     let safeguards = safeguards.map(|it| (SAFEGUARDS_LABEL.to_owned(), canonical_json(&it)));
-    if let Some((_, text)) = safeguards
-        .as_ref()
-        .filter(|(_, text)| text.len() > MAX_SAFEGUARDS_BYTES)
+    if let Some((_, text)) = &safeguards
+        && text.len() > MAX_SAFEGUARDS_BYTES
     {
         let detail = format!(
             "rollouts and watch take {} bytes, the limit is {MAX_SAFEGUARDS_BYTES}; use recording rules for long queries",

@@ -29,19 +29,15 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
     } else if single_change == ChangeSpec::default() {
         convert_key_changes(&spec.changes)?
     } else {
-        return Err(FieldError::new(
-            "spec.changes",
-            "give either key and operation, or changes",
-        ));
+        let detail = "give either key and operation, or changes";
+        return Err(FieldError::new("spec.changes", detail));
     };
     let changes = RequestSpec::from_changes(spec.namespace_ref.name.clone(), changes);
     let changes = changes.ok_or_else(|| FieldError::new("spec.changes", "it is empty"))?;
     let duplicates: Vec<&str> = changes.duplicate_keys().into_iter().map(ConfigKey::as_str).collect();
     if !duplicates.is_empty() {
-        return Err(FieldError::new(
-            "spec.changes",
-            format!("duplicate keys: {}", duplicates.join(", ")),
-        ));
+        let detail = format!("duplicate keys: {}", duplicates.join(", "));
+        return Err(FieldError::new("spec.changes", detail));
     }
     Ok(RequestSpec {
         reason: spec.reason.clone(),
@@ -87,10 +83,8 @@ pub(crate) fn convert_key_change(field_path: &str, spec: &ChangeSpec) -> Result<
         "Delete" => Operation::Delete,
         "Rollback" => Operation::Rollback,
         _ => {
-            return Err(FieldError::new(
-                &format!("{field_path}.operation"),
-                "must be Put, Delete or Rollback",
-            ));
+            let detail = "must be Put, Delete or Rollback";
+            return Err(FieldError::new(&format!("{field_path}.operation"), detail));
         }
     };
     let key = in_field(&format!("{field_path}.key"), ConfigKey::parse(&spec.key))?;
@@ -140,11 +134,8 @@ fn value_or_draft(
         ("secretRef", spec.secret_ref.is_some()),
         ("draft", spec.draft.is_some()),
     ];
-    let given: Vec<_> = given
-        .iter()
-        .filter(|(_, is_given)| *is_given)
-        .map(|(field, _)| *field)
-        .collect();
+    let given = given.into_iter().filter(|(_, is_given)| *is_given);
+    let given: Vec<_> = given.map(|(field, _)| field).collect();
     match (operation, given.as_slice()) {
         (Operation::Put, []) => Err(FieldError::new(
             field_path,
@@ -182,10 +173,8 @@ fn parse_value(field_path: &str, spec: &ChangeSpec) -> Result<ConfigValue, Field
     } else if let Some(binary) = &spec.binary {
         ("binary", in_field(&field("binary"), ConfigValue::from_base64(binary))?)
     } else if let Some(address) = &spec.secret_ref {
-        (
-            "secretRef",
-            in_field(&field("secretRef"), ConfigValue::from_reference(address))?,
-        )
+        let reference = ConfigValue::from_reference(address);
+        ("secretRef", in_field(&field("secretRef"), reference)?)
     } else {
         let value = spec.value.as_ref().map(ToString::to_string).unwrap_or_default();
         ("value", parse_json_value(&field("value"), &value)?)
@@ -209,13 +198,15 @@ fn parse_json_value(field: &str, text: &str) -> Result<ConfigValue, FieldError> 
 mod tests {
     use super::*;
 
+    /// Converts a request for one key that has these further JSON members.
+    fn convert(fields: &str) -> Result<RequestSpec, FieldError> {
+        let json = format!(r#"{{"namespaceRef":{{"name":"n"}},"key":"k",{fields}}}"#);
+        request_spec(&serde_json::from_str(&json).expect("a spec"))
+    }
+
     #[test]
     fn each_operation_accepts_only_its_own_fields() {
-        let invalid_field = |fields: &str| {
-            let json = format!(r#"{{"namespaceRef":{{"name":"n"}},"key":"k",{fields}}}"#);
-            let spec: PublishRequestSpec = serde_json::from_str(&json).expect("a spec");
-            request_spec(&spec).err().map(|error| error.field)
-        };
+        let invalid_field = |fields: &str| convert(fields).err().map(|error| error.field);
         let digest = format!(r#"{{"digest":"sha256:{}"}}"#, "a".repeat(64));
         for allowed in [
             r#""operation":"Put","text":"1""#.to_owned(),
@@ -261,9 +252,8 @@ mod tests {
     #[test]
     fn expected_revision_is_stamped_only_when_set() {
         let stamped = |more: &str| {
-            let json = format!(r#"{{"namespaceRef":{{"name":"n"}},"key":"k","operation":"Delete"{more}}}"#);
-            let spec = serde_json::from_str(&json).expect("a spec");
-            serde_json::to_value(request_spec(&spec).expect("a valid spec")).expect("JSON")
+            let spec = convert(&format!(r#""operation":"Delete"{more}"#));
+            serde_json::to_value(spec.expect("a valid spec")).expect("JSON")
         };
         assert_eq!(stamped("").get("expectedRevision"), None);
         assert_eq!(stamped(r#","expectedRevision":0"#)["expectedRevision"], 0);
@@ -272,9 +262,8 @@ mod tests {
     #[test]
     fn equivalent_value_forms_convert_equally() {
         let spec = |form: &str| {
-            let json = format!(r#"{{"namespaceRef":{{"name":"n"}},"key":"k","operation":"Put",{form}}}"#);
-            let spec = serde_json::from_str(&json).expect("a spec");
-            request_spec(&spec).expect("a valid spec").value
+            let spec = convert(&format!(r#""operation":"Put",{form}"#));
+            spec.expect("a valid spec").value
         };
         assert_eq!(
             spec(r#""value":{"b":1.0,"a":-0.0}"#),

@@ -69,10 +69,8 @@ fn convert_checks(owner: &str, given: &[Check]) -> Result<BTreeMap<String, Check
         if query.is_empty() {
             return Err(FieldError::new(&format!("{field}.query"), "it is empty"));
         }
-        if checks
-            .insert(check.name.clone(), CheckRule { query, threshold })
-            .is_some()
-        {
+        let rule = CheckRule { query, threshold };
+        if checks.insert(check.name.clone(), rule).is_some() {
             let detail = format!("another check is also named {}; rename one of them", check.name);
             return Err(FieldError::new(&format!("{field}.name"), detail));
         }
@@ -285,10 +283,12 @@ mod tests {
 
     #[test]
     fn invalid_stage_error_names_field() {
-        let check = |mut check: Value| {
-            check["name"] = json!("errors");
-            check["query"] = check.get("query").cloned().unwrap_or(json!("up"));
-            check
+        let checks = |mut checks: Value| {
+            for check in checks.as_array_mut().expect("a list") {
+                check["name"] = json!("errors");
+                check["query"] = check.get("query").cloned().unwrap_or(json!("up"));
+            }
+            json!({"checks": checks})
         };
         let twice = json!([{"kind": "Deployment", "name": "shop-canary"}]);
         for (stage, field, fix) in [
@@ -298,22 +298,10 @@ mod tests {
             (json!({"workloads": twice}), "workloads[0]", "Deployment shop-canary"),
             (json!({"deadline": "0s"}), "deadline", "such as 10m"),
             (json!({"soak": "99999999999d"}), "soak", ""),
-            (json!({"checks": [check(json!({}))]}), "checks[0]", "exactly one"),
-            (
-                json!({"checks": [check(json!({"max": 1, "min": 0}))]}),
-                "checks[0]",
-                "exactly one",
-            ),
-            (
-                json!({"checks": [check(json!({"max": 1, "query": " \n"}))]}),
-                "checks[0].query",
-                "empty",
-            ),
-            (
-                json!({"checks": [check(json!({"max": 1})), check(json!({"min": 0.5}))]}),
-                "checks[1].name",
-                "rename",
-            ),
+            (checks(json!([{}])), "checks[0]", "exactly one"),
+            (checks(json!([{"max": 1, "min": 0}])), "checks[0]", "exactly one"),
+            (checks(json!([{"max": 1, "query": " \n"}])), "checks[0].query", "empty"),
+            (checks(json!([{"max": 1}, {"min": 0.5}])), "checks[1].name", "rename"),
         ] {
             let error = longest_soak(&projections(&stage)).expect_err(field);
             assert_eq!(error.field, format!("spec.projections[0].rollout.stages[1].{field}"));

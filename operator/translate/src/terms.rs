@@ -110,10 +110,8 @@ pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), Fi
 pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(), String> {
     const REVERT_HINT: &str = "request the old values with `kubectl confman revert`";
     let state = status.state.as_deref().unwrap_or("not accepted yet");
-    let until = status
-        .undo_until
-        .as_deref()
-        .and_then(|until| Timestamp::parse(until).ok());
+    let until = status.undo_until.as_deref();
+    let until = until.and_then(|until| Timestamp::parse(until).ok());
     Err(match (&status.undone, until) {
         _ if state != "Published" => format!("the request is {state}; only a published one can be undone"),
         (Some(undone), _) => format!("the request was undone already, by {}", undone.by),

@@ -26,20 +26,9 @@ mod tests {
     fn control_and_invisible_characters_are_escaped() {
         assert_eq!(escape_unprintable("ok\u{1b}[2K\rgone\n"), "ok\\u{1b}[2K\\rgone\\n");
         assert_eq!(escape_unprintable("a\u{202e}b"), "a\\u{202e}b");
-        for hidden in [
-            '\u{ad}',
-            '\u{61c}',
-            '\u{200b}',
-            '\u{2066}',
-            '\u{3164}',
-            '\u{fe0f}',
-            '\u{e0020}',
-            '\u{e007f}',
-        ] {
-            assert_eq!(
-                escape_unprintable(&format!("1{hidden}0")),
-                format!("1{}0", hidden.escape_unicode())
-            );
+        for hidden in "\u{ad}\u{61c}\u{200b}\u{2066}\u{3164}\u{fe0f}\u{e0020}\u{e007f}".chars() {
+            let escaped = escape_unprintable(&format!("1{hidden}0"));
+            assert_eq!(escaped, format!("1{}0", hidden.escape_unicode()));
         }
         for visible in ["\ttab", "grüße", "e\u{301}", "हिन्दी", "日本語", "🎉"] {
             assert_eq!(escape_unprintable(visible), visible);

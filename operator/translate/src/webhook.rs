@@ -38,7 +38,7 @@ fn convert_webhook(field: &str, path: &str, webhook: &Webhook) -> Result<Webhook
             Some(FormatSpec::Slack) => WebhookFormat::Slack,
             Some(FormatSpec::Teams) => WebhookFormat::Teams,
         },
-        events: events.iter().map(|event| self::convert_event(*event)).collect(),
+        events: events.iter().map(|event| convert_event(*event)).collect(),
         secret: secret_file(path, name).map_err(|error| invalid("name", &error))?,
         recursive: recursive.unwrap_or(false),
         headers: WebhookHeaders::parse(headers.clone()).map_err(|error| invalid("headers", &error))?,

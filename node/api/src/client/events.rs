@@ -72,18 +72,11 @@ mod tests {
     #[test]
     fn decoding_is_independent_of_chunk_size() {
         let text = "retry: 1500\nid: 7\nevent: ready\ndata: {\"index\":7}\n\n:\n\nid: 9.0\r\nevent: values\r\ndata: {\ndata:}\n\nevent: none\n\n";
-        let expected = [
-            Event {
-                id: Some("7".to_owned()),
-                name: "ready".to_owned(),
-                data: "{\"index\":7}".to_owned(),
-            },
-            Event {
-                id: Some("9.0".to_owned()),
-                name: "values".to_owned(),
-                data: "{\n}".to_owned(),
-            },
-        ];
+        let expected = [("7", "ready", "{\"index\":7}"), ("9.0", "values", "{\n}")].map(|(id, name, data)| Event {
+            id: Some(id.to_owned()),
+            name: name.to_owned(),
+            data: data.to_owned(),
+        });
         for size in 1..=text.len() {
             let mut events = EventDecoder::default();
             assert_eq!(receive(&mut events, text, size), expected, "pieces of {size}");

@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
+use super::public::not_found_as_none;
 use super::transport::{ClientRequest, RequestKind, Transport, read_json, tls_config};
 use super::{BuildError, ClientError};
 use crate::cluster::{LeaderView, MembershipBody, MembershipView, TransferBody};
@@ -155,11 +156,7 @@ impl OperatorClient {
 
     /// Reads a publish request with its review details, or `None` if it does not exist. Linearizable.
     pub async fn publish_request(&self, id: &RequestId) -> Result<Option<PublishRequestView>, ClientError> {
-        match self.get(format!("/internal/v1/publish-requests/{id}")).await {
-            Ok(request) => Ok(Some(request)),
-            Err(error) if error.is_not_found() => Ok(None),
-            Err(error) => Err(error),
-        }
+        not_found_as_none(self.get(format!("/internal/v1/publish-requests/{id}")).await)
     }
 
     /// Lists references to all publish requests in `state`, fetching every page. Each page is linearizable.

@@ -80,10 +80,7 @@ impl OperatorClient {
 
     /// Watches every change in the cluster, without values, starting after the event `from` or else now.
     pub fn watch(&self, from: Option<String>) -> Watch {
-        Watch::new(
-            self.transport().clone(),
-            ClientRequest::read("/internal/v1/watch"),
-            from,
-        )
+        let request = ClientRequest::read("/internal/v1/watch");
+        Watch::new(self.transport().clone(), request, from)
     }
 }

@@ -45,13 +45,6 @@ impl RecordedRequest {
 
 /// Returns a client and a receiver of its requests. The mock responds with 418, which the client never retries.
 fn recording_client() -> (Client, Receiver<RecordedRequest>) {
-    client_with_responses(|_| ("418 I'm a teapot", String::new()))
-}
-
-/// Returns a client and a receiver of its requests. The closure supplies each response's status and body.
-fn client_with_responses(
-    answer: impl Fn(&RecordedRequest) -> (&'static str, String) + Send + 'static,
-) -> (Client, Receiver<RecordedRequest>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("an address");
     let (sender, sent) = channel();
@@ -67,10 +60,8 @@ fn client_with_responses(
                 }
                 assert!(count > 0, "a whole request");
             };
-            let (status, body) = answer(&request);
-            let length = body.len();
-            let answer = format!("HTTP/1.1 {status}\r\ncontent-length: {length}\r\nconnection: close\r\n\r\n{body}");
-            stream.write_all(answer.as_bytes()).expect("an answer");
+            let response = "HTTP/1.1 418 I'm a teapot\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
+            stream.write_all(response.as_bytes()).expect("a response");
             if sender.send(request).is_err() {
                 return;
             }
@@ -155,11 +146,8 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
             drop(client.audit(&root, &AuditQuery::default(), newest, &first_page).await);
         }
         RouteId::Audit | RouteId::AdminAudit => {
-            drop(
-                client
-                    .audit(&namespace, &AuditQuery::default(), newest, &first_page)
-                    .await,
-            );
+            let query = AuditQuery::default();
+            drop(client.audit(&namespace, &query, newest, &first_page).await);
         }
         RouteId::WatchRoot => drop(client.watch(watch_options(root)).next().await),
         RouteId::Watch => drop(client.watch(watch_options(namespace)).next().await),
@@ -263,11 +251,8 @@ async fn every_route_has_matching_client_method() {
         let sent = sent.recv().expect("it was sent");
         let (method, path) = (&sent.method, &sent.path);
         assert_eq!(method, route.method.name(), "{:?}", route.id);
-        assert!(
-            matches_pattern(&canonical_pattern(route), path),
-            "{:?}: {path}",
-            route.id
-        );
+        let pattern = canonical_pattern(route);
+        assert!(matches_pattern(&pattern, path), "{:?}: {path}", route.id);
         let is_public = route.port == Port::Public;
         let is_write = route.method != Method::Get;
         let has_key = sent.header("idempotency-key").is_some();

@@ -88,14 +88,9 @@ impl ClientRequest {
     pub(super) fn write(method: Method, path: impl Into<String>, body: Vec<u8>) -> Self {
         Self {
             kind: RequestKind::Write,
-            timeout_mode: TimeoutMode::Standard,
-            is_expected: |_| false,
-            media_type: JSON,
             method,
-            path: path.into(),
-            headers: Vec::new(),
             body: Some(body),
-            session: None,
+            ..Self::read(path)
         }
     }
 
@@ -129,10 +124,8 @@ impl Transport {
         timeout: Duration,
         proxy: Option<Proxy>,
     ) -> Result<Self, BuildError> {
-        let parsed: Vec<Url> = endpoints
-            .iter()
-            .map(|endpoint| parse_endpoint(endpoint))
-            .collect::<Result<_, _>>()?;
+        let parsed = endpoints.iter().map(|endpoint| parse_endpoint(endpoint));
+        let parsed: Vec<Url> = parsed.collect::<Result<_, _>>()?;
         if parsed.is_empty() {
             return Err(BuildError::BadEndpoint(String::new()));
         }
@@ -202,45 +195,42 @@ impl Transport {
         Err(last_error)
     }
 
-    async fn send_to(&self, endpoint: &Url, client_request: &ClientRequest) -> Result<Response, ClientError> {
+    async fn send_to(&self, endpoint: &Url, request: &ClientRequest) -> Result<Response, ClientError> {
         let url = endpoint
-            .join(&client_request.path)
-            .map_err(|error| ClientError::Unreachable(format!("{}: {error}", client_request.path)))?;
-        let mut builder = self.http.request(client_request.method.clone(), url.clone());
-        if let Some(session) = &client_request.session {
-            let token = session.token(
-                client_request.signed_head(&url),
-                client_request.body.as_deref().unwrap_or_default(),
-            );
+            .join(&request.path)
+            .map_err(|error| ClientError::Unreachable(format!("{}: {error}", request.path)))?;
+        let mut builder = self.http.request(request.method.clone(), url.clone());
+        if let Some(session) = &request.session {
+            let token = session.token(request.signed_head(&url), request.body.as_deref().unwrap_or_default());
             builder = builder.bearer_auth(Box::pin(token).await?);
         }
-        match client_request.timeout_mode {
+        match request.timeout_mode {
             TimeoutMode::Standard => builder = builder.timeout(self.timeout),
             TimeoutMode::LongPoll(wait) => builder = builder.timeout(self.timeout + wait),
             TimeoutMode::Stream => {}
         }
-        for (name, value) in &client_request.headers {
+        for (name, value) in &request.headers {
             builder = builder.header(*name, value);
         }
-        if let Some(body) = &client_request.body {
+        if let Some(body) = &request.body {
             builder = builder
-                .header(reqwest::header::CONTENT_TYPE, client_request.media_type)
+                .header(reqwest::header::CONTENT_TYPE, request.media_type)
                 .body(body.clone());
         }
-        let result = match client_request.timeout_mode {
+        let result = match request.timeout_mode {
             TimeoutMode::Standard | TimeoutMode::LongPoll(_) => builder.send().await,
             TimeoutMode::Stream => match tokio::time::timeout(self.timeout, builder.send()).await {
                 Ok(result) => result,
-                Err(_) => return Err(lost_response_error(client_request.kind, "no answer in time".to_owned())),
+                Err(_) => return Err(lost_response_error(request.kind, "no answer in time".to_owned())),
             },
         };
         match result {
             Ok(response) if response.status().is_success() || response.status() == StatusCode::NOT_MODIFIED => {
                 Ok(response)
             }
-            Ok(response) if (client_request.is_expected)(&response) => Ok(response),
-            Ok(response) => Err(read_problem(response, client_request.kind).await),
-            Err(error) => Err(classify_error(&error, client_request.kind)),
+            Ok(response) if (request.is_expected)(&response) => Ok(response),
+            Ok(response) => Err(read_problem(response, request.kind).await),
+            Err(error) => Err(classify_error(&error, request.kind)),
         }
     }
 }
@@ -269,11 +259,8 @@ pub(super) async fn read_bytes(response: Response, kind: RequestKind) -> Result<
 /// Builds a TLS configuration from PEM root certificates and an optional PEM client certificate chain and key.
 pub(super) fn tls_config(ca_pem: Option<&[u8]>, identity: Option<(&[u8], &[u8])>) -> Result<ClientConfig, BuildError> {
     let mut roots = RootCertStore::empty();
-    for certificate in ca_pem
-        .map(|pem| parse_certificates("CA", pem))
-        .transpose()?
-        .unwrap_or_default()
-    {
+    let certificates = ca_pem.map(|pem| parse_certificates("CA", pem)).transpose()?;
+    for certificate in certificates.unwrap_or_default() {
         roots.add(certificate).map_err(BuildError::Tls)?;
     }
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -320,12 +307,10 @@ fn parse_endpoint(endpoint: &str) -> Result<Url, BuildError> {
 fn should_fail_over(error: &ClientError) -> bool {
     match error {
         ClientError::Unreachable(_) => true,
-        ClientError::Problem(problem) => match problem.kind() {
-            Some(
-                ProblemType::NoLeader | ProblemType::Overloaded | ProblemType::RateLimited | ProblemType::TooStale,
-            ) => true,
-            Some(_) | None => false,
-        },
+        ClientError::Problem(problem) => matches!(
+            problem.kind(),
+            Some(ProblemType::NoLeader | ProblemType::Overloaded | ProblemType::RateLimited | ProblemType::TooStale)
+        ),
         ClientError::Refused(..) | ClientError::Unreadable(_) | ClientError::OutcomeUnknown(_) => false,
     }
 }
@@ -360,7 +345,7 @@ async fn parse_problem(mut response: Response) -> Option<Problem> {
 
 async fn read_problem(response: Response, kind: RequestKind) -> ClientError {
     let status = response.status();
-    let Some(mut problem) = parse_problem(response).await else {
+    let Some(problem) = parse_problem(response).await else {
         // Not a Confman problem, so probably from a proxy. After a 502 or 504 the request may still have reached a
         // node.
         return match status.as_u16() {
@@ -371,11 +356,8 @@ async fn read_problem(response: Response, kind: RequestKind) -> ClientError {
     if problem.kind() == Some(ProblemType::OutcomeUnknown) {
         return lost_response_error(kind, problem.detail);
     }
-    match problem.rejection.take() {
-        Some(rejection) => {
-            problem.rejection = Some(rejection.clone());
-            ClientError::Refused(*rejection, Box::new(problem))
-        }
+    match problem.rejection.clone() {
+        Some(rejection) => ClientError::Refused(*rejection, Box::new(problem)),
         None => ClientError::Problem(Box::new(problem)),
     }
 }
@@ -385,15 +367,7 @@ fn problem_from_status(status: StatusCode) -> Problem {
         type_uri: "about:blank".to_owned(),
         title: status.canonical_reason().unwrap_or("unknown status").to_owned(),
         status: status.as_u16(),
-        detail: "the response is not a Confman problem document".to_owned(),
-        instance: None,
-        trace_id: None,
-        field: None,
-        limit: None,
-        violations: Vec::new(),
-        warnings: Vec::new(),
-        retry_after: None,
-        rejection: None,
+        ..Problem::new(ProblemType::Internal, "the response is not a Confman problem document")
     }
 }
 

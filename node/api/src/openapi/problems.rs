@@ -53,12 +53,11 @@ const WRITE_PROBLEMS: &[ProblemType] = &[
 
 /// Returns every problem type that `route` can respond with, in declaration order.
 pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
-    let writes = match route.method {
-        Method::Get => false,
-        Method::Put | Method::Post | Method::Patch | Method::Delete => true,
-    };
+    let writes = route.method != Method::Get;
     let takes = |name: &str| route.query.iter().any(|parameter| parameter.name == name);
     let watches = route.pattern.starts_with("/api/v1/watch");
+    let is_authorized_read = route.access == Access::Known && !writes && takes("consistency");
+    let negotiates = !writes && is_negotiated(route) || watches || route.is_spring();
     let sets = [
         (true, COMMON_PROBLEMS),
         (route.access != Access::Open, AUTHENTICATION_PROBLEMS),
@@ -66,21 +65,12 @@ pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
         (takes("consistency") || watches, CONSISTENCY_PROBLEMS),
         (takes("maxAge"), MAX_AGE_PROBLEMS),
         // Anything that the caller may not read is reported as not found, even the root.
-        (
-            route.access == Access::Known && !writes && takes("consistency"),
-            &[ProblemType::NotFound],
-        ),
-        (
-            !writes && is_negotiated(route) || watches || route.is_spring(),
-            NEGOTIATION_PROBLEMS,
-        ),
+        (is_authorized_read, &[ProblemType::NotFound]),
+        (negotiates, NEGOTIATION_PROBLEMS),
         (writes, WRITE_PROBLEMS),
     ];
-    let mut types: Vec<_> = sets
-        .iter()
-        .filter(|(applies, _)| *applies)
-        .flat_map(|(_, types)| types.iter().copied())
-        .collect();
+    let sets = sets.iter().filter(|(applies, _)| *applies);
+    let mut types: Vec<_> = sets.flat_map(|(_, types)| types.iter().copied()).collect();
     types.sort_unstable();
     types.dedup();
     types
@@ -150,10 +140,7 @@ mod tests {
 
     #[test]
     fn open_read_lists_only_common_problems() {
-        let health = ROUTES
-            .iter()
-            .find(|route| route.pattern == "/health")
-            .expect("it has a row");
-        assert_eq!(problem_types(health), COMMON_PROBLEMS);
+        let health = ROUTES.iter().find(|route| route.pattern == "/health");
+        assert_eq!(problem_types(health.expect("a route")), COMMON_PROBLEMS);
     }
 }

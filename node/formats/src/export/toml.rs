@@ -52,10 +52,8 @@ fn render_inline(value: &Value) -> Option<String> {
 }
 
 fn render_key(name: &str) -> String {
-    let is_bare = !name.is_empty()
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_-".contains(&byte);
+    let is_bare = !name.is_empty() && name.bytes().all(is_allowed);
     if is_bare { name.to_owned() } else { render_string(name) }
 }
 

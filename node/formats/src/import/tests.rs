@@ -30,12 +30,8 @@ fn findings(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Vec<String> {
     let messages = messages.filter(|message| message.severity > Severity::Note);
     let finding = |message: Message| {
         let options: BTreeSet<_> = message.fixes.iter().map(|fix| format!(" {}", fix.option)).collect();
-        format!(
-            "{} {}{}",
-            message.severity,
-            message.line.unwrap_or(0),
-            String::from_iter(options)
-        )
+        let line = message.line.unwrap_or(0);
+        format!("{} {line}{}", message.severity, String::from_iter(options))
     };
     messages.map(finding).collect()
 }
@@ -72,15 +68,11 @@ fn encoding_line_endings_and_file_name_do_not_matter() {
             utf16(text, u16::to_le_bytes),
             text.chars().map(|it| u8::try_from(it).expect("Latin-1")).collect(),
         ];
-        for (name, bytes) in names
-            .iter()
-            .flat_map(|name| variants.iter().map(move |bytes| (name, bytes)))
-        {
-            assert_eq!(
-                values(name, bytes, ""),
-                json!({"city": "Zürich", "note": "a\nb"}),
-                "{name} {bytes:?}"
-            );
+        let expected = json!({"city": "Zürich", "note": "a\nb"});
+        for name in names {
+            for bytes in &variants {
+                assert_eq!(values(name, bytes, ""), expected, "{name} {bytes:?}");
+            }
         }
     }
 }
@@ -101,10 +93,8 @@ H=#fff
         "G": "a\nb", "export": "x=y", "H": "#fff"});
     assert_eq!(values(".env", text, ""), expected);
     assert_eq!(values(".env", text, "quotes=keep")["C"], r"'C:\new' #comment");
-    assert_eq!(
-        findings(".env", text, ""),
-        ["warning 2", "warning 4", "warning 7", "warning 9"]
-    );
+    let expected = ["warning 2", "warning 4", "warning 7", "warning 9"];
+    assert_eq!(findings(".env", text, ""), expected);
 }
 
 #[test]
@@ -112,14 +102,10 @@ fn properties_parse_as_in_java() {
     let text = "a=\\u00fc\\uD83D\\uDE00\nd e\nf=C:\\dir\ng=1,\\\n  # 2\n# h\\\ni=\\\\\nj==${a} \n";
     let expected = json!({"a": "ü😀", "d": "e", "f": "C:dir", "g": "1,# 2", "i": "\\", "j": "=${a} "});
     assert_eq!(values("a.properties", text, ""), expected);
-    assert_eq!(
-        findings("a.properties", text, ""),
-        ["warning 2", "warning 3", "warning 8"]
-    );
-    assert_eq!(
-        values("a.properties", "a\\ b\\:c=1", "key=k"),
-        json!({"k": {"a b:c": "1"}})
-    );
+    let expected = ["warning 2", "warning 3", "warning 8"];
+    assert_eq!(findings("a.properties", text, ""), expected);
+    let expected = json!({"k": {"a b:c": "1"}});
+    assert_eq!(values("a.properties", "a\\ b\\:c=1", "key=k"), expected);
 }
 
 #[test]
@@ -141,101 +127,35 @@ fn yaml_supports_anchors_merge_keys_and_core_schema() {
     assert_eq!(values("a.yaml", text, ""), expected);
 }
 
+/// Each row: a file name, its text (`\n` is a line break), the finding, the options that resolve it, and then the JSON
+/// of the key `a`.
+const AMBIGUOUS_CASES: &str = r#"
+.env | a=1\na=2\n | error 2 duplicates | duplicates=last | "2"
+a.json | {"a": {"b": 1,\n"b": 2}} | error 2 duplicates | duplicates=first | {"b": 1}
+a.yaml | a: 1\n---\na: 2\n | error 3 document format | document=2 | 2
+a.yaml | a: 1\n---\na: 2\n | error 3 document format | format=raw&key=a | "a: 1\n---\na: 2\n"
+a.yaml | a: {b: 1, c: 1}\n---\na: {b: 2} | error 3 document format | document=1,2 | {"b": 2, "c": 1}
+a.properties | a=1\n#---\na=2 | error 3 document format | document=1 | "1"
+a.properties | a="b" | warning 1 quotes | quotes=strip | "b"
+a.yaml | a: 1.10 | error 1 numbers | numbers=text | "1.10"
+a.yaml | a: 0755 | error 1 numbers | numbers=number | 755
+a.yaml | a: 1_000 | warning 1 numbers | numbers=number | 1000
+a.yaml | a: no | warning 1 booleans | booleans=boolean | false
+a.json | {"a": 1.10} | warning 1 numbers | numbers=text | "1.10"
+a.toml | a = [0x10,\n1.0] | warning 2 numbers | numbers=number | [16, 1]
+a.json | {"a": 1234567890123456789} | warning 1 numbers | numbers=text | "1234567890123456789"
+a.json | [1] | error 1 format key | key=a | [1]
+a.yaml | a: !Ref b | error 1 format | format=raw&key=a | "a: !Ref b"
+a.conf | a=1 | error 0 format | format=ini | "1"
+a.yaml | a:\n  password: hunter2 | error 2 credentials flatten | credentials=allow | {"password": "hunter2"}
+"#;
+
 #[test]
 fn ambiguous_input_reports_line_and_resolving_option() {
-    let twice = "a: 1\n---\na: 2\n";
-    for (name, text, finding, option, resolved) in [
-        (
-            ".env",
-            "a=1\na=2\n",
-            "error 2 duplicates",
-            "duplicates=last",
-            json!("2"),
-        ),
-        (
-            "a.json",
-            "{\"a\": {\"b\": 1,\n\"b\": 2}}",
-            "error 2 duplicates",
-            "duplicates=first",
-            json!({"b": 1}),
-        ),
-        ("a.yaml", twice, "error 3 document format", "document=2", json!(2)),
-        (
-            "a.yaml",
-            twice,
-            "error 3 document format",
-            "format=raw&key=a",
-            json!(twice),
-        ),
-        (
-            "a.yaml",
-            "a: {b: 1, c: 1}\n---\na: {b: 2}",
-            "error 3 document format",
-            "document=1,2",
-            json!({"b": 2, "c": 1}),
-        ),
-        (
-            "a.properties",
-            "a=1\n#---\na=2",
-            "error 3 document format",
-            "document=1",
-            json!("1"),
-        ),
-        (
-            "a.properties",
-            "a=\"b\"",
-            "warning 1 quotes",
-            "quotes=strip",
-            json!("b"),
-        ),
-        ("a.yaml", "a: 1.10", "error 1 numbers", "numbers=text", json!("1.10")),
-        ("a.yaml", "a: 0755", "error 1 numbers", "numbers=number", json!(755)),
-        ("a.yaml", "a: 1_000", "warning 1 numbers", "numbers=number", json!(1000)),
-        (
-            "a.yaml",
-            "a: no",
-            "warning 1 booleans",
-            "booleans=boolean",
-            json!(false),
-        ),
-        (
-            "a.json",
-            "{\"a\": 1.10}",
-            "warning 1 numbers",
-            "numbers=text",
-            json!("1.10"),
-        ),
-        (
-            "a.toml",
-            "a = [0x10,\n1.0]",
-            "warning 2 numbers",
-            "numbers=number",
-            json!([16, 1]),
-        ),
-        (
-            "a.json",
-            "{\"a\": 1234567890123456789}",
-            "warning 1 numbers",
-            "numbers=text",
-            json!("1234567890123456789"),
-        ),
-        ("a.json", "[1]", "error 1 format key", "key=a", json!([1])),
-        (
-            "a.yaml",
-            "a: !Ref b",
-            "error 1 format",
-            "format=raw&key=a",
-            json!("a: !Ref b"),
-        ),
-        ("a.conf", "a=1", "error 0 format", "format=ini", json!("1")),
-        (
-            "a.yaml",
-            "a:\n  password: hunter2",
-            "error 2 credentials flatten",
-            "credentials=allow",
-            json!({"password": "hunter2"}),
-        ),
-    ] {
+    for row in AMBIGUOUS_CASES.trim().lines() {
+        let cells: Vec<_> = row.split(" | ").collect();
+        let (name, text, finding, option) = (cells[0], &cells[1].replace(r"\n", "\n"), cells[2], cells[3]);
+        let resolved: Value = serde_json::from_str(cells[4]).expect("JSON");
         assert_eq!(findings(name, text, ""), [finding], "{text}");
         assert_eq!(findings(name, text, option), [""; 0], "{text}");
         assert_eq!(values(name, text, option), json!({"a": resolved}), "{text}");
@@ -245,10 +165,8 @@ fn ambiguous_input_reports_line_and_resolving_option() {
 #[test]
 fn lossy_input_produces_warning() {
     let id = "{\"a\": 1234567890123456789}";
-    assert_eq!(
-        values("a.json", id, "numbers=number"),
-        json!({"a": "1234567890123456789"})
-    );
+    let expected = json!({"a": "1234567890123456789"});
+    assert_eq!(values("a.json", id, "numbers=number"), expected);
     let routes = "{\"a\": {\"/login\": 1,\n\"/**\": 2}}";
     assert_eq!(findings("a.json", routes, ""), ["warning 2 format"]);
     assert_eq!(findings("a.ini", b"a=1\nb=\xfc", ""), ["warning 2 charset"]);
@@ -281,15 +199,11 @@ fn malformed_file_is_rejected_with_line_number() {
 #[test]
 fn credentials_can_be_skipped_and_are_never_quoted() {
     let text = "db: {host: h, password: 1234567890123456789}\nport: 1\n";
-    assert_eq!(
-        values("a.yaml", text, "credentials=skip&flatten=."),
-        json!({"db.host": "h", "port": 1})
-    );
+    let expected = json!({"db.host": "h", "port": 1});
+    assert_eq!(values("a.yaml", text, "credentials=skip&flatten=."), expected);
     assert!(!format!("{:?}", import_file("a.yaml", text, "").messages).contains("123456"));
-    assert_eq!(
-        findings("a.yaml", "a: 1\npassword: hunter2\n", "format=raw"),
-        ["error 2 credentials"]
-    );
+    let expected = ["error 2 credentials"];
+    assert_eq!(findings("a.yaml", "a: 1\npassword: hunter2\n", "format=raw"), expected);
 }
 
 #[test]
@@ -298,10 +212,8 @@ fn flattening_keeps_empty_values_and_finds_collisions() {
     let expected = json!({"a.b": {}, "a.c": null, "a.d": [], "a.e": [{"f": 1}]});
     assert_eq!(values("a.yaml", text, "flatten=."), expected);
     assert_eq!(values("a.yaml", text, "flatten=__&arrays=index")["a__e__0__f"], 1);
-    assert_eq!(
-        findings("a.yaml", "a: {b: 1}\na.b: 2", "flatten=."),
-        ["error 2 duplicates"]
-    );
+    let expected = ["error 2 duplicates"];
+    assert_eq!(findings("a.yaml", "a: {b: 1}\na.b: 2", "flatten=."), expected);
     assert_eq!(values("a.yaml", "a: {b: 1}\na.b: 1", "flatten=."), json!({"a.b": 1}));
 }
 
@@ -333,10 +245,8 @@ fn consul_export_folders_are_stripped_or_flattened() {
     ])
     .to_string();
     assert_eq!(findings("kv.json", &export, ""), ["error 1 flatten prefix"]);
-    assert_eq!(
-        values("-", &export, "flatten=."),
-        json!({"db.port": "1", "logo": "/wA="})
-    );
+    let expected = json!({"db.port": "1", "logo": "/wA="});
+    assert_eq!(values("-", &export, "flatten=."), expected);
     assert_eq!(values("kv.json", &export, "prefix=shop/db"), json!({"port": "1"}));
     assert_eq!(values("kv.json", &export, "prefix=/&flatten=_")["shop_db_port"], "1");
 }
@@ -366,13 +276,9 @@ fn size_depth_and_alias_expansion_are_limited() {
         (".env", keys.join("\n"), "2000 keys"),
     ] {
         let messages = import_file(name, text, "").messages;
-        assert!(
-            messages.iter().any(|message| message.text.contains(expected)),
-            "{messages:?}"
-        );
+        let is_reported = messages.iter().any(|message| message.text.contains(expected));
+        assert!(is_reported, "{messages:?}");
     }
-    assert_eq!(
-        import_file(".env", "a=$B\n".repeat(500), "").messages.len(),
-        limits::MESSAGES + 1
-    );
+    let messages = import_file(".env", "a=$B\n".repeat(500), "").messages;
+    assert_eq!(messages.len(), limits::MESSAGES + 1);
 }

@@ -25,10 +25,8 @@ pub(crate) fn members(document: &Node) -> Result<Members, Message> {
         };
         for (name, node) in entries {
             let error = |text| Message::error(text).at_line(node.line).for_key(name);
-            let text = node
-                .value
-                .scalar_text()
-                .ok_or_else(|| error("the value must be a string"))?;
+            let text = node.value.scalar_text();
+            let text = text.ok_or_else(|| error("the value must be a string"))?;
             let value = if field == "data" {
                 Value::Text(text.to_owned())
             } else {

@@ -8,11 +8,8 @@ use crate::options::Options;
 use crate::tree::{Members, Node, Value};
 
 pub(crate) fn is_export(document: &Node) -> bool {
-    let is_entry = |entry: &Node| {
-        ["key", "flags", "value"]
-            .iter()
-            .all(|name| entry.member(name).is_some())
-    };
+    let fields = ["key", "flags", "value"];
+    let is_entry = |entry: &Node| fields.iter().all(|name| entry.member(name).is_some());
     matches!(&document.value, Value::List(entries) if !entries.is_empty() && entries.iter().all(is_entry))
 }
 
@@ -57,10 +54,8 @@ pub(crate) fn members(document: &Node, options: &Options, report: &mut Report) -
     }
     if members.len() < count {
         let outside = count - members.len();
-        report.add(Message::note(format!(
-            "keys outside {}, left out: {outside}",
-            excerpt(&folder)
-        )));
+        let text = format!("keys outside {}, left out: {outside}", excerpt(&folder));
+        report.add(Message::note(text));
     }
     Ok(members)
 }

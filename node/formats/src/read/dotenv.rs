@@ -31,12 +31,8 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
         if quotes == Some(Quotes::Keep) {
             reader.read_verbatim();
         } else {
-            let quoting_error = |text: &str| {
-                Message::error(text)
-                    .at_line(line)
-                    .suggest("quotes", "keep", KEEP_QUOTES_EFFECT)
-            };
-            reader.read().map_err(quoting_error)?;
+            let result = reader.read().map_err(|text| Message::error(text).at_line(line));
+            result.map_err(|error| error.suggest("quotes", "keep", KEEP_QUOTES_EFFECT))?;
         }
         for warning in reader.warnings {
             report.add(Message::warning(warning).at_line(line).for_key(name));
@@ -67,7 +63,7 @@ struct ValueReader<'t> {
     warnings: Vec<&'static str>,
 }
 
-impl ValueReader<'_> {
+impl<'t> ValueReader<'t> {
     fn warn(&mut self, warning: &'static str) {
         if !self.warnings.contains(&warning) {
             self.warnings.push(warning);
@@ -153,9 +149,7 @@ impl ValueReader<'_> {
             self.warn("the $ reference is not expanded and stays in the value; write the value out if it should be");
         }
     }
-}
 
-impl<'t> ValueReader<'t> {
     /// Reads up to the closing quote; `text` follows the opening one.
     fn read_double_quoted(&mut self, text: &'t str) -> Result<(), &'static str> {
         let mut characters = text.chars();

@@ -79,11 +79,8 @@ fn parse_member<'t>(
         if content.contains(char::is_whitespace) {
             return Err(SyntaxError::new(line, "expected name = value, [section] or a comment"));
         }
-        report.add(
-            Message::warning("there is no = so the value is null")
-                .at_line(line)
-                .for_key(content),
-        );
+        let message = Message::warning("there is no = so the value is null");
+        report.add(message.at_line(line).for_key(content));
         return Ok((content, Value::Null));
     };
     let (name, written) = (content[..separator].trim_end(), content[separator + 1..].trim_start());
@@ -94,11 +91,8 @@ fn parse_member<'t>(
             .suggest("quotes", "strip", "removes them, as PHP does");
         report.add(message.at_line(line).for_key(name));
     }
-    let value = if quotes == Some(Quotes::Strip) {
-        stripped
-    } else {
-        written
-    };
+    let should_strip = quotes == Some(Quotes::Strip);
+    let value = if should_strip { stripped } else { written };
     Ok((name, Value::Text(value.to_owned())))
 }
 

@@ -57,30 +57,19 @@ fn parse_member(
     let rest = rest.trim_start_matches(BLANK);
     let separated = rest.strip_prefix(['=', ':']);
     let written = separated.unwrap_or(rest).trim_start_matches(BLANK);
-    let malformed = || {
-        SyntaxError::new(
-            line,
-            r"\u needs four hex digits of a character; write a backslash as \\",
-        )
-    };
+    let reason = r"\u needs four hex digits of a character; write a backslash as \\";
+    let malformed = || SyntaxError::new(line, reason);
     let (name, _) = unescape(name).ok_or_else(malformed)?;
     let (value, drops_backslash) = unescape(written).ok_or_else(malformed)?;
-    let warnings = [
-        (
-            separated.is_none(),
-            "there is no = or : so the first word is the key, as in Java",
-        ),
-        (
-            drops_backslash,
-            r"a single backslash is dropped, as in Java; write \\ to keep it",
-        ),
-        (
-            written.trim() != written,
-            "white space around the value, or a no-break space, is kept, as in Java",
-        ),
-    ];
-    for (_, warning) in warnings.into_iter().filter(|(applies, _)| *applies) {
-        report.add(Message::warning(warning).at_line(line).for_key(&name));
+    let mut warn = |text: &str| report.add(Message::warning(text).at_line(line).for_key(&name));
+    if separated.is_none() {
+        warn("there is no = or : so the first word is the key, as in Java");
+    }
+    if drops_backslash {
+        warn(r"a single backslash is dropped, as in Java; write \\ to keep it");
+    }
+    if written.trim() != written {
+        warn("white space around the value, or a no-break space, is kept, as in Java");
     }
     let inside = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
     let inside = ['"', '\''].into_iter().find_map(inside);

@@ -81,13 +81,8 @@ impl<'t, E: Iterator<Item = Result<Spanned<'t>, SyntaxError>>> Reader<E> {
             let written = event.0.scalar().map(|(text, _)| text.to_owned());
             let Node { line, value: name } = self.read_node(event, depth)?;
             let name = written.or_else(|| name.scalar_text().map(str::to_owned));
-            let complex = || {
-                SyntaxError::new(
-                    line,
-                    "a key is a mapping or a list; if this is a {{ template }}, quote it",
-                )
-            };
-            let name = name.ok_or_else(complex)?;
+            let reason = "a key is a mapping or a list; if this is a {{ template }}, quote it";
+            let name = name.ok_or_else(|| SyntaxError::new(line, reason))?;
             let value = self
                 .next_in_collection()?
                 .ok_or_else(|| SyntaxError::new(line, "a key has no value"))?;

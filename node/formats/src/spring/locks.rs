@@ -69,8 +69,6 @@ impl FinalLocks {
 }
 
 fn possible_properties(key: &ConfigKey, value: &ConfigValue) -> Properties {
-    candidate_groups(key, value)
-        .into_iter()
-        .flat_map(|group| group.properties)
-        .collect()
+    let groups = candidate_groups(key, value).into_iter();
+    groups.flat_map(|group| group.properties).collect()
 }

@@ -77,18 +77,11 @@ mod tests {
 
     #[test]
     fn changed_member_affects_override_that_omits_it() {
-        assert!(affects_override(
-            "pool",
-            [r#"{"size":1}"#, r#"{"size":1,"debug":true}"#, r#"{"size":5}"#]
-        ));
-        assert!(affects_override(
-            "pool",
-            [r#"{"size":1,"debug":true}"#, r#"{"size":1}"#, r#"{"size":5}"#]
-        ));
-        assert!(!affects_override(
-            "pool",
-            [r#"{"maxSize":1,"a":1}"#, r#"{"maxSize":2,"a":1}"#, r#"{"max-size":5}"#]
-        ));
+        let (plain, debug, overriding) = (r#"{"size":1}"#, r#"{"size":1,"debug":true}"#, r#"{"size":5}"#);
+        assert!(affects_override("pool", [plain, debug, overriding]));
+        assert!(affects_override("pool", [debug, plain, overriding]));
+        let respelled = [r#"{"maxSize":1,"a":1}"#, r#"{"maxSize":2,"a":1}"#, r#"{"max-size":5}"#];
+        assert!(!affects_override("pool", respelled));
     }
 
     #[test]

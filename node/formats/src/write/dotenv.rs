@@ -64,11 +64,8 @@ pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect
         }
     }
     // Put the comments last, so that a parser that fails on a comment loses no variables.
-    output.extend(
-        omitted
-            .iter()
-            .map(|error| format!("# left out {}: {error}\n", error.key())),
-    );
+    let comment = |error: &RenderError| format!("# left out {}: {error}\n", error.key());
+    output.extend(omitted.iter().map(comment));
     RenderOutput { output, omitted }
 }
 

@@ -81,13 +81,10 @@ impl Harness {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let (server, (sender, bodies)) = (listener.local_addr().expect("an address"), channel());
         std::thread::spawn(move || {
-            let bodies = listener
-                .incoming()
-                .flatten()
-                .filter_map(|stream| serve_request(&stream));
-            bodies
-                .filter(|body| !body.is_empty())
-                .try_for_each(|body| sender.send(body))
+            let streams = listener.incoming().flatten();
+            let bodies = streams.filter_map(|stream| serve_request(&stream));
+            let mut bodies = bodies.filter(|body| !body.is_empty());
+            bodies.try_for_each(|body| sender.send(body))
         });
         let dir = tempfile::tempdir().expect("a folder");
         Self { dir, server, bodies }
@@ -136,34 +133,21 @@ impl Harness {
 
     fn read_with_docker(&self) -> Option<Variables> {
         let host = format!("tcp://{}", self.server);
-        let arguments = [
-            "--config",
-            ".",
-            "--host",
-            &host,
-            "create",
-            "--env-file",
-            "config.env",
-            "image",
-        ];
-        self.run(Command::new("docker").args(arguments))?;
+        let create = ["create", "--env-file", "config.env", "image"];
+        let mut docker = Command::new("docker");
+        self.run(docker.args(["--config", ".", "--host", &host]).args(create))?;
         let request: Value = serde_json::from_slice(&self.bodies.recv().ok()?).ok()?;
         Some(pairs(request["Env"].as_array()?.iter().filter_map(Value::as_str)))
     }
 
     fn read_with_kustomize(&self) -> Option<Variables> {
-        self.write(
-            "kustomization.yaml",
-            "configMapGenerator: [{name: env, envs: [config.env]}]",
-        );
+        let kustomization = "configMapGenerator: [{name: env, envs: [config.env]}]";
+        self.write("kustomization.yaml", kustomization);
         let cluster = format!("clusters: [{{name: c, cluster: {{server: 'http://{}'}}}}]", self.server);
         let context = "contexts: [{name: c, context: {cluster: c}}]\ncurrent-context: c";
         self.write("kubeconfig", &format!("{cluster}\n{context}"));
-        let map = self.run(
-            Command::new("kubectl")
-                .args(["kustomize", "."])
-                .env("KUBECONFIG", "kubeconfig"),
-        )?;
+        let mut kubectl = Command::new("kubectl");
+        let map = self.run(kubectl.args(["kustomize", "."]).env("KUBECONFIG", "kubeconfig"))?;
         let map: Value = serde_yaml::from_str(&map).ok()?;
         serde_json::from_value(map["data"].clone()).ok()
     }
@@ -201,12 +185,8 @@ impl Harness {
 /// Responds to one HTTP request as if a container had been created, and returns the request's body.
 fn serve_request(mut stream: &TcpStream) -> Option<Vec<u8>> {
     let mut request = BufReader::new(stream);
-    let head: Vec<_> = request
-        .by_ref()
-        .lines()
-        .map_while(Result::ok)
-        .take_while(|line| !line.is_empty())
-        .collect();
+    let lines = request.by_ref().lines().map_while(Result::ok);
+    let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
     let length = head
         .iter()
         .find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok());
@@ -214,11 +194,8 @@ fn serve_request(mut stream: &TcpStream) -> Option<Vec<u8>> {
     request.read_exact(&mut body).ok()?;
     let response =
         "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 10\r\nConnection: close\r\n\r\n";
-    let content = if head.first()?.starts_with("HEAD") {
-        ""
-    } else {
-        r#"{"Id":"1"}"#
-    };
+    let is_head = head.first()?.starts_with("HEAD");
+    let content = if is_head { "" } else { r#"{"Id":"1"}"# };
     stream.write_all(format!("{response}{content}").as_bytes()).ok()?;
     Some(body)
 }
@@ -230,10 +207,8 @@ fn pairs<'t>(lines: impl Iterator<Item = &'t str>) -> Variables {
 
 fn entries(variables: &Variables) -> BTreeMap<ConfigKey, ConfigValue> {
     let entry = |(key, value): (&String, &String)| {
-        (
-            ConfigKey::parse(key).expect("a key"),
-            ConfigValue::from_text(value).expect("small"),
-        )
+        let value = ConfigValue::from_text(value).expect("small");
+        (ConfigKey::parse(key).expect("a key"), value)
     };
     variables.iter().map(entry).collect()
 }

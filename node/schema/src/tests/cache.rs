@@ -52,11 +52,8 @@ fn large_schemas_take_more_capacity() {
         let text = format!(r#"{{"title":"{number}","description":"{}"}}"#, "x".repeat(200_000));
         let digest = Digest::of(text.as_bytes());
         assert!(cache.get(digest, &text).is_ok());
-        assert!(
-            cache.get_cached(digest).is_some() && cache.len() <= 4,
-            "{}",
-            cache.len()
-        );
+        assert!(cache.get_cached(digest).is_some());
+        assert!(cache.len() <= 4, "{}", cache.len());
     }
 }
 

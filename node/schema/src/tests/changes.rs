@@ -16,11 +16,8 @@ fn required_keys_can_be_added_singly_but_not_deleted() {
     assert_eq!(locations(&deleted), [("", "required")]);
     assert_eq!(deleted[0].message, "\"a\" is required");
     let second = change(&both, &json!({ "a": 1 }), "a", None);
-    assert_eq!(
-        locations(&second),
-        [("", "required")],
-        "that b is missing is not new, that a is missing is"
-    );
+    // Only the missing `a` is new; `b` was missing before.
+    assert_eq!(locations(&second), [("", "required")]);
 }
 
 #[test]
@@ -29,16 +26,11 @@ fn existing_violation_does_not_block_other_changes() {
     let before = json!({ "old": "text", "new": 1 });
     assert_eq!(change(&ports, &before, "new", Some(json!(2))), []);
     assert_eq!(change(&ports, &before, "old", None), []);
-    assert_eq!(
-        locations(&change(&ports, &before, "new", Some(json!("text")))),
-        [("/new", "type")]
-    );
+    let violations = change(&ports, &before, "new", Some(json!("text")));
+    assert_eq!(locations(&violations), [("/new", "type")]);
     let other = change(&ports, &before, "old", Some(json!("other text")));
-    assert_eq!(
-        locations(&other),
-        [("/old", "type")],
-        "another wrong value is a new violation"
-    );
+    // A different invalid value is a new violation.
+    assert_eq!(locations(&other), [("/old", "type")]);
 }
 
 #[test]
@@ -71,14 +63,10 @@ fn all_inherited_schemas_apply() {
         json!({ "properties": { "a": { "maximum": 5 } } }),
     ]);
     assert_eq!(change(&both, &json!({}), "a", Some(json!(3))), []);
-    assert_eq!(
-        locations(&change(&both, &json!({}), "a", Some(json!(0)))),
-        [("/a", "minimum")]
-    );
-    assert_eq!(
-        locations(&change(&both, &json!({}), "a", Some(json!(6)))),
-        [("/a", "maximum")]
-    );
+    let violations = change(&both, &json!({}), "a", Some(json!(0)));
+    assert_eq!(locations(&violations), [("/a", "minimum")]);
+    let violations = change(&both, &json!({}), "a", Some(json!(6)));
+    assert_eq!(locations(&violations), [("/a", "maximum")]);
 }
 
 /// Each row: a key's schema, an invalid value, the violation's pointer and keyword, and part of its message.
@@ -153,14 +141,10 @@ fn overlong_message_and_pointer_are_truncated() {
 }
 
 #[test]
-fn binding_reports_broken_live_values_and_requests() -> Result<(), Box<dyn std::error::Error>> {
+fn binding_reports_broken_live_values_and_requests() {
     let schema = schema_set([json!({ "additionalProperties": { "type": "number" }, "required": ["a"] })]);
     let live = object(&json!({ "old": "text", "a": 1 }));
-    let (deletes, breaks, fits) = (
-        RequestId::parse("r1")?,
-        RequestId::parse("r2")?,
-        RequestId::parse("r3")?,
-    );
+    let [deletes, breaks, fits] = ["r1", "r2", "r3"].map(|id| RequestId::parse(id).expect("an id"));
     let (a, b, c) = (key("a"), key("b"), key("c"));
     let open_change = |request, key, value: Option<Value>| OpenChange {
         request,
@@ -179,11 +163,8 @@ fn binding_reports_broken_live_values_and_requests() -> Result<(), Box<dyn std::
         .iter()
         .map(|broken| (&broken.request, locations(&broken.violations)))
         .collect();
-    assert_eq!(
-        requests,
-        [(&deletes, vec![("", "required")]), (&breaks, vec![("/b", "type")])]
-    );
-    Ok(())
+    let expected = [(&deletes, vec![("", "required")]), (&breaks, vec![("/b", "type")])];
+    assert_eq!(requests, expected);
 }
 
 #[test]

@@ -49,15 +49,9 @@ fn other_drafts_validate_and_need_cluster_version_two() -> Result<(), Box<dyn st
         let schema = CompiledSchema::compile(cells[0]).map_err(|error| format!("{row}: {error}"))?;
         assert_eq!(schema.cluster_version(), 2, "{row}");
         let schema_set = SchemaSet::new(vec![Arc::new(schema)]);
-        assert!(
-            violated_keywords(&schema_set, &serde_json::from_str(cells[1])?).is_empty(),
-            "{row}"
-        );
-        assert_eq!(
-            violated_keywords(&schema_set, &serde_json::from_str(cells[2])?),
-            [cells[3]],
-            "{row}"
-        );
+        let (valid, invalid): (Value, Value) = (serde_json::from_str(cells[1])?, serde_json::from_str(cells[2])?);
+        assert!(violated_keywords(&schema_set, &valid).is_empty(), "{row}");
+        assert_eq!(violated_keywords(&schema_set, &invalid), [cells[3]], "{row}");
     }
     Ok(())
 }
@@ -83,10 +77,8 @@ fn exceeding_released_limits_needs_cluster_version_two() {
         assert_eq!(version(&schema(limit).to_string()), 1, "{limit}");
         assert_eq!(version(&schema(limit + 1).to_string()), 2, "{limit}");
     }
-    assert_eq!(
-        version(r##"{"$id":"not a URI","$ref":"#/$defs/a","$defs":{"a":true}}"##),
-        1
-    );
+    let invalid_id = r##"{"$id":"not a URI","$ref":"#/$defs/a","$defs":{"a":true}}"##;
+    assert_eq!(version(invalid_id), 1);
     assert_eq!(version("\u{feff}{}"), 2);
 }
 
@@ -114,27 +106,15 @@ fn confman_keywords_apply_or_fail_in_older_drafts() {
         assert!(rules.encrypted && rules.sensitive, "{schema}");
     }
     let choices = json!({ "x-confman-allowed-values": { "eu": "" } });
+    let choices_beside_ref = json!({ "$ref": secret, "x-confman-allowed-values": { "eu": "" } });
+    let all_of_beside_ref = json!({ "$ref": secret, "allOf": [{ "x-confman-encrypted": true }] });
+    let conditional = json!({ "allOf": [{ "$ref": secret }], "if": true, "then": choices });
+    let dependent = json!({ "dependencies": { "b": { "$ref": secret } } });
     for (number, key, reason) in [
-        (
-            7,
-            json!({ "$ref": secret, "x-confman-allowed-values": { "eu": "" } }),
-            "put the $ref in allOf",
-        ),
-        (
-            7,
-            json!({ "$ref": secret, "allOf": [{ "x-confman-encrypted": true }] }),
-            "would be ignored",
-        ),
-        (
-            6,
-            json!({ "allOf": [{ "$ref": secret }], "if": true, "then": choices }),
-            "would be ignored",
-        ),
-        (
-            7,
-            json!({ "dependencies": { "b": { "$ref": secret } } }),
-            "under a condition",
-        ),
+        (7, choices_beside_ref, "put the $ref in allOf"),
+        (7, all_of_beside_ref, "would be ignored"),
+        (6, conditional, "would be ignored"),
+        (7, dependent, "under a condition"),
         (7, json!({ "items": [{ "$ref": secret }] }), "inside the value"),
     ] {
         let (_, why) = rejection(&draft(number, key).to_string());
@@ -174,15 +154,11 @@ fn stored_schemas_keep_own_draft_and_may_share_id() {
     let violations = SchemaSet::new(vec![Arc::new(schema)]).violations(&object(&json!({ "a": 10, "b": 10 })));
     assert_eq!(locations(&violations), [("/a", "exclusiveMaximum")]);
 
-    let unpinned = compile("confman:/shared/types").err().expect("refused");
+    let unpinned = compile("confman:/shared/types").err().expect("rejected");
     assert!(unpinned.to_string().contains("confman:/PATH?revision=N"), "{unpinned}");
-    let broken = compile("confman:/shared/types?revision=1#/definitions/broken")
-        .err()
-        .expect("refused");
-    assert_eq!(
-        broken.pointer,
-        "confman:/shared/types?revision=1#/definitions/broken/$ref"
-    );
+    let broken = "confman:/shared/types?revision=1#/definitions/broken";
+    let error = compile(broken).err().expect("rejected");
+    assert_eq!(error.pointer, format!("{broken}/$ref"));
 }
 
 #[test]
@@ -199,7 +175,7 @@ fn stored_schema_id_cannot_replace_another_document() {
             "properties": { "a": { "$ref": format!("{document}#/$defs/password") }, "b": { "$ref": OTHER } },
         });
         let error = CompiledSchema::compile_with(&schema.to_string(), &stored).err();
-        let error = error.expect("refused").to_string();
+        let error = error.expect("rejected").to_string();
         assert!(error.contains("is ambiguous"), "{id}: {error}");
     }
 }

@@ -192,11 +192,8 @@ fn exponential_validation_is_aborted() {
     let reading = schema_set([ending_in(json!({ "pattern": "a[ab]{900}c|^a" }), "allOf")]);
     let violations = validate_new_key(&reading, &json!("a".repeat(1000)));
     assert_eq!(locations(&violations), [("", "too-large-for-schema")]);
-    assert_eq!(
-        validate_new_key(&schema_set([json!({ "required": ["a"] })]), &json!(1)),
-        [],
-        "the next run has its own budget"
-    );
+    let violations = validate_new_key(&schema_set([json!({ "required": ["a"] })]), &json!(1));
+    assert_eq!(violations, [], "the next run has its own budget");
 }
 
 #[test]
@@ -325,8 +322,6 @@ fn schema_id_and_anchors_are_accepted() {
 #[test]
 fn boolean_schemas_are_accepted() {
     assert!(compile(&json!(true)).is_ok());
-    assert_eq!(
-        locations(&schema_set([json!(false)]).violations(&object(&json!({})))),
-        [("", "false")]
-    );
+    let violations = schema_set([json!(false)]).violations(&object(&json!({})));
+    assert_eq!(locations(&violations), [("", "false")]);
 }

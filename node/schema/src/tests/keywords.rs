@@ -19,11 +19,8 @@ fn allowed_values_are_enforced_at_any_depth() {
     }
     let tiny = schema_for_key_a(&json!({ "x-confman-allowed-values": { "0.000001": "as it is shown" } }));
     assert_eq!(change(&tiny, &json!({}), "a", Some(json!(0.000_001))), []);
-    let described = BTreeMap::from([("eu", "Frankfurt"), ("1", "one"), ("true", "yes")]);
-    let described: BTreeMap<_, _> = described
-        .into_iter()
-        .map(|(value, text)| (value.to_owned(), text.to_owned()))
-        .collect();
+    let described = [("eu", "Frankfurt"), ("1", "one"), ("true", "yes")];
+    let described = BTreeMap::from(described.map(|(value, text)| (value.to_owned(), text.to_owned())));
     for rejected in [json!("us"), json!(2), json!(null), json!({ "eu": 1 })] {
         let violations = change(&regions, &json!({}), "a", Some(rejected));
         assert_eq!(locations(&violations), [("/a", "x-confman-allowed-values")]);
@@ -41,17 +38,12 @@ fn immutable_key_is_set_only_once() {
     assert_eq!(change(&fixed, &json!({ "a": 1 }), "a", Some(json!(1))), []);
     let violations = change(&fixed, &json!({ "a": 1 }), "a", Some(json!(2)));
     assert_eq!(locations(&violations), [("/a", "x-confman-immutable")]);
-    assert_eq!(
-        locations(&change(&fixed, &json!({ "a": 1 }), "a", None)),
-        [("/a", "x-confman-immutable")]
-    );
+    let violations = change(&fixed, &json!({ "a": 1 }), "a", None);
+    assert_eq!(locations(&violations), [("/a", "x-confman-immutable")]);
     let before = object(&json!({ "a": "env://A" }));
     let after = before.with_change(&key("a"), Some(SchemaValue::reference("env://A")));
-    assert_eq!(
-        fixed.validate_change(&before, &after, &key("a")).len(),
-        1,
-        "a reference is not the text it is written as"
-    );
+    let violations = fixed.validate_change(&before, &after, &key("a"));
+    assert_eq!(violations.len(), 1, "a reference differs from its text");
 }
 
 #[test]
@@ -74,20 +66,13 @@ fn secret_ref_key_accepts_only_references() {
         secret.validate_change(&before, &before.with_change(&key("a"), Some(value)), &key("a"))
     };
     assert_eq!(validate(SchemaValue::reference("vault://a/b")), []);
-    assert_eq!(
-        locations(&validate(schema_value(&json!("x".repeat(100))))),
-        [("/a", "x-confman-secret-ref")]
-    );
+    let violations = validate(schema_value(&json!("x".repeat(100))));
+    assert_eq!(locations(&violations), [("/a", "x-confman-secret-ref")]);
     let plain = validate(schema_value(&json!("vault://a/b")));
-    assert_eq!(
-        locations(&plain),
-        [("/a", "minLength"), ("/a", "x-confman-secret-ref")],
-        "a text that looks like a reference is none"
-    );
-    assert_eq!(
-        locations(&validate(SchemaValue::sealed("sha256:1"))),
-        [("/a", "x-confman-secret-ref")]
-    );
+    let expected = [("/a", "minLength"), ("/a", "x-confman-secret-ref")];
+    assert_eq!(locations(&plain), expected, "text is not a reference");
+    let violations = validate(SchemaValue::sealed("sha256:1"));
+    assert_eq!(locations(&violations), [("/a", "x-confman-secret-ref")]);
 }
 
 #[test]
@@ -103,19 +88,13 @@ fn placeholders_of_encrypted_key_skip_shape_checks() {
     assert_eq!(validate("a", SchemaValue::reference("env://A")), []);
     assert_eq!(validate("a", SchemaValue::sealed("sha256:1")), []);
     assert_eq!(validate("a", schema_value(&json!(5))), []);
-    assert_eq!(
-        locations(&validate("a", schema_value(&json!("five")))),
-        [("/a", "type")],
-        "before it is sealed, it is judged"
-    );
-    assert_eq!(
-        locations(&validate("plain", SchemaValue::reference("env://A"))),
-        [("/plain", "type")]
-    );
-    assert_eq!(
-        locations(&validate("never", SchemaValue::reference("env://A"))),
-        [("/never", "false")]
-    );
+    // A value is validated before it is encrypted.
+    let violations = validate("a", schema_value(&json!("five")));
+    assert_eq!(locations(&violations), [("/a", "type")]);
+    let violations = validate("plain", SchemaValue::reference("env://A"));
+    assert_eq!(locations(&violations), [("/plain", "type")]);
+    let violations = validate("never", SchemaValue::reference("env://A"));
+    assert_eq!(locations(&violations), [("/never", "false")]);
 }
 
 #[test]
@@ -123,16 +102,10 @@ fn violations_of_hidden_keys_reveal_no_contents() {
     for mark in ["x-confman-sensitive", "x-confman-encrypted"] {
         let marked = json!({ "properties": { "a": { mark: true } } });
         let shape = json!({ "properties": { "a": { "additionalProperties": false, "properties": { "b": { "const": "right" } } } } });
-        let violations = change(
-            &schema_set([marked, shape]),
-            &json!({}),
-            "a",
-            Some(json!({ "hunter2": 1, "b": "hunter3" })),
-        );
-        assert_eq!(
-            locations(&violations),
-            [("/a", "additionalProperties"), ("/a", "const")]
-        );
+        let value = json!({ "hunter2": 1, "b": "hunter3" });
+        let violations = change(&schema_set([marked, shape]), &json!({}), "a", Some(value));
+        let expected = [("/a", "additionalProperties"), ("/a", "const")];
+        assert_eq!(locations(&violations), expected);
         let text = format!("{violations:?}");
         assert!(!text.contains("hunter") && !text.contains("right"), "{text}");
     }

@@ -108,15 +108,15 @@ proptest! {
             (json!({ "properties": { "a": { "x-confman-secret-ref": true } } }), false),
         ]),
     ) {
-        let (holding, key) = (schema_set([schema]), key("a"));
+        let (schemas, key) = (schema_set([schema]), key("a"));
         let of = |value: &Option<Value>| NamespaceObject::default().with_change(&key, value.as_ref().map(super::schema_value));
         let after = of(&value);
-        let validation = holding.validate_change(&of(&before), &after, &key);
-        if holding.is_valid_for_any_previous(&after, &key) {
+        let validation = schemas.validate_change(&of(&before), &after, &key);
+        if schemas.is_valid_for_any_previous(&after, &key) {
             prop_assert_eq!(validation, vec![]);
         } else {
-            let is_wrong = !holding.violations(&after).is_empty();
-            prop_assert!(is_wrong || !is_free, "nothing speaks against {value:?}");
+            let is_wrong = !schemas.violations(&after).is_empty();
+            prop_assert!(is_wrong || !is_free, "{value:?} should be valid");
         }
     }
 }

@@ -127,7 +127,7 @@ pub(crate) fn validation_results(seed: u64) -> Option<String> {
             schema_set.violations(&before),
             schema_set.validate_change(&before, &after, &changed)
         ]);
-        writeln!(output, "{result}").expect("a string takes it");
+        writeln!(output, "{result}").expect("writing to a string does not fail");
     }
     Some(output)
 }

@@ -49,7 +49,7 @@ fn misspelt_keyword_is_rejected_at_any_location() {
         assert!(why.contains("unknown keyword"), "{why}");
     }
     let (at, _) = rejection_of(&json!({ "x-confman-a/b~c": true }));
-    assert_eq!(at, "/x-confman-a~1b~0c", "a place is a JSON pointer");
+    assert_eq!(at, "/x-confman-a~1b~0c", "the pointer is escaped");
 }
 
 #[test]
@@ -70,34 +70,23 @@ fn keyword_names_in_data_are_accepted() {
 #[test]
 fn keyword_with_invalid_value_is_rejected() {
     let many: serde_json::Map<String, Value> = (0..501).map(|at| (at.to_string(), json!(""))).collect();
+    let (text, choices) = ("a string of 1 to 1024 bytes", "an object of 1 to 500 values");
     let cases = [
         ("x-confman-encrypted", json!("true"), "true or false"),
         ("x-confman-sensitive", json!(1), "true or false"),
         ("x-confman-secret-ref", json!(null), "true or false"),
         ("x-confman-immutable", json!({}), "true or false"),
-        ("x-confman-deprecated", json!(true), "a string of 1 to 1024 bytes"),
-        ("x-confman-deprecated", json!(""), "a string of 1 to 1024 bytes"),
-        (
-            "x-confman-deprecated",
-            json!("x".repeat(1025)),
-            "a string of 1 to 1024 bytes",
-        ),
+        ("x-confman-deprecated", json!(true), text),
+        ("x-confman-deprecated", json!(""), text),
+        ("x-confman-deprecated", json!("x".repeat(1025)), text),
         ("x-confman-rotation-days", json!(0), "from 1 to 36500"),
         ("x-confman-rotation-days", json!(36501), "from 1 to 36500"),
         ("x-confman-rotation-days", json!(1.5), "from 1 to 36500"),
         ("x-confman-rotation-days", json!("90"), "from 1 to 36500"),
-        ("x-confman-allowed-values", json!(["a"]), "an object of 1 to 500 values"),
-        ("x-confman-allowed-values", json!({}), "an object of 1 to 500 values"),
-        (
-            "x-confman-allowed-values",
-            json!({ "a": 1 }),
-            "an object of 1 to 500 values",
-        ),
-        (
-            "x-confman-allowed-values",
-            Value::Object(many),
-            "an object of 1 to 500 values",
-        ),
+        ("x-confman-allowed-values", json!(["a"]), choices),
+        ("x-confman-allowed-values", json!({}), choices),
+        ("x-confman-allowed-values", json!({ "a": 1 }), choices),
+        ("x-confman-allowed-values", Value::Object(many), choices),
     ];
     for (keyword, value, expected) in cases {
         let (at, why) = rejection_of(&json!({ "properties": { "a": { keyword: value } } }));
@@ -109,44 +98,30 @@ fn keyword_with_invalid_value_is_rejected() {
 #[test]
 fn key_rule_must_be_unconditional_and_on_key() {
     let mark = json!({ "x-confman-sensitive": true });
-    let cases = [
-        (mark.clone(), "is at the schema's root"),
-        (json!({ "allOf": [mark] }), "is at the schema's root"),
-        (
-            json!({ "properties": { "a": { "properties": { "b": mark } } } }),
-            "inside the value of a key",
-        ),
-        (
-            json!({ "properties": { "a": { "items": mark } } }),
-            "inside the value of a key",
-        ),
-        (json!({ "propertyNames": mark }), "inside the value of a key"),
-        (
-            json!({ "properties": { "a": { "anyOf": [mark] } } }),
-            "under a condition",
-        ),
-        (
-            json!({ "properties": { "a": { "if": true, "then": mark } } }),
-            "under a condition",
-        ),
-        (
-            json!({ "if": true, "then": { "properties": { "a": mark } } }),
-            "under a condition",
-        ),
-        (
-            json!({ "dependentSchemas": { "b": { "properties": { "a": mark } } } }),
-            "under a condition",
-        ),
-        (json!({ "unevaluatedProperties": mark }), "under a condition"),
-        (
-            json!({ "$defs": { "m": mark }, "properties": { "a": { "items": { "$ref": "#/$defs/m" } } } }),
-            "inside the value",
-        ),
+    let at_root = vec![mark.clone(), json!({ "allOf": [mark] })];
+    let nested = vec![
+        json!({ "properties": { "a": { "properties": { "b": mark } } } }),
+        json!({ "properties": { "a": { "items": mark } } }),
+        json!({ "propertyNames": mark }),
+        json!({ "$defs": { "m": mark }, "properties": { "a": { "items": { "$ref": "#/$defs/m" } } } }),
     ];
-    for (schema, reason) in cases {
-        let (at, why) = rejection_of(&schema);
-        assert!(at.ends_with("/x-confman-sensitive"), "{schema}: {at}");
-        assert!(why.contains(reason), "{schema}: {why}");
+    let conditional = vec![
+        json!({ "properties": { "a": { "anyOf": [mark] } } }),
+        json!({ "properties": { "a": { "if": true, "then": mark } } }),
+        json!({ "if": true, "then": { "properties": { "a": mark } } }),
+        json!({ "dependentSchemas": { "b": { "properties": { "a": mark } } } }),
+        json!({ "unevaluatedProperties": mark }),
+    ];
+    for (schemas, reason) in [
+        (at_root, "is at the schema's root"),
+        (nested, "inside the value of a key"),
+        (conditional, "under a condition"),
+    ] {
+        for schema in schemas {
+            let (at, why) = rejection_of(&schema);
+            assert!(at.ends_with("/x-confman-sensitive"), "{schema}: {at}");
+            assert!(why.contains(reason), "{schema}: {why}");
+        }
     }
 }
 
@@ -193,13 +168,11 @@ fn key_rules_combine_all_unconditional_subschemas() {
     };
     assert_eq!(schema.key_rules("named"), named);
     assert_eq!(schema.key_rules("TOKEN_A"), sensitive());
-    assert_eq!(
-        schema.key_rules("fixed"),
-        KeyRules {
-            immutable: true,
-            ..other.clone()
-        }
-    );
+    let fixed = KeyRules {
+        immutable: true,
+        ..other.clone()
+    };
+    assert_eq!(schema.key_rules("fixed"), fixed);
     assert_eq!(schema.key_rules("whatever"), other);
 }
 
@@ -209,13 +182,11 @@ fn rules_of_inherited_schemas_are_combined() {
         json!({ "properties": { "a": { "x-confman-sensitive": true, "x-confman-rotation-days": 10 } } }),
         json!({ "properties": { "a": { "x-confman-sensitive": false, "x-confman-rotation-days": 20 } } }),
     ]);
-    assert_eq!(
-        schemas.key_rules("a"),
-        KeyRules {
-            rotation_days: Some(10),
-            ..sensitive()
-        }
-    );
+    let expected = KeyRules {
+        rotation_days: Some(10),
+        ..sensitive()
+    };
+    assert_eq!(schemas.key_rules("a"), expected);
     assert_eq!(schemas.key_rules("b"), KeyRules::default());
 }
 
@@ -228,10 +199,7 @@ fn cross_key_keywords_disable_property_only() {
         json!({ "$ref": "#/$defs/d", "$defs": { "d": { "allOf": [{ "properties": {} }] }, "unused": { "required": ["a"] } } }),
     ];
     for schema in per_key {
-        assert!(
-            compile(&schema).is_ok_and(|compiled| compiled.is_property_only()),
-            "{schema}"
-        );
+        assert!(schema_set([schema.clone()]).is_property_only(), "{schema}");
     }
     let cross_key = [
         json!({ "required": ["a"] }),
@@ -249,10 +217,7 @@ fn cross_key_keywords_disable_property_only() {
         json!({ "allOf": [{ "$ref": "#/$defs/d" }], "$defs": { "d": { "required": ["a"] } } }),
     ];
     for schema in cross_key {
-        assert!(
-            compile(&schema).is_ok_and(|compiled| !compiled.is_property_only()),
-            "{schema}"
-        );
+        assert!(!schema_set([schema.clone()]).is_property_only(), "{schema}");
     }
     assert!(!schema_set([json!({ "required": ["a"] }), json!({})]).is_property_only());
     assert!(schema_set([]).is_property_only());

@@ -50,12 +50,8 @@ impl Client {
         namespace: &NamespacePath,
         paging: &Paging,
     ) -> Result<Page<EffectiveValueView>, ClientError> {
-        self.get(
-            self.read_query()
-                .page(paging)
-                .into_path(&resource_path("effective", namespace)),
-        )
-        .await
+        let query = self.read_query().page(paging);
+        self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
     /// Reads the effective value of a key. Returns `None` if it does not exist or the caller may not read it.
@@ -97,12 +93,8 @@ impl Client {
 
     /// Lists one page of a namespace's drafts.
     pub async fn drafts(&self, namespace: &NamespacePath, paging: &Paging) -> Result<Page<DraftView>, ClientError> {
-        self.get(
-            self.read_query()
-                .page(paging)
-                .into_path(&resource_path("drafts", namespace)),
-        )
-        .await
+        let query = self.read_query().page(paging);
+        self.get(query.into_path(&resource_path("drafts", namespace))).await
     }
 
     /// Reads the draft of a key, or `None` if it has none.

@@ -1,6 +1,6 @@
 //! Calls each method of the operator's client. The signatures in the bodies come from the published test vectors.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::cluster::ClusterGovernance;
 use confman_core::delegation::Delegations;
@@ -20,7 +20,7 @@ use super::{sample_key, sample_request, settings};
 use crate::client::OperatorClient;
 use crate::cluster::{MembershipBody, TransferBody};
 use crate::internal::InitialiseRequest;
-use crate::projection::{ProjectionFormat, ProjectionQuery};
+use crate::projection::{CompareValues, ProjectionFormat, ProjectionQuery};
 use crate::routes::RouteId;
 
 const STAMPS: &str = include_str!("../../../testdata/stamp-vectors.json");
@@ -49,12 +49,8 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
         RouteId::ClusterStanding => drop(client.governance_status().await),
         RouteId::NamespaceStanding => drop(client.namespace_status(&sample_key().0).await),
         RouteId::CompareValues => {
-            let (namespace, expected) = (sample_key().0, std::collections::BTreeMap::new());
-            drop(
-                client
-                    .compare(&crate::projection::CompareValues { namespace, expected })
-                    .await,
-            );
+            let (namespace, expected) = (sample_key().0, BTreeMap::new());
+            drop(client.compare(&CompareValues { namespace, expected }).await);
         }
         RouteId::Projection => {
             let query = ProjectionQuery {

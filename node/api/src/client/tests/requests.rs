@@ -9,7 +9,7 @@ use confman_core::namespace::RoleAssignments;
 use confman_core::proposal::Precondition;
 
 use super::{json, recording_client, sample_key, sample_request, text_value};
-use crate::client::{AuditOrder, AuditQuery, Client, ClientOptions, Credential, KeyFilter, NewValue};
+use crate::client::{AuditOrder, AuditQuery, Credential, KeyFilter, NewValue};
 use crate::listing::Paging;
 use crate::reading::{Consistency, Representation, ViewRepresentation};
 
@@ -53,10 +53,8 @@ async fn write_sends_media_type_and_precondition_headers() {
         for resource in ["drafts", "config"] {
             let sent = sent.recv().expect("it was sent");
             assert_eq!(sent.path, format!("/api/v1/{resource}/teams/a/colour{query}"));
-            assert_eq!(
-                (sent.header("content-type"), sent.body.as_str()),
-                (Some(media_type), body)
-            );
+            assert_eq!(sent.header("content-type"), Some(media_type));
+            assert_eq!(sent.body, body);
             for name in ["if-match", "if-none-match"] {
                 let wanted = header.filter(|(header, _)| *header == name).map(|(_, value)| value);
                 assert_eq!(sent.header(name), wanted, "{name}");
@@ -120,13 +118,7 @@ async fn idempotency_key_is_unique_per_write_unless_set() {
 #[tokio::test]
 async fn anonymous_client_sends_no_credentials() {
     let (client, sent) = recording_client();
-    let anonymous = Client::new(&ClientOptions {
-        endpoints: vec![client.transport.first_endpoint()],
-        credential: Credential::Anonymous,
-        ca_pem: None,
-        timeout: Duration::from_secs(30),
-    });
-    drop(anonymous.expect("a client").whoami().await);
+    drop(client.with_credential(Credential::Anonymous).whoami().await);
     let sent = sent.recv().expect("it was sent");
     assert_eq!((sent.header("authorization"), sent.header("x-api-key")), (None, None));
 }
@@ -152,18 +144,14 @@ async fn read_options_appear_in_query_string() {
         cursor: Some("c".to_owned()),
     };
     drop(client.keys(&namespace, &filter, &paging).await);
-    assert_eq!(
-        path(),
-        "/api/v1/config/teams/a?prefix=co&recursive=true&limit=5&cursor=c"
-    );
+    let expected = "/api/v1/config/teams/a?prefix=co&recursive=true&limit=5&cursor=c";
+    assert_eq!(path(), expected);
     drop(client.values(&namespace, &filter, &Paging::default()).await);
     assert_eq!(path(), "/api/v1/config/teams/a?prefix=co&recursive=true&values=true");
     let wait = Duration::from_secs(1);
     drop(client.wait_for_keys(&namespace, &filter, 9, wait).await);
-    assert_eq!(
-        path(),
-        "/api/v1/config/teams/a?prefix=co&recursive=true&wait=1000ms&index=9"
-    );
+    let expected = "/api/v1/config/teams/a?prefix=co&recursive=true&wait=1000ms&index=9";
+    assert_eq!(path(), expected);
     drop(client.history(&namespace, &key, true, &paging).await);
     assert_eq!(path(), "/api/v1/history/teams/a/colour?values=true&limit=5&cursor=c");
     let oldest = AuditOrder::OldestFirst;
