@@ -50,11 +50,8 @@ pub(super) fn measure_apply() -> Vec<Duration> {
     let times = (warm_up..warm_up + BATCHES).map(|number| replica.apply(batch(number)) / count);
     let times = times.collect();
     let writes = (warm_up + BATCHES) * BATCH_SIZE;
-    assert_eq!(
-        replica.version(&namespace, &key(0)),
-        writes.div_ceil(KEYS),
-        "every write is accepted"
-    );
+    let version = replica.version(&namespace, &key(0));
+    assert_eq!(version, writes.div_ceil(KEYS), "every write is accepted");
     times
 }
 
@@ -96,10 +93,9 @@ impl Replica {
         live.expect("the state can be read").map_or(0, |live| live.number)
     }
 
-    pub(super) fn validate(&mut self, command: Command) -> Entry {
+    pub(super) fn validate(&mut self, mut command: Command) -> Entry {
         self.index += 1;
-        let mut command = command;
-        self.validator.prepare(&mut command).expect("the command is judged");
+        self.validator.prepare(&mut command).expect("validation works");
         let proposal = Proposal {
             proposed_at: now(),
             trace_id: Some("4bf92f3577b34da6a3ce929d0e0e4736".to_owned()),

@@ -30,10 +30,8 @@ pub(super) fn measure_inherited_write(descendants: usize, is_cross_key: bool) ->
     replica.apply((0..INHERITED_KEYS).map(|it| put(&parent, &key(it), "v")).collect());
     for number in 0..descendants {
         let child = path(&format!("/parent/child-{number}"));
-        replica.apply(vec![create_namespace(
-            &child,
-            Some(schema(number % SCHEMAS, is_cross_key)),
-        )]);
+        let binding = Some(schema(number % SCHEMAS, is_cross_key));
+        replica.apply(vec![create_namespace(&child, binding)]);
         replica.apply((1..=OWN_KEYS).map(|it| put(&child, &key(it), "own")).collect());
     }
     let (mut validation, mut apply) = (Vec::new(), Vec::new());
@@ -43,18 +41,11 @@ pub(super) fn measure_inherited_write(descendants: usize, is_cross_key: bool) ->
         validation.push(started.elapsed());
         apply.push(replica.commit(vec![entry]));
     }
-    assert_eq!(
-        replica.version(&parent, &key(0)),
-        1 + WRITES as u64,
-        "every write is accepted"
-    );
+    let last = replica.version(&parent, &key(0));
+    assert_eq!(last, 1 + WRITES as u64, "every write is accepted");
     replica.apply(vec![put(&parent, &key(0), &"x".repeat(100 + 1))]);
     let versions = replica.version(&parent, &key(0));
-    assert_eq!(
-        versions,
-        1 + WRITES as u64,
-        "the strictest schema refuses a longer value"
-    );
+    assert_eq!(versions, last, "the strictest schema refuses a longer value");
     WriteTimings { validation, apply }
 }
 

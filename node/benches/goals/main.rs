@@ -30,11 +30,8 @@ fn main() {
     bench_permission("4 namespaces deep, 5 groups", 4, 5);
     bench_permission("16 namespaces deep, 64 groups", 16, 64);
     let goal = Duration::from_micros(15);
-    report(
-        "a committed write of 256 bytes, applied",
-        goal,
-        applying::measure_apply(),
-    );
+    let times = applying::measure_apply();
+    report("a committed write of 256 bytes, applied", goal, times);
     for (count, is_cross_key) in [250, 1_000, 4_000].into_iter().flat_map(|it| [(it, false), (it, true)]) {
         let times = descendants::measure_inherited_write(count, is_cross_key);
         let kind = if is_cross_key { "cross-key" } else { "per-key" };
@@ -129,11 +126,11 @@ fn bench_permission(what: &str, depth: usize, groups: usize) {
 }
 
 fn namespace(path: NamespacePath, viewer: Principal) -> ConfigNamespace {
-    let user_ca = |role: Role| {
-        let user_ca = (0..3).map(|number| Principal::user(&format!("{role}-{number}")));
-        user_ca.collect::<BTreeSet<_>>()
+    let users_with = |role: Role| {
+        let users = (0..3).map(|number| Principal::user(&format!("{role}-{number}")));
+        users.collect::<BTreeSet<_>>()
     };
-    let mut roles: BTreeMap<_, _> = Role::ALL.into_iter().map(|role| (role, user_ca(role))).collect();
+    let mut roles: BTreeMap<_, _> = Role::ALL.into_iter().map(|role| (role, users_with(role))).collect();
     roles.entry(Role::Viewer).or_default().insert(viewer);
     let governance = Governance {
         roles,

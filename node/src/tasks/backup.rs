@@ -113,20 +113,20 @@ impl Backups {
     pub async fn take(&self) -> Result<BackupView, TakeBackupError> {
         let destination = self.destination()?;
         let _guard = self.inner.run_lock.try_lock().map_err(|_| TakeBackupError::Busy)?;
-        let mut place = None;
+        let mut upload_dir = None;
         let log = self.inner.options.scratch.join("backup-log");
         // Clean up first, since incomplete backups may occupy the space that this one needs.
         let cleanup = match self.inner.state.cluster() {
             Some(cluster) => remove_incomplete(destination, &cluster.cluster_id).await,
             None => Ok(()),
         };
-        let outcome = self.upload_backup(destination, &log, &mut place).await;
+        let outcome = self.upload_backup(destination, &log, &mut upload_dir).await;
         if let Err(error) = tokio::fs::remove_file(&log).await
             && error.kind() != std::io::ErrorKind::NotFound
         {
             tracing::warn!(path = %log.display(), %error, "a file that is no longer needed cannot be removed");
         }
-        if let (Err(_), Some(place)) = (&outcome, place)
+        if let (Err(_), Some(place)) = (&outcome, upload_dir)
             && let Err(error) = destination.delete_dir(&place).await
         {
             tracing::warn!(
@@ -240,11 +240,8 @@ impl Backups {
     }
 
     fn destination(&self) -> Result<&Destination, TakeBackupError> {
-        self.inner
-            .options
-            .destination
-            .as_ref()
-            .ok_or(TakeBackupError::NoDestination)
+        let destination = self.inner.options.destination.as_ref();
+        destination.ok_or(TakeBackupError::NoDestination)
     }
 
     /// Uploads a backup, using `log` as a temporary file. Sets `upload_dir` before uploading, so that the caller can
@@ -322,15 +319,11 @@ async fn remove_incomplete(destination: &Destination, cluster: &ClusterId) -> Re
     let cutoff = manifest::backup_name(Timestamp::from_millis(now().as_millis() - 24 * 3_600_000), 0);
     let mut result = Ok(());
     for name in destination.list_dirs(cluster.as_str()).await? {
-        let place = format!("{cluster}/{name}");
-        if name < cutoff
-            && destination
-                .get(&format!("{place}/{}", manifest::FILE_NAME))
-                .await?
-                .is_none()
-        {
+        let dir = format!("{cluster}/{name}");
+        let manifest = format!("{dir}/{}", manifest::FILE_NAME);
+        if name < cutoff && destination.get(&manifest).await?.is_none() {
             tracing::info!(name, "removing a backup that was never completed");
-            result = result.and(destination.delete_dir(&place).await);
+            result = result.and(destination.delete_dir(&dir).await);
         }
     }
     result

@@ -166,11 +166,8 @@ impl Rotation {
                 found.extend(since.map(|since| (version.key.clone(), due(since))));
             };
             let mut budget = PageBudget::for_items(PAGE_SIZE);
-            let read = self
-                .inner
-                .state
-                .read(|view| view.live_versions(range, &mut budget, collect));
-            after = read?;
+            let state = &self.inner.state;
+            after = state.read(|view| view.live_versions(range, &mut budget, collect))?;
             if after.is_none() {
                 return Ok(found);
             }
@@ -179,16 +176,12 @@ impl Rotation {
 
     fn schema_set(&self, namespaces: &NamespaceMap, path: &NamespacePath) -> Result<SchemaSet, ReadError> {
         let lineage = lineage(namespaces, path);
-        let mut schemas = Vec::new();
+        let (state, mut schemas) = (&self.inner.state, Vec::new());
         for namespace in schema_lineage(iter_lineage(&lineage)) {
-            let Some(text) = self.inner.state.read(|view| own_schema_text(view, namespace))? else {
+            let Some(text) = state.read(|view| own_schema_text(view, namespace))? else {
                 continue;
             };
-            match self
-                .inner
-                .state
-                .read(|view| compile_with_references(&self.inner.schemas, view, &text))?
-            {
+            match state.read(|view| compile_with_references(&self.inner.schemas, view, &text))? {
                 Ok(schema) => schemas.push(schema),
                 Err(error) => tracing::warn!(namespace = %namespace.path, %error, "a schema cannot be used"),
             }

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::cluster::{Cluster, NODE_BINARY, Settings};
 use crate::http::{HttpRequest, HttpResponse};
+use crate::recovery::output_text;
 use crate::status::start_admin_cluster;
 use crate::workflow::{APPS, publish};
 
@@ -67,7 +68,7 @@ async fn export_verifies_and_every_alteration_is_detected() {
         (lines.len() as u64 - 2, 0, true)
     );
     for altered in edits(&lines).into_iter().chain(moves(&lines)) {
-        assert!(verify_lines(&altered.lines).is_err(), "{} is not seen", altered.what);
+        assert!(verify_lines(&altered.lines).is_err(), "{} is undetected", altered.what);
     }
 
     let anchor = Anchor {
@@ -79,14 +80,14 @@ async fn export_verifies_and_every_alteration_is_detected() {
         verify(text.as_bytes(), Some(anchor))
     };
     assert!(with_anchor(&lines).is_ok());
-    let without_end = verify_lines(&lines[..lines.len() - 2]).expect("what is there holds");
-    assert!(!without_end.has_end, "and it says that more may have been there");
+    let without_end = verify_lines(&lines[..lines.len() - 2]).expect("a prefix verifies");
+    assert!(!without_end.has_end, "truncation is reported");
     let missing = with_anchor(&lines[..lines.len() - 2]);
     assert!(matches!(missing, Err(VerifyError::BeforeHead { .. })), "{missing:?}");
     let mut edited = lines.clone();
     edited[1] = edited[1].replace("cluster.initialised", "namespace.created");
     let recomputed = rechained(&edited);
-    assert!(verify_lines(&recomputed).is_ok(), "a chain made anew holds");
+    assert!(verify_lines(&recomputed).is_ok(), "a recomputed chain verifies");
     let recomputed = with_anchor(&recomputed);
     assert!(
         matches!(recomputed, Err(VerifyError::OtherHead { .. })),
@@ -115,11 +116,8 @@ async fn partial_export_has_verifiable_stubs_that_leak_nothing() {
         }
         assert!(text.contains("\"colour\""), "{rest}");
         for altered in moves(&lines).into_iter().chain(edits(&lines)) {
-            assert!(
-                verify_lines(&altered.lines).is_err(),
-                "{rest}: {} is not seen",
-                altered.what
-            );
+            let verified = verify_lines(&altered.lines);
+            assert!(verified.is_err(), "{rest}: {} is undetected", altered.what);
         }
     }
     let response = audit(&cluster, "", &cluster.stranger_key).await;
@@ -130,15 +128,10 @@ async fn partial_export_has_verifiable_stubs_that_leak_nothing() {
 async fn trail_filters_by_actor_key_action_request_and_time() {
     let cluster = setup().await;
     let key = &cluster.reader_key;
+    let published = "request.submitted request.approved config.published";
     for (rest, expected) in [
-        (
-            "/apps?order=oldest&request=request-1",
-            "request.submitted request.approved config.published",
-        ),
-        (
-            "/apps?order=oldest&key=shape",
-            "request.submitted request.approved config.published",
-        ),
+        ("/apps?order=oldest&request=request-1", published),
+        ("/apps?order=oldest&key=shape", published),
         (
             "?order=oldest&action=request.submitted&actor=user:ada&key=codename",
             "request.submitted",
@@ -178,7 +171,7 @@ async fn trail_filters_by_actor_key_action_request_and_time() {
         "from is included"
     );
     let to = audit(&cluster, &format!("?to={at}"), key).await;
-    assert!(!to.item_fields("id").contains(&last["id"]), "to is not");
+    assert!(!to.item_fields("id").contains(&last["id"]), "to is excluded");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -191,10 +184,8 @@ async fn root_admin_can_verify_chain_on_node() {
     let whole = verify_lines(&lines).expect("the export verifies");
     assert_eq!(found["ok"], true);
     assert_eq!(found["complete"], true);
-    assert_eq!(
-        (found["count"].as_u64(), found["head"]["count"].as_u64()),
-        (Some(whole.events), Some(whole.events))
-    );
+    assert_eq!(found["count"].as_u64(), Some(whole.events));
+    assert_eq!(found["head"]["count"].as_u64(), Some(whole.events));
     assert_eq!(found["head"]["hash"], whole.hash.to_string());
     let rejected = audit(&cluster, ":verify", &cluster.stranger_key).await;
     rejected.assert_status(404);
@@ -208,60 +199,36 @@ async fn verify_command_reports_bad_line_and_possible_truncation() {
     let lines = export(&cluster, "", &cluster.reader_key).await;
     let (whole, truncated) = (lines.join("\n") + "\n", lines[..4].join("\n") + "\n");
     let edited = whole.replacen("user:bob", "user:eve", 1);
-    let at = lines
-        .iter()
-        .position(|line| line.contains("\"principal\":\"user:bob\""))
-        .expect("bob acts")
-        + 1;
-    let (status, output) = run(&["audit", "verify", "-"], &whole);
-    assert!(
-        status == Some(0) && output.contains("verified") && !output.contains("note:"),
-        "{output}"
-    );
-    let head = output
-        .lines()
-        .find_map(|line| line.strip_prefix("head: "))
-        .expect("the head is said")
-        .to_owned();
-    let (status, output) = run(&["audit", "verify", "-", "--head", &head], &truncated);
-    assert!(status == Some(1) && output.contains("has 3 events"), "{output}");
-    let (status, output) = run(&["audit", "verify", "-"], &truncated);
-    assert!(
-        status == Some(0) && output.contains("truncation cannot be excluded"),
-        "{output}"
-    );
-    let (status, output) = run(&["audit", "verify", "-"], &edited);
-    let named = format!("line {at}: event evt_");
-    assert!(
-        status == Some(1) && output.contains(&named) && output.contains("was altered"),
-        "{output}"
-    );
-    let (status, output) = run(&["audit", "verify", "/no/such/file"], "");
-    assert!(status == Some(1) && output.contains("cannot be opened"), "{output}");
-    let (status, _) = run(&["audit", "verify", "-", "--head", "0:sha256:00"], "");
-    assert_eq!(status, Some(2), "a head must be one");
+    let is_by_bob = |line: &String| line.contains("\"principal\":\"user:bob\"");
+    let at = lines.iter().position(is_by_bob).expect("an event by Bob") + 1;
+    let output = assert_verify(&["-"], &whole, 0, "verified");
+    assert!(!output.contains("note:"), "{output}");
+    let head = output.lines().find_map(|line| line.strip_prefix("head: "));
+    let head = head.expect("the head is printed");
+    assert_verify(&["-", "--head", head], &truncated, 1, "has 3 events");
+    assert_verify(&["-"], &truncated, 0, "truncation cannot be excluded");
+    let output = assert_verify(&["-"], &edited, 1, "was altered");
+    assert!(output.contains(&format!("line {at}: event evt_")), "{output}");
+    assert_verify(&["/no/such/file"], "", 1, "cannot be opened");
+    assert_verify(&["-", "--head", "0:sha256:00"], "", 2, "");
     let endless = format!("{}\n{}", lines[0], "x".repeat(2 << 20));
-    let (status, output) = run(&["audit", "verify", "-"], &endless);
-    assert!(
-        status == Some(1) && output.contains("line 2 is longer than"),
-        "{output}"
-    );
+    assert_verify(&["-"], &endless, 1, "line 2 is longer than");
 }
 
-/// Runs `confman-node` with `input` on stdin. Returns its exit code and combined stdout and stderr.
-fn run(arguments: &[&str], input: &str) -> (Option<i32>, String) {
+/// Runs `audit verify` with `input` on stdin, and asserts its exit code and a part of its output. Returns the output.
+#[track_caller]
+fn assert_verify(arguments: &[&str], input: &str, code: i32, part: &str) -> String {
     let mut command = Command::new(NODE_BINARY);
-    command.args(arguments).stdin(Stdio::piped());
-    let mut child = command
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("the program starts");
+    command.args(["audit", "verify"]).args(arguments).stdin(Stdio::piped());
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().expect("the program starts");
     let mut standard_input = child.stdin.take().expect("standard input is a pipe");
     // The process may exit before it has read all input.
     let _ = standard_input.write_all(input.as_bytes());
     drop(standard_input);
     let output = child.wait_with_output().expect("the program ends");
-    let printed = [output.stdout, output.stderr].concat();
-    (output.status.code(), String::from_utf8(printed).expect("text"))
+    let printed = output_text(&output);
+    assert_eq!(output.status.code(), Some(code), "{printed}");
+    assert!(printed.contains(part), "{printed}");
+    printed
 }

@@ -12,7 +12,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::http::{ApiClient, typed_client};
-use crate::identity::{TokenIssuer, cluster};
+use crate::identity::cluster_with_admins;
 use crate::views::AppsTree;
 use crate::writing::DevNode;
 
@@ -26,9 +26,7 @@ async fn put(dev: &DevNode, path: &str, value: impl serde::Serialize) {
 
 async fn approve_latest(approver: &ApiClient) {
     let page = approver.get("/publish-requests").await.json();
-    let request = &page["items"][0];
-    let path = format!("/publish-requests/{}/approve", request["id"].as_str().expect("an ID"));
-    let response = approver.post(&path, json!({"digest": request["digest"]})).await;
+    let response = approver.decide(&page["items"][0], "approve").await;
     assert_eq!(response.json()["state"], "Published", "{}", response.text);
 }
 
@@ -66,11 +64,8 @@ async fn writes_and_deletions_show_null_and_binary_values() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn change_set_shows_values_when_published_and_undone() {
-    let tokens = TokenIssuer::new();
-    let cluster = cluster(&tokens).await;
-    let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
-    let created = ada.put("/namespaces/app", json!({"governance": {}})).await;
-    created.assert_status(200);
+    let (_cluster, ada, bob) = cluster_with_admins().await;
+    ada.put_namespace("/app", json!({})).await;
     let set = json!({"namespace": "/app", "changes": [{"key": "a", "text": "one"}, {"key": "b", "text": "two"}],
         "undoWindow": "1h"});
     let request = ada.post("/publish-requests", set).await.json();
@@ -81,22 +76,15 @@ async fn change_set_shows_values_when_published_and_undone() {
     let page = page.json();
     let events = page["items"].as_array().expect("items");
     assert_eq!(events[0]["actor"]["type"], "system");
-    let with_values: Vec<_> = events
-        .iter()
-        .filter_map(|event| {
-            Some(json!([
-                event["action"],
-                event["actor"]["type"],
-                event["change"].get("newValue")?
-            ]))
-        })
-        .collect();
+    let summary = |event: &Value| {
+        let value = event["change"].get("newValue")?;
+        Some(json!([event["action"], event["actor"]["type"], value]))
+    };
+    let with_values: Vec<_> = events.iter().filter_map(summary).collect();
     let published = |value| json!(["config.published", "user", value]);
     assert_eq!(with_values, [published("one"), published("two")]);
 
-    let undo = format!("/publish-requests/{}/undo", request["id"].as_str().expect("an ID"));
-    let undone = ada.post(&undo, json!({"digest": request["digest"]})).await;
-    undone.assert_status(200);
+    ada.decide(&request, "undo").await.assert_status(200);
     let page = ada.get("/admin/audit/app?values=true&limit=1").await.json();
     let event = &page["items"][0];
     assert_eq!(event["action"], "config.rolled-back");
@@ -125,7 +113,7 @@ async fn page_without_values_has_only_hashed_fields() {
     let plain = dev.api.get("/audit").await;
     let events: Result<Vec<AuditEvent>, _> = serde_json::from_value(plain.json()["items"].clone());
     let events = serde_json::to_string(&events.expect("no unknown fields")).expect("JSON");
-    assert!(plain.text.contains(&events), "{}", plain.text);
+    plain.assert_contains(&events);
     assert_eq!(dev.api.get("/audit?values=false").await.text, plain.text);
 }
 
@@ -148,9 +136,7 @@ async fn secret_versions_are_masked() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn secret_versions_stay_masked_after_schema_removal() {
-    let tokens = TokenIssuer::new();
-    let cluster = cluster(&tokens).await;
-    let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
+    let (_cluster, ada, bob) = cluster_with_admins().await;
     let schema = schema(&json!({"pin": {"x-confman-sensitive": true}}));
     let created = ada.put("/namespaces/app", json!({"governance": {"schema": schema}}));
     created.await.assert_status(200);
@@ -176,12 +162,8 @@ async fn typed_client_preserves_values_and_hashed_event() {
     let plain = plain.await.expect("a page").items;
     let page = client.audit_with_values(&root, &query, AuditOrder::NewestFirst, &paging);
     let items = page.await.expect("a page").items;
-    assert!(
-        items
-            .iter()
-            .map(|item| &item.event)
-            .eq(plain.iter().map(|view| &view.0))
-    );
+    let hashed = items.iter().map(|item| &item.event);
+    assert!(hashed.eq(plain.iter().map(|view| &view.0)));
     let shown = |side: &Option<AuditValue>| match side {
         Some(AuditValue::Shown { value, .. }) => Some(value.get().to_owned()),
         Some(AuditValue::Omitted(_)) | None => None,
@@ -275,7 +257,7 @@ async fn export_with_values_is_rejected() {
     let rejected = export("/audit?values=true").await;
     rejected.assert_problem(ProblemType::InvalidParameter);
     rejected.assert_field("values");
-    assert!(rejected.text.contains("export"), "{}", rejected.text);
+    rejected.assert_contains("export");
     assert_eq!(export("/audit?values=false").await.text, export("/audit").await.text);
     dev.api.get("/audit?values=yes").await.assert_field("values");
 }

@@ -6,53 +6,42 @@ use crate::cluster::{Cluster, Settings};
 use crate::http::send_raw;
 use crate::workflow::APPS;
 
-/// Each case is (path, expected problem type, expected field).
-const INVALID_READS: &[(&str, &str, &str)] = &[
-    ("/api/v1/config/apps/../secret", "invalid-path", "path"),
-    ("/api/v1/config/apps//key", "invalid-path", "path"),
-    ("/api/v1/config/apps%252Fkey/x", "invalid-path", "path"),
-    ("/api/v1/config/apps/%2e%2e", "invalid-path", "key"),
-    ("/api/v1/config/Apps/key", "invalid-path", "path"),
-    ("/api/v1/config/apps/k%00y", "invalid-path", "key"),
-    ("/api/v1/config/apps/", "invalid-path", "key"),
-    (
-        "/api/v1/config/apps/colour?consistency=eventually",
-        "invalid-parameter",
-        "consistency",
-    ),
-    (
-        "/api/v1/config/apps/colour?consistency=index=x",
-        "invalid-parameter",
-        "consistency",
-    ),
-    ("/api/v1/config/apps/colour?surprise=1", "invalid-parameter", "surprise"),
-    (
-        "/api/v1/config/apps/colour?version=1&version=2",
-        "invalid-parameter",
-        "version",
-    ),
-    ("/api/v1/config/apps/colour?version=-1", "invalid-parameter", "version"),
-    ("/api/v1/config/apps/colour?limit=5", "invalid-parameter", "limit"),
-    ("/api/v1/config/apps?limit=0", "invalid-parameter", "limit"),
-    ("/api/v1/config/apps?limit=1001", "invalid-parameter", "limit"),
-    ("/api/v1/config/apps?cursor=nonsense", "invalid-parameter", "cursor"),
-    ("/api/v1/config/apps?values=yes", "invalid-parameter", "values"),
-    ("/api/v1/config/apps?version=1", "invalid-parameter", "version"),
-    ("/api/v1/audit/apps?order=sideways", "invalid-parameter", "order"),
-    ("/api/v1/audit/apps?cursor=MS54LnkueA", "invalid-parameter", "cursor"),
-    ("/api/v1/audit/apps?actor=ada", "invalid-parameter", "actor"),
-    ("/api/v1/audit/apps?key=a/b", "invalid-parameter", "key"),
-    ("/api/v1/audit/apps?action=Published", "invalid-parameter", "action"),
-    ("/api/v1/audit/apps?request=a%20b", "invalid-parameter", "request"),
-    ("/api/v1/audit/apps?from=yesterday", "invalid-parameter", "from"),
-    ("/api/v1/audit/apps?to=2026-13-01T00:00:00Z", "invalid-parameter", "to"),
+/// Each case is (path, expected field).
+const INVALID_PATHS: &[(&str, &str)] = &[
+    ("/api/v1/config/apps/../secret", "path"),
+    ("/api/v1/config/apps//key", "path"),
+    ("/api/v1/config/apps%252Fkey/x", "path"),
+    ("/api/v1/config/apps/%2e%2e", "key"),
+    ("/api/v1/config/Apps/key", "path"),
+    ("/api/v1/config/apps/k%00y", "key"),
+    ("/api/v1/config/apps/", "key"),
+    ("/api/v1/publish-requests/not%20an%20id", "id"),
+];
+const INVALID_PARAMETERS: &[(&str, &str)] = &[
+    ("/api/v1/config/apps/colour?consistency=eventually", "consistency"),
+    ("/api/v1/config/apps/colour?consistency=index=x", "consistency"),
+    ("/api/v1/config/apps/colour?surprise=1", "surprise"),
+    ("/api/v1/config/apps/colour?version=1&version=2", "version"),
+    ("/api/v1/config/apps/colour?version=-1", "version"),
+    ("/api/v1/config/apps/colour?limit=5", "limit"),
+    ("/api/v1/config/apps?limit=0", "limit"),
+    ("/api/v1/config/apps?limit=1001", "limit"),
+    ("/api/v1/config/apps?cursor=nonsense", "cursor"),
+    ("/api/v1/config/apps?values=yes", "values"),
+    ("/api/v1/config/apps?version=1", "version"),
+    ("/api/v1/audit/apps?order=sideways", "order"),
+    ("/api/v1/audit/apps?cursor=MS54LnkueA", "cursor"),
+    ("/api/v1/audit/apps?actor=ada", "actor"),
+    ("/api/v1/audit/apps?key=a/b", "key"),
+    ("/api/v1/audit/apps?action=Published", "action"),
+    ("/api/v1/audit/apps?request=a%20b", "request"),
+    ("/api/v1/audit/apps?from=yesterday", "from"),
+    ("/api/v1/audit/apps?to=2026-13-01T00:00:00Z", "to"),
     (
         "/api/v1/audit/apps?from=2026-01-02T00:00:00Z&to=2026-01-01T00:00:00Z",
-        "invalid-parameter",
         "to",
     ),
-    ("/api/v1/publish-requests/not%20an%20id", "invalid-path", "id"),
-    ("/health/ready?level=maybe", "invalid-parameter", "level"),
+    ("/health/ready?level=maybe", "level"),
 ];
 
 /// Each case is (media type, body, expected problem type, expected field).
@@ -87,11 +76,8 @@ fn raw_get(cluster: &Cluster, path: &str) -> (u16, serde_json::Value) {
 }
 
 pub(crate) fn parse_raw_response(response: &str) -> (u16, serde_json::Value) {
-    let status = response
-        .split(' ')
-        .nth(1)
-        .and_then(|status| status.parse().ok())
-        .unwrap_or(0);
+    let status = response.split(' ').nth(1);
+    let status = status.and_then(|status| status.parse().ok()).unwrap_or(0);
     let body = response.split_once("\r\n\r\n").map_or("", |(_, body)| body);
     let body = body.trim_start_matches(|letter: char| letter != '{');
     let end = body.rfind('}').map_or(0, |end| end + 1);
@@ -101,14 +87,13 @@ pub(crate) fn parse_raw_response(response: &str) -> (u16, serde_json::Value) {
 #[tokio::test(flavor = "multi_thread")]
 async fn invalid_read_reports_offending_field() {
     let cluster = setup().await;
-    for (path, kind, field) in INVALID_READS {
+    let paths = INVALID_PATHS.iter().map(|case| (case, "invalid-path"));
+    let parameters = INVALID_PARAMETERS.iter().map(|case| (case, "invalid-parameter"));
+    for ((path, field), kind) in paths.chain(parameters) {
         let (status, problem) = raw_get(&cluster, path);
         let uri = format!("https://confman.io/problems/{kind}");
-        assert_eq!(
-            (status, problem["type"].as_str()),
-            (400, Some(uri.as_str())),
-            "{path}: {problem}"
-        );
+        assert_eq!(status, 400, "{path}: {problem}");
+        assert_eq!(problem["type"].as_str(), Some(uri.as_str()), "{path}: {problem}");
         assert_eq!(problem["field"], *field, "{path}: {problem}");
         assert!(
             problem["instance"].is_string() && problem["traceId"].is_string(),
@@ -117,20 +102,14 @@ async fn invalid_read_reports_offending_field() {
     }
     let long = "a".repeat(600);
     let (_, problem) = raw_get(&cluster, &format!("/api/v1/config/{long}/key"));
-    assert_eq!(
-        (&problem["field"], &problem["limit"]),
-        (&"path".into(), &"512 bytes".into()),
-        "{problem}"
-    );
+    assert_eq!(problem["field"], "path", "{problem}");
+    assert_eq!(problem["limit"], "512 bytes", "{problem}");
     let deep = vec!["a"; 18].join("/");
     let (_, problem) = raw_get(&cluster, &format!("/api/v1/config/{deep}"));
     assert_eq!(problem["limit"], "16 segments", "{problem}");
     let (_, problem) = raw_get(&cluster, &format!("/api/v1/config/apps/{}", "k".repeat(254)));
-    assert_eq!(
-        (&problem["field"], &problem["limit"]),
-        (&"key".into(), &"253 bytes".into()),
-        "{problem}"
-    );
+    assert_eq!(problem["field"], "key", "{problem}");
+    assert_eq!(problem["limit"], "253 bytes", "{problem}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -165,15 +144,9 @@ async fn invalid_write_changes_nothing() {
     let put = || cluster.api(0).request(Method::PUT, "/config/apps/colour");
     for (media_type, body, kind, field) in INVALID_WRITES {
         let problem = put().body(media_type, *body).await.problem();
-        let (uri, shown) = (
-            format!("https://confman.io/problems/{kind}"),
-            format!("{body}: {problem:?}"),
-        );
-        assert_eq!(
-            (problem.type_uri, problem.field.as_deref()),
-            (uri, Some(*field)),
-            "{shown}"
-        );
+        let uri = format!("https://confman.io/problems/{kind}");
+        assert_eq!(problem.type_uri, uri, "{body}: {problem:?}");
+        assert_eq!(problem.field.as_deref(), Some(*field), "{body}: {problem:?}");
     }
     let deep = put().body("application/json", "[".repeat(65) + &"]".repeat(65)).await;
     assert_eq!(deep.problem().limit.as_deref(), Some("64 levels"));
@@ -247,11 +220,8 @@ async fn early_rejection_reaches_client_still_sending_body() {
         let mut request = [head.as_bytes(), body.as_slice()].concat();
         request.extend_from_slice(b"GET /health HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
         let responses = send_raw(&cluster.http_address(0), &request);
-        assert_eq!(
-            parse_raw_response(&responses).0,
-            *status,
-            "{path} {headers}: {responses}"
-        );
+        let first = parse_raw_response(&responses).0;
+        assert_eq!(first, *status, "{path} {headers}: {responses}");
         assert!(responses.contains("HTTP/1.1 200"), "{path} {headers}: {responses}");
     }
 }
@@ -277,11 +247,8 @@ async fn invalid_operator_request_bodies_are_rejected() {
     }
     let mut forged = body.clone();
     forged.requester.signature[0] ^= 1;
-    let rejected = cluster
-        .operator_client(0)
-        .submit(&forged)
-        .await
-        .expect_err("a forged stamp is refused");
+    let rejected = cluster.operator_client(0).submit(&forged).await;
+    let rejected = rejected.expect_err("a forged stamp is rejected");
     let problem = rejected.problem().expect("the node answers");
     assert_eq!(problem.type_uri, "https://confman.io/problems/invalid-stamp");
 }

@@ -77,10 +77,8 @@ async fn bootstrap_waits_for_all_members_and_is_idempotent() {
     for index in 0..3 {
         cluster.wait_ready(index).await;
         let status = cluster.status(index).await.expect("the status is served");
-        assert_eq!(
-            (status.cluster_id.as_ref(), status.members.len()),
-            (Some(&cluster.id), 3)
-        );
+        assert_eq!(status.cluster_id.as_ref(), Some(&cluster.id));
+        assert_eq!(status.members.len(), 3);
     }
 }
 

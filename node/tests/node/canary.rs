@@ -10,8 +10,7 @@ use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
 use crate::metrics::scrape;
-use crate::recovery::{back_up, file_url, new_cluster, output_text, run_node_command, start};
-use crate::status::start_admin_cluster;
+use crate::recovery::{back_up, new_cluster, output_text, run_node_command, start, start_with_backups};
 use crate::streams::WatchRequest;
 use crate::workflow::APPS;
 
@@ -64,13 +63,13 @@ fn contains(content: &[u8], bytes: &[u8]) -> bool {
 
 fn assert_no_secrets(outputs: &[(String, String)]) {
     for (output, text) in outputs {
-        assert!(!text.is_empty(), "{output} says something");
+        assert!(!text.is_empty(), "{output} is empty");
         for secret in [ENCRYPTED, SENSITIVE, REJECTED[0], REJECTED[1]] {
-            assert!(!text.contains(secret), "{output} tells {secret}: {text}");
+            assert!(!text.contains(secret), "{output} leaks {secret}: {text}");
             let coded = base64::engine::general_purpose::STANDARD.encode(secret);
             assert!(
                 !text.contains(coded.trim_end_matches('=')),
-                "{output} tells {secret} in base64"
+                "{output} leaks {secret} in base64"
             );
         }
     }
@@ -95,11 +94,7 @@ async fn secrets_never_leak_into_outputs_or_files() {
             assert_eq!(written.status, 200, "{key}: {}", written.text);
             outputs.push((format!("write of {key}"), written.text));
         }
-        assert_eq!(
-            api.get(&path).await.json()["value"],
-            secret,
-            "whoever reads the key has it"
-        );
+        assert_eq!(api.get(&path).await.json()["value"], secret, "a read returns it");
         let again = json!({"namespace": "/apps/open", "key": key, "value": secret});
         let again = api.post("/publish-requests", again).await;
         again.assert_status(201);
@@ -121,10 +116,8 @@ async fn secrets_never_leak_into_outputs_or_files() {
         let id = submitted.json()["id"].as_str().expect("an id").to_owned();
         let approved = api.post(&format!("/publish-requests/{id}/approve"), json!({})).await;
         assert!(approved.status >= 400, "a key approves nothing: {}", approved.text);
-        outputs.push((
-            format!("request for {key}"),
-            api.get(&format!("/publish-requests/{id}")).await.text,
-        ));
+        let request = api.get(&format!("/publish-requests/{id}")).await;
+        outputs.push((format!("request for {key}"), request.text));
         outputs.push((format!("submission of {key}"), submitted.text));
         outputs.push((format!("approval of {key}"), approved.text));
     }
@@ -145,10 +138,8 @@ async fn secrets_never_leak_into_outputs_or_files() {
     let metrics = scrape(&cluster, 0).await;
     outputs.push(("metrics".to_owned(), metrics.expect("an answer").text));
     // Read six events, as many as the four writes and two submissions produce.
-    let mut received = 0;
-    while received < 6 {
+    for _ in 0..6 {
         let event = stream.next().await.expect("the stream goes on");
-        received += 1;
         outputs.push(("watch".to_owned(), event.data.to_string()));
     }
     outputs.push(("log".to_owned(), cluster.log(0)));
@@ -166,10 +157,7 @@ async fn secrets_never_leak_into_outputs_or_files() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn backup_stays_encrypted_and_needs_original_key() {
-    let backups = tempfile::tempdir().expect("a temporary folder");
-    let backup_url = file_url(backups.path());
-    let settings = Settings::nodes(1).direct_writes();
-    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", &backup_url)).await;
+    let (backups, backup_url, old) = start_with_backups(Settings::nodes(1)).await;
     create_vault(&old, "/vault", json!({"requireApproval": false, "minApprovers": 1})).await;
     // Put one version in the snapshot and one in the log after it.
     for when in ["early", "late"] {
@@ -184,12 +172,12 @@ async fn backup_stays_encrypted_and_needs_original_key() {
     }
     let backup = back_up(&old).await;
     let dir = backups.path().join(old.id.as_str()).join(backup.name);
-    assert!(!is_on_disk(&dir, ENCRYPTED.as_bytes()), "the backup tells a secret");
+    assert!(!is_on_disk(&dir, ENCRYPTED.as_bytes()), "the backup leaks a secret");
     for part in ["snapshot", "log"] {
         // Finding the merely sensitive value proves that the search works.
         let content = std::fs::read(dir.join(part)).map(|bytes| contains(&bytes, SENSITIVE.as_bytes()));
-        let is_there = content.unwrap_or_else(|_| is_on_disk(&dir.join(part), SENSITIVE.as_bytes()));
-        assert!(is_there, "{part}");
+        let is_found = content.unwrap_or_else(|_| is_on_disk(&dir.join(part), SENSITIVE.as_bytes()));
+        assert!(is_found, "{part}");
     }
 
     let mut new = new_cluster();

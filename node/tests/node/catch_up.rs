@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use confman_core::access::Role;
-use confman_launcher::wait::eventually;
+use confman_launcher::wait::{ensure, eventually};
 use serde_json::json;
 
 use crate::cluster::{Cluster, NODE_BINARY, Settings};
@@ -44,11 +44,8 @@ async fn lagging_node_catches_up_from_log() {
     }
     cluster.start_node(follower);
     cluster.wait_applied(follower, last).await;
-    assert_eq!(
-        metric(&cluster, follower, "confman_raft_snapshot_index").await,
-        Ok(0),
-        "no snapshot was needed"
-    );
+    let snapshot = metric(&cluster, follower, "confman_raft_snapshot_index").await;
+    assert_eq!(snapshot, Ok(0), "no snapshot was needed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -64,16 +61,13 @@ async fn lagging_node_installs_snapshot_when_log_is_purged() {
         number += 1;
         last = write(&cluster, leader, &format!("key-{number}"), &value).await;
         let purged = metric(&cluster, leader, "confman_raft_purged_index").await?;
-        (purged > missed)
-            .then_some(())
-            .ok_or(format!("purged up to {purged}, missed is {missed}"))
+        ensure(purged > missed, format!("purged up to {purged}, missed is {missed}"))
     })
     .await;
     cluster.start_node(follower);
     cluster.wait_applied(follower, last).await;
-    let snapshot = metric(&cluster, follower, "confman_raft_snapshot_index")
-        .await
-        .expect("the metric is there");
+    let snapshot = metric(&cluster, follower, "confman_raft_snapshot_index").await;
+    let snapshot = snapshot.expect("the metric exists");
     assert!(snapshot > missed, "it came by snapshot: {snapshot}");
 
     for key in ["marker", "key-1", &format!("key-{number}")] {
@@ -110,7 +104,7 @@ async fn wait_purged(cluster: &Cluster, node: u8, index: u64) {
 fn corrupt_snapshots(dir: &Path) {
     for snapshot in fs::read_dir(dir.join("snapshots")).expect("there are snapshots") {
         let path = snapshot.expect("it can be listed").path().join("files/CURRENT");
-        let file = fs::File::options().write(true).open(path).expect("it is there");
+        let file = fs::File::options().write(true).open(path).expect("it exists");
         file.write_all_at(b"?", 0).expect("it can be written");
     }
 }

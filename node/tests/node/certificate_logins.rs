@@ -75,7 +75,7 @@ async fn certificate_users_can_review_and_others_are_rejected() {
     let root = tls_cluster.client(Some(&user_certificate(&user_ca, "root", "platform")));
     let ada = tls_cluster.client(Some(&user_certificate(&user_ca, "ada", "team-a")));
     let bob = tls_cluster.client(Some(&user_certificate(&user_ca, "bob", "team-a")));
-    let whoami = eventually("the CA of people is in force", async || {
+    let whoami = eventually("the client CA is in force", async || {
         let response = tls_cluster.send(&ada, Method::GET, "/whoami", Value::Null).await;
         let response = response.map_err(|error| error.to_string())?;
         let whoami: Value = response.json().await.map_err(|error| error.to_string())?;
@@ -89,11 +89,8 @@ async fn certificate_users_can_review_and_others_are_rejected() {
 
     let roles = json!({"publisher": ["group:mtls/team-a"]});
     let apps = json!({"path": "/apps", "settings": {"governance": {"inherit": true, "roles": roles}}});
-    let created = tls_cluster
-        .send(&root, Method::POST, "/namespaces", apps)
-        .await
-        .expect("an answer");
-    assert_eq!(created.status(), 201);
+    let created = tls_cluster.send(&root, Method::POST, "/namespaces", apps).await;
+    assert_eq!(created.expect("an answer").status(), 201);
     let submitted = json!({"namespace": "/apps", "key": "colour", "value": "blue"});
     let submitted = tls_cluster
         .send(&ada, Method::POST, "/publish-requests", submitted)
@@ -111,8 +108,7 @@ async fn certificate_users_can_review_and_others_are_rejected() {
     let stranger = tls_cluster.client(Some(&user_certificate(&TestCa::new(), "root", "platform")));
     let rejected = tls_cluster.send(&stranger, Method::GET, "/whoami", Value::Null).await;
     assert!(rejected.is_err(), "the handshake must fail: {rejected:?}");
-    let nobody = tls_cluster
-        .send(&tls_cluster.client(None), Method::GET, "/whoami", Value::Null)
-        .await;
+    let anonymous = tls_cluster.client(None);
+    let nobody = tls_cluster.send(&anonymous, Method::GET, "/whoami", Value::Null).await;
     assert_eq!(nobody.expect("an answer").status(), 401);
 }

@@ -6,9 +6,10 @@ use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
+use crate::bodies::{changes, request_path};
 use crate::cluster::Cluster;
 use crate::http::{ApiClient, HttpResponse, typed_client};
-use crate::identity::{TokenIssuer, cluster};
+use crate::identity::cluster_with_admins;
 use crate::streams::WatchRequest;
 
 /// A cluster whose root admins are Ada and Bob. `/db` has a schema and is readable by the reader key.
@@ -20,14 +21,10 @@ struct Fixture {
 
 impl Fixture {
     async fn start(schema: Value) -> Self {
-        let tokens = TokenIssuer::new();
-        let cluster = cluster(&tokens).await;
-        let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
+        let (cluster, ada, bob) = cluster_with_admins().await;
         let roles = json!({"viewer": ["key:reader"]});
         let governance = json!({"inherit": true, "roles": roles, "schema": {"inline": schema.to_string()}});
-        ada.put("/namespaces/db", json!({"governance": governance}))
-            .await
-            .assert_status(200);
+        ada.put_namespace("/db", governance).await;
         Self { cluster, ada, bob }
     }
 
@@ -41,31 +38,15 @@ impl Fixture {
     async fn publish(&self, body: Value) -> Value {
         let opened = self.submit("", body).await;
         opened.assert_status(201);
-        let opened = opened.json();
-        let approve = format!("/publish-requests/{}/approve", opened["id"].as_str().expect("an ID"));
-        let approved = self.bob.post(&approve, json!({"digest": opened["digest"]})).await;
+        let approved = self.bob.decide(&opened.json(), "approve").await;
         approved.assert_status(200);
         approved.json()
     }
 
     async fn dotenv(&self) -> String {
-        self.ada
-            .get("/effective/db")
-            .header("accept", "text/x-dotenv")
-            .await
-            .text
+        let view = self.ada.get("/effective/db");
+        view.header("accept", "text/x-dotenv").await.text
     }
-}
-
-fn changes(values: &Value) -> Value {
-    let values = values.as_object().expect("an object").iter();
-    let changes = values.map(|(key, value)| match value {
-        Value::Null => json!({"key": key, "operation": "Delete"}),
-        Value::Bool(_) | Value::Number(_) | Value::String(_) | Value::Array(_) | Value::Object(_) => {
-            json!({"key": key, "value": value})
-        }
-    });
-    json!({"changes": changes.collect::<Vec<_>>()})
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -73,19 +54,18 @@ async fn dependent_keys_publish_revert_and_restore_together() {
     let fixture = Fixture::start(json!({"dependentRequired": {"host": ["port"], "port": ["host"]}})).await;
     let alone = fixture.submit("", json!({"key": "host", "value": "a"})).await;
     alone.assert_problem(ProblemType::ValidationFailed);
-    let first = fixture.publish(changes(&json!({"host": "a", "port": 1}))).await;
+    let first = fixture.publish(changes(json!({"host": "a", "port": 1}))).await;
     assert_eq!(fixture.dotenv().await, "host=a\nport=1\n");
 
-    let second = fixture
-        .publish(changes(&json!({"host": null, "port": null, "url": "b"})))
-        .await;
+    let replacement = changes(json!({"host": null, "port": null, "url": "b"}));
+    let second = fixture.publish(replacement).await;
     assert_eq!(fixture.dotenv().await, "url=b\n");
     let outdated = fixture.submit("", json!({"reverts": first["id"]})).await;
     assert_eq!(outdated.status, 409, "{}", outdated.text);
     fixture.publish(json!({"reverts": second["id"]})).await;
     assert_eq!(fixture.dotenv().await, "host=a\nport=1\n");
 
-    fixture.publish(changes(&json!({"port": 2, "tls": true}))).await;
+    fixture.publish(changes(json!({"port": 2, "tls": true}))).await;
     let restore = json!({"restoreTo": second["steps"][2]["at"]});
     fixture.publish(restore.clone()).await;
     assert_eq!(fixture.dotenv().await, "url=b\n");
@@ -98,22 +78,16 @@ async fn dry_run_reports_diff_impact_and_violations_only() {
         json!({"port": {"type": "integer"}, "tls": {"type": "boolean"}, "password": {"x-confman-encrypted": true}});
     let fixture = Fixture::start(json!({"properties": rules})).await;
     for (below, inherit) in [("eu", true), ("own", true), ("apart", false)] {
-        let settings = json!({"governance": {"inherit": inherit}});
-        fixture
-            .ada
-            .put(&format!("/namespaces/db/{below}"), settings)
-            .await
-            .assert_status(200);
+        let governance = json!({"inherit": inherit});
+        fixture.ada.put_namespace(&format!("/db/{below}"), governance).await;
     }
-    let wanted = changes(&json!({"port": 1, "password": "open sesame"}));
+    let wanted = changes(json!({"port": 1, "password": "open sesame"}));
     let mut overriding = wanted.clone();
     overriding["namespace"] = json!("/db/own");
     let published = fixture.publish(overriding).await;
     assert!(!published.to_string().contains("sesame"), "{published}");
-    assert_eq!(
-        fixture.ada.get("/config/db/own/password").await.json()["value"],
-        "open sesame"
-    );
+    let password = fixture.ada.get("/config/db/own/password").await.json();
+    assert_eq!(password["value"], "open sesame");
 
     let plan = fixture.submit("?dryRun=true", wanted).await;
     plan.assert_status(200);
@@ -125,15 +99,11 @@ async fn dry_run_reports_diff_impact_and_violations_only() {
     let open = fixture.ada.get("/publish-requests?state=PendingReview").await;
     assert_eq!(open.json()["items"], json!([]));
 
-    let wrong = fixture
-        .submit("?dryRun=true", changes(&json!({"port": "x", "tls": "y"})))
-        .await;
+    let invalid = changes(json!({"port": "x", "tls": "y"}));
+    let wrong = fixture.submit("?dryRun=true", invalid).await;
     wrong.assert_problem(ProblemType::ValidationFailed);
-    assert!(
-        wrong.text.contains("/port") && wrong.text.contains("/tls"),
-        "{}",
-        wrong.text
-    );
+    wrong.assert_contains("/port");
+    wrong.assert_contains("/tls");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -160,16 +130,11 @@ async fn invalid_change_set_reports_field_and_limit() {
         (json!({"changes": [put("a")], "reverts": "pr-1"}), "exactly one"),
     ] {
         let rejected = fixture.submit("", body).await;
-        assert!(
-            rejected.status == 400 && rejected.text.contains(expected),
-            "{expected}: {}",
-            rejected.text
-        );
+        rejected.assert_status(400);
+        rejected.assert_contains(expected);
     }
-    let as_list = fixture
-        .submit("?dryRun=true", json!({"changes": [put("a")]}))
-        .await
-        .json();
+    let list = json!({"changes": [put("a")]});
+    let as_list = fixture.submit("?dryRun=true", list).await.json();
     let as_key = fixture.submit("?dryRun=true", put("a")).await.json();
     assert_eq!((&as_list["digest"], &as_list["key"]), (&as_key["digest"], &json!("a")));
 }
@@ -183,10 +148,8 @@ async fn readers_never_see_partial_change_set() {
     };
     fixture.publish(set("a")).await;
     let page = fixture.ada.get("/effective/db?limit=500").await.json();
-    let next = format!(
-        "/effective/db?limit=500&cursor={}",
-        page["pagination"]["nextCursor"].as_str().expect("more")
-    );
+    let cursor = page["pagination"]["nextCursor"].as_str().expect("more");
+    let next = format!("/effective/db?limit=500&cursor={cursor}");
     fixture.ada.get(&next).await.assert_status(200);
     let page = fixture.ada.get("/config/db?values=true").await.json();
     let cursor = page["pagination"]["nextCursor"].as_str().expect("more");
@@ -204,10 +167,8 @@ async fn readers_never_see_partial_change_set() {
         assert_eq!(event.data["request"]["remaining"], 999 - number);
     }
     let end = stream.next().await.expect("the end");
-    assert_eq!(
-        (end.name.as_str(), &end.data["request"]),
-        ("change-set-end", &published["id"])
-    );
+    assert_eq!(end.name.as_str(), "change-set-end");
+    assert_eq!(end.data["request"], published["id"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -224,7 +185,7 @@ async fn unusual_key_names_round_trip() {
         long,
     ];
     let values: Value = names.iter().map(|name| ((*name).to_owned(), json!(name))).collect();
-    fixture.publish(changes(&values)).await;
+    fixture.publish(changes(values)).await;
 
     let url = format!("http://{}", fixture.cluster.http_address(0));
     let client = typed_client(&[url], &fixture.cluster.reader_key, Duration::from_secs(20));
@@ -256,8 +217,8 @@ async fn unusual_key_names_round_trip() {
 #[tokio::test(flavor = "multi_thread")]
 async fn open_request_lists_actions_denied_to_caller() {
     let fixture = Fixture::start(json!({})).await;
-    let opened = fixture.submit("", changes(&json!({"a": 1}))).await.json();
-    let path = format!("/publish-requests/{}", opened["id"].as_str().expect("an ID"));
+    let opened = fixture.submit("", changes(json!({"a": 1}))).await.json();
+    let path = request_path(&opened);
     let rejected = async |api: &ApiClient| {
         let denials = api.get(&path).await.json()["review"]["refusals"].take();
         ["approve", "reject", "publish", "withdraw"].map(|decision| denials[decision]["code"].clone())
@@ -282,23 +243,17 @@ async fn open_request_lists_actions_denied_to_caller() {
 async fn parsed_file_becomes_change_set_once_ambiguity_is_resolved() {
     let fixture = Fixture::start(json!({})).await;
     let parse = |query: &str| {
-        let request = fixture
-            .ada
-            .request(reqwest::Method::POST, &format!("/parse?fileName=db.yaml{query}"));
+        let path = format!("/parse?fileName=db.yaml{query}");
+        let request = fixture.ada.request(reqwest::Method::POST, &path);
         request.body("application/octet-stream", "db:\n  port: 5432\n  version: 16.10\n")
     };
     let ambiguous = parse("&flatten=_").await.json();
     assert_eq!(ambiguous["changes"], json!([]));
     let message = &ambiguous["messages"][0];
-    assert_eq!(
-        json!([
-            message["severity"],
-            message["line"],
-            message["key"],
-            message["options"][0]["name"]
-        ]),
-        json!(["error", 3, "db_version", "numbers"])
-    );
+    assert_eq!(message["severity"], "error");
+    assert_eq!(message["line"], 3);
+    assert_eq!(message["key"], "db_version");
+    assert_eq!(message["options"][0]["name"], "numbers");
     parse("&numbers=maybe").await.assert_field("numbers");
 
     let parsed = parse("&flatten=_&numbers=text").await.json();

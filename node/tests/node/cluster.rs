@@ -123,7 +123,7 @@ impl Cluster {
     /// Like `prepare`, but with a fixed cluster ID, for reusing existing volumes.
     pub(crate) fn prepare_with_id(settings: Settings, id: &str) -> Self {
         let id = ClusterId::parse(id).expect("a UUID is an id");
-        let key = || generate("test").expect("randomness is there");
+        let key = || generate("test").expect("a random key");
         let cluster = Self {
             stamper: Stamper::new(&id),
             id,
@@ -328,6 +328,13 @@ impl Cluster {
         std::fs::remove_dir_all(self.data_dir(index)).expect("the folder was there");
     }
 
+    /// Copies the volume of the stopped node `index` to the new directory `to`.
+    pub(crate) fn copy_volume(&self, index: u8, to: &Path) {
+        let mut command = Command::new("cp");
+        command.arg("-a").arg(self.data_dir(index)).arg(to);
+        assert!(command.status().expect("cp runs").success());
+    }
+
     pub(crate) fn operator_client(&self, index: u8) -> OperatorClient {
         self.operator_client_for(vec![self.internal_url(index)])
     }
@@ -366,7 +373,7 @@ impl Cluster {
                     return Ok(index);
                 }
             }
-            Err("nobody does")
+            Err("no leader")
         })
         .await
     }
@@ -392,11 +399,8 @@ impl Cluster {
 
     pub(crate) async fn wait_applied(&self, index: u8, log_index: u64) {
         eventually(&format!("node {index} has applied {log_index}"), async || {
-            let applied = self
-                .status(index)
-                .await
-                .map_err(|error| error.to_string())?
-                .last_applied_index;
+            let status = self.status(index).await.map_err(|error| error.to_string())?;
+            let applied = status.last_applied_index;
             (applied >= log_index).then_some(()).ok_or(format!("applied {applied}"))
         })
         .await;

@@ -84,18 +84,12 @@ async fn dev_mode_serves_values_and_removes_temporary_data() {
     let written = request.send().await.expect("an answer");
     assert_eq!(written.status, 200, "{}", written.text);
     let read = get(&url, Some(&banner.key)).await.expect("an answer");
-    assert_eq!(
-        (read.json()["value"].as_str(), read.json()["version"].as_u64()),
-        (Some("hello"), Some(1))
-    );
-    let audit = get(&format!("{}/api/v1/audit", banner.url), Some(&banner.key))
-        .await
-        .expect("an answer");
+    assert_eq!(read.json()["value"].as_str(), Some("hello"));
+    assert_eq!(read.json()["version"].as_u64(), Some(1));
+    let audit = HttpRequest::new(Method::GET, format!("{}/api/v1/audit", banner.url), Some(&banner.key)).await;
     assert_eq!(audit.json()["items"][0]["action"], "config.unreviewed");
-    let ready = get(&format!("{}/health/ready?level=linearizable", banner.url), None)
-        .await
-        .expect("an answer");
-    assert_eq!(ready.status, 200);
+    let url = format!("{}/health/ready?level=linearizable", banner.url);
+    HttpRequest::new(Method::GET, url, None).await.assert_status(200);
 
     let login =
         |host| HttpRequest::new(Method::GET, format!("{}/ui/config.json", banner.url), None).header("host", host);

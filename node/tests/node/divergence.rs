@@ -27,11 +27,8 @@ async fn put(cluster: &Cluster, node: u8) -> HttpResponse {
 async fn corrupt_state(dir: &Path) -> bool {
     let store = confman_store::open(dir, &confman_store::Options::default());
     let mut store = store.expect("the folder of a stopped node opens");
-    let (applied, _) = store
-        .state_machine
-        .applied_state()
-        .await
-        .expect("the state is readable");
+    let state = store.state_machine.applied_state().await;
+    let (applied, _) = state.expect("the state is readable");
     let first = applied.map_or(0, |applied| applied.index + 1);
     let entries = store.log.try_get_log_entries(first..).await;
     let mut entries = entries.expect("the log is readable");

@@ -92,10 +92,7 @@ async fn assert_stops_promptly(cluster: &mut Cluster, node: u8) {
     let status = cluster.process(node).stop("TERM").await;
     assert_eq!(status.code(), Some(0));
     let log = cluster.log(node);
-    assert!(
-        !log.contains("did not stop in time"),
-        "everything stops when it is told to: {log}"
-    );
+    assert!(!log.contains("did not stop in time"), "{log}");
 }
 
 async fn assert_colour(cluster: &Cluster, node: u8, consistency: &str, colour: &str) {
@@ -134,10 +131,8 @@ async fn snapshot_larger_than_free_space_is_rejected() {
 async fn follower_shutdown_aborts_snapshot_transfer() {
     let mut cluster = Cluster::running(Settings::nodes(3)).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
-    let (id, term) = (
-        raft_node_id(&cluster, leader).await,
-        cluster.status(leader).await.expect("it answers").term,
-    );
+    let id = raft_node_id(&cluster, leader).await;
+    let term = cluster.status(leader).await.expect("the status is served").term;
     let begin = [
         wire::encode_vote(&Vote::new_committed(term, id)),
         wire::encode_snapshot_manifest(&snapshot_manifest(1 << 30)),
@@ -156,15 +151,8 @@ async fn acknowledged_writes_survive_crash_of_all_nodes() {
     declare_apps(&cluster).await;
     let node_client = cluster.operator_client_for_all();
     for number in 0..10 {
-        let id = format!("request-{number}");
-        publish(
-            &cluster,
-            &node_client,
-            &id,
-            &format!("key-{number}"),
-            &number.to_string(),
-        )
-        .await;
+        let (id, key) = (format!("request-{number}"), format!("key-{number}"));
+        publish(&cluster, &node_client, &id, &key, &number.to_string()).await;
     }
     for node in 0..3 {
         cluster.kill(node);
@@ -199,10 +187,8 @@ async fn quorum_loss_rejects_writes_but_serves_stale_reads() {
     assert_colour(&cluster, survivor, "stale", "blue").await;
     let alive = cluster.health(survivor, "").await;
     assert_eq!(alive.status, 200, "liveness never depends on a quorum");
-    let rejected = cluster
-        .operator_client(survivor)
-        .submit(&cluster.stamper.submit("late", "ada", "apps", "colour", "1"))
-        .await;
+    let late = cluster.stamper.submit("late", "ada", "apps", "colour", "1");
+    let rejected = cluster.operator_client(survivor).submit(&late).await;
     let error = rejected.expect_err("nothing can be committed");
     assert!(error.is_transient(), "{error}");
 }
@@ -302,7 +288,7 @@ async fn writes_to_hung_leader_return_after_new_election() {
         catch_up::try_write(&cluster, connected, "word", "sent"),
         catch_up::try_write(&cluster, fresh, "word", "never sent"),
     );
-    assert!(sent.text.contains("replaced before it answered"), "{}", sent.text);
-    assert!(!never_sent.text.contains("outcome-unknown"), "{}", never_sent.text);
+    sent.assert_contains("replaced before it answered");
+    never_sent.assert_omits("outcome-unknown");
     catch_up::write(&cluster, connected, "word", "after").await;
 }

@@ -47,13 +47,13 @@ const INVALID_PATHS: &[&str] = &[
     "/Apps/colour",
 ];
 
-/// A raw request and its expected status, problem type and field. An empty `kind` or `field` is not checked.
+/// A status, problem type and field. An empty type or field is not checked.
+type Expected = (u16, &'static str, &'static str);
+
 struct Case {
     description: String,
     request: Vec<u8>,
-    status: u16,
-    kind: &'static str,
-    field: &'static str,
+    expected: Expected,
 }
 
 struct CaseTable {
@@ -62,14 +62,7 @@ struct CaseTable {
 }
 
 impl CaseTable {
-    fn add(
-        &mut self,
-        description: &str,
-        (method, path): (&str, &str),
-        headers: &str,
-        body: &[u8],
-        expected: (u16, &'static str, &'static str),
-    ) {
+    fn add(&mut self, description: &str, (method, path): (&str, &str), headers: &str, body: &[u8], expected: Expected) {
         let key = &self.key;
         let mut head =
             format!("{method} {path} HTTP/1.1\r\nhost: x\r\nx-api-key: {key}\r\nconnection: close\r\n{headers}");
@@ -77,23 +70,20 @@ impl CaseTable {
             write!(head, "content-length: {}\r\n", body.len()).expect("a String grows");
         }
         head.push_str("\r\n");
-        let (status, kind, field) = expected;
         self.cases.push(Case {
             description: format!("{description}: {method} {}", &path[..path.len().min(80)]),
             request: [head.as_bytes(), body].concat(),
-            status,
-            kind,
-            field,
+            expected,
         });
     }
 
-    fn put(&mut self, description: &str, media_type: &str, body: &[u8], expected: (u16, &'static str, &'static str)) {
+    fn put(&mut self, description: &str, media_type: &str, body: &[u8], expected: Expected) {
         let headers = format!("content-type: {media_type}\r\n");
         self.add(description, ("PUT", COLOUR), &headers, body, expected);
     }
 
     /// Adds a write of the text `x` with one extra header line.
-    fn put_with(&mut self, description: &str, header: &str, expected: (u16, &'static str, &'static str)) {
+    fn put_with(&mut self, description: &str, header: &str, expected: Expected) {
         let headers = format!("content-type: text/plain\r\n{header}\r\n");
         self.add(description, ("PUT", COLOUR), &headers, b"x", expected);
     }
@@ -104,47 +94,29 @@ impl CaseTable {
         self.add(description, ("PUT", SCHEMA), &headers, body.as_bytes(), rejected);
     }
 
-    fn get(&mut self, description: &str, path: &str, headers: &str, expected: (u16, &'static str, &'static str)) {
+    fn get(&mut self, description: &str, path: &str, headers: &str, expected: Expected) {
         self.add(description, ("GET", path), headers, b"", expected);
     }
 }
 
 fn add_value_cases(table: &mut CaseTable) {
     let invalid = (400, "invalid-body", "value");
-    let too_large = (413, "too-large", "body");
+    let invalid_body = (400, "invalid-body", "body");
+    let (large_body, large_value) = ((413, "too-large", "body"), (413, "too-large", "value"));
     let mebibyte = 1 << 20;
-    table.put(
-        "a body one byte too large",
-        JSON,
-        &vec![b'1'; 2 * mebibyte + 1],
-        too_large,
-    );
-    table.put("a number of fifty megabytes", JSON, &vec![b'1'; 50_000_000], too_large);
-    table.put(
-        "a value one byte too large",
-        "text/plain",
-        &vec![b'x'; mebibyte + 1],
-        (413, "too-large", "value"),
-    );
+    let (digits, letters) = (vec![b'1'; 2 * mebibyte + 1], vec![b'x'; mebibyte + 1]);
+    table.put("a body one byte too large", JSON, &digits, large_body);
+    table.put("a number of fifty megabytes", JSON, &vec![b'1'; 50_000_000], large_body);
+    table.put("a value one byte too large", "text/plain", &letters, large_value);
     table.put("a long number", JSON, &vec![b'1'; mebibyte], invalid);
     let deep = |levels| ["[".repeat(levels), "]".repeat(levels)].concat().into_bytes();
-    table.put("a value of 129 levels", JSON, &deep(129), (400, "invalid-body", "body"));
-    table.put(
-        "a value of a million levels",
-        JSON,
-        &deep(1_000_000),
-        (400, "invalid-body", "body"),
-    );
+    table.put("a value of 129 levels", JSON, &deep(129), invalid_body);
+    table.put("a value of a million levels", JSON, &deep(1_000_000), invalid_body);
     let wide = format!("[{}0]", "0,".repeat(1_000_000));
-    table.put("a million elements", JSON, wide.as_bytes(), (413, "too-large", "value"));
+    table.put("a million elements", JSON, wide.as_bytes(), large_value);
     let members: Vec<String> = (0..130_000).map(|number| format!("\"k{number}\":0")).collect();
     let members = format!("{{{}}}", members.join(","));
-    table.put(
-        "a hundred thousand members",
-        JSON,
-        members.as_bytes(),
-        (413, "too-large", "value"),
-    );
+    table.put("a hundred thousand members", JSON, members.as_bytes(), large_value);
     for text in [
         r#"{"a":1,"a":2}"#,
         r#"{"a":1,"\u0061":2}"#,
@@ -166,20 +138,11 @@ fn add_value_cases(table: &mut CaseTable) {
     ] {
         table.put(text, JSON, text.as_bytes(), invalid);
     }
-    table.put(
-        "text that is not UTF-8",
-        "text/plain",
-        b"\xc0\xae",
-        (400, "invalid-body", "body"),
-    );
+    table.put("text that is not UTF-8", "text/plain", b"\xc0\xae", invalid_body);
     let unsupported = (415, "unsupported-media-type", "Content-Type");
     table.put("YAML", "application/yaml", b"a: &a [*a, *a]", unsupported);
-    table.put(
-        "XML",
-        "application/xml",
-        b"<!DOCTYPE a [<!ENTITY b \"c\">]><a>&b;</a>",
-        unsupported,
-    );
+    let xml = b"<!DOCTYPE a [<!ENTITY b \"c\">]><a>&b;</a>";
+    table.put("XML", "application/xml", xml, unsupported);
     table.add("no media type", ("PUT", COLOUR), "", b"x", unsupported);
     for encoding in ["gzip", "br", "zstd", "gzip, gzip", "identity, gzip"] {
         let headers = format!("content-type: {JSON}\r\ncontent-encoding: {encoding}\r\n");
@@ -192,7 +155,7 @@ fn add_schema_cases(table: &mut CaseTable) {
     let subschemas: serde_json::Map<_, _> = (0..100_000).map(|number| (format!("p{number}"), json!({}))).collect();
     for (description, schema) in [
         (
-            "a schema from elsewhere",
+            "a remote schema",
             json!({"$ref": "https://schemas.invalid/schema.json"}),
         ),
         ("a schema from a file", json!({"$ref": "file:///etc/passwd"})),
@@ -211,7 +174,7 @@ fn add_schema_cases(table: &mut CaseTable) {
         ("a pattern that is huge", json!({"pattern": "(a{1000}){1000}"})),
         ("a hundred thousand subschemas", json!({"properties": subschemas})),
         ("an enumeration of a megabyte", json!({"enum": ["x".repeat(1 << 20)]})),
-        ("a keyword nobody knows", json!({"x-confman-secrets": true})),
+        ("an unknown keyword", json!({"x-confman-secrets": true})),
         (
             "another dialect",
             json!({"$schema": "http://json-schema.org/draft-03/schema#"}),
@@ -224,10 +187,10 @@ fn add_schema_cases(table: &mut CaseTable) {
 fn add_parameter_cases(table: &mut CaseTable, cursor_of_others: &str) {
     let parameter = |field| (400, "invalid-parameter", field);
     for tag in ["blue", "\"sha256:zz\"", "W/\"x\"", "\"a\", \"b\""] {
-        table.put_with("a tag that is none", &format!("if-match: {tag}"), parameter("If-Match"));
+        table.put_with("a malformed tag", &format!("if-match: {tag}"), parameter("If-Match"));
     }
     let header = format!("if-match: \"sha256:{}\"", "0".repeat(64));
-    table.put_with("a tag of nothing", &header, (412, "precondition-failed", ""));
+    table.put_with("an unknown tag", &header, (412, "precondition-failed", ""));
     let header = format!("idempotency-key: {}", "k".repeat(300));
     table.put_with("a long idempotency key", &header, parameter("Idempotency-Key"));
     for path in [
@@ -242,24 +205,12 @@ fn add_parameter_cases(table: &mut CaseTable, cursor_of_others: &str) {
     }
     let path = format!("/api/v1/audit/apps?cursor={cursor_of_others}");
     table.get("a cursor of another listing", &path, "", parameter("cursor"));
-    table.get(
-        "a version from the future",
-        &format!("{COLOUR}?version=99"),
-        "",
-        (404, "not-found", ""),
-    );
-    table.get(
-        "a version that is none",
-        &format!("{COLOUR}?version=-1"),
-        "",
-        parameter("version"),
-    );
-    table.get(
-        "a key in the query",
-        &format!("{COLOUR}?api_key={}", table.key.clone()),
-        "",
-        parameter("api_key"),
-    );
+    let not_found = (404, "not-found", "");
+    table.get("a future version", &format!("{COLOUR}?version=99"), "", not_found);
+    let path = format!("{COLOUR}?version=-1");
+    table.get("a negative version", &path, "", parameter("version"));
+    let path = format!("{COLOUR}?api_key={}", table.key);
+    table.get("a key in the query", &path, "", parameter("api_key"));
 }
 
 fn add_framing_cases(table: &mut CaseTable) {
@@ -273,26 +224,15 @@ fn add_framing_cases(table: &mut CaseTable) {
     table.get("a path of a megabyte", &long, "", (431, "", ""));
     for method in ["POST", "OPTIONS", "TRACE", "PURGE"] {
         let headers = "x-http-method-override: PUT\r\n";
-        table.add(
-            "a method",
-            (method, COLOUR),
-            headers,
-            b"",
-            (405, "method-not-allowed", ""),
-        );
+        let not_allowed = (405, "method-not-allowed", "");
+        table.add("a method", (method, COLOUR), headers, b"", not_allowed);
     }
     // Chunked encoding overrides `Content-Length` (RFC 9112, 6.3), and trailing bytes must not become a second request.
     let both = "transfer-encoding: chunked\r\ncontent-length: 5\r\n";
     let smuggled = b"0\r\n\r\nGET /x HTTP/1.1\r\nhost: x\r\n\r\n";
     table.add("a length and chunks", ("GET", COLOUR), both, smuggled, (200, "", ""));
     let chunks = "content-type: text/plain\r\ntransfer-encoding: chunked\r\n";
-    table.add(
-        "chunks that are none",
-        ("PUT", COLOUR),
-        chunks,
-        b"zz\r\nx\r\n",
-        (400, "", ""),
-    );
+    table.add("bad chunks", ("PUT", COLOUR), chunks, b"zz\r\nx\r\n", (400, "", ""));
 }
 
 async fn setup() -> Cluster {
@@ -333,10 +273,7 @@ async fn hostile_input_gets_documented_response_and_changes_nothing() {
     let mut cluster = setup().await;
     let events_before = audit_event_count(&cluster).await;
     let page = cluster.api(0).get("/config/apps?limit=1").await.json();
-    let cursor = page["pagination"]["nextCursor"]
-        .as_str()
-        .expect("a second page")
-        .to_owned();
+    let cursor = page["pagination"]["nextCursor"].as_str().expect("a second page");
     let mut table = CaseTable {
         key: cluster.reader_key.clone(),
         cases: Vec::new(),
@@ -355,45 +292,31 @@ async fn hostile_input_gets_documented_response_and_changes_nothing() {
                 ""
             };
             let path = format!("/api/v1/{route}{tail}");
-            table.add("a path", (method, &path), headers, b"", (400, "invalid-path", "*"));
+            table.add("a path", (method, &path), headers, b"", (400, "invalid-path", ""));
         }
     }
     add_value_cases(&mut table);
     add_schema_cases(&mut table);
-    add_parameter_cases(&mut table, &cursor);
+    add_parameter_cases(&mut table, cursor);
     add_framing_cases(&mut table);
 
     let before = resident_bytes(&mut cluster);
     let address = cluster.http_address(0);
     let mut failures = Vec::new();
     for case in &table.cases {
+        let (description, (expected_status, kind, field)) = (&case.description, case.expected);
         let response = send(&address, &case.request);
         let (status, problem) = parse_raw_response(&response);
-        let uri = format!("https://confman.io/problems/{}", case.kind);
-        let named = case.kind.is_empty() || problem["type"] == uri.as_str();
-        let field = problem["field"].as_str().unwrap_or_default();
-        let field = matches!(case.field, "" | "*") || field == case.field;
-        if status != case.status || !named || !field {
-            failures.push(format!("{}: {status} {problem}", case.description));
+        let uri = format!("https://confman.io/problems/{kind}");
+        let has_type = kind.is_empty() || problem["type"] == uri.as_str();
+        let has_field = field.is_empty() || problem["field"] == field;
+        if status != expected_status || !has_type || !has_field {
+            failures.push(format!("{description}: {status} {problem}"));
         }
-        assert_eq!(
-            response.matches("HTTP/1.1 ").count(),
-            1,
-            "{}: {response}",
-            case.description
-        );
-        assert!(
-            !response.contains(&cluster.reader_key),
-            "{}: a key comes back",
-            case.description
-        );
+        assert_eq!(response.matches("HTTP/1.1 ").count(), 1, "{description}: {response}");
+        assert!(!response.contains(&cluster.reader_key), "{description} echoes the key");
     }
-    assert!(
-        failures.is_empty(),
-        "{} lines:\n{}",
-        failures.len(),
-        failures.join("\n")
-    );
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
     let after = resident_bytes(&mut cluster);
     assert!(
         after < before + MAX_MEMORY_GROWTH_BYTES,

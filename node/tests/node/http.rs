@@ -12,7 +12,9 @@ use futures::future::BoxFuture;
 use reqwest::Method;
 use reqwest::header::HeaderMap;
 use serde::Serialize;
+use serde_json::{Value, json};
 
+use crate::bodies::request_path;
 use crate::certificates::tls_client;
 
 #[derive(Debug)]
@@ -23,11 +25,11 @@ pub(crate) struct HttpResponse {
 }
 
 impl HttpResponse {
-    pub(crate) fn json(&self) -> serde_json::Value {
+    pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.text).expect("the answer is JSON")
     }
 
-    pub(crate) fn item_fields(&self, member: &str) -> Vec<serde_json::Value> {
+    pub(crate) fn item_fields(&self, member: &str) -> Vec<Value> {
         let page = self.json();
         let items = page["items"].as_array().expect("items").iter();
         items.map(|item| item[member].clone()).collect()
@@ -52,6 +54,16 @@ impl HttpResponse {
     #[track_caller]
     pub(crate) fn assert_field(&self, field: &str) {
         assert_eq!(self.problem().field.as_deref(), Some(field), "{}", self.text);
+    }
+
+    #[track_caller]
+    pub(crate) fn assert_contains(&self, part: &str) {
+        assert!(self.text.contains(part), "{part:?} is not in {}", self.text);
+    }
+
+    #[track_caller]
+    pub(crate) fn assert_omits(&self, part: &str) {
+        assert!(!self.text.contains(part), "{part:?} is in {}", self.text);
     }
 
     /// Returns the log index in the `confman-index` header.
@@ -120,6 +132,18 @@ impl ApiClient {
 
     pub(crate) fn patch(&self, path: &str, body: impl Serialize) -> HttpRequest {
         self.request(Method::PATCH, path).json(body)
+    }
+
+    /// Takes `action`, such as `approve`, on a publish request, quoting its digest.
+    pub(crate) fn decide(&self, request: &Value, action: &str) -> HttpRequest {
+        let path = format!("{}/{action}", request_path(request));
+        self.post(&path, json!({"digest": request["digest"]}))
+    }
+
+    /// Creates or replaces a namespace, and asserts that the change takes effect immediately.
+    pub(crate) async fn put_namespace(&self, path: &str, governance: Value) {
+        let request = self.put(&format!("/namespaces{path}"), json!({"governance": governance}));
+        request.await.assert_status(200);
     }
 }
 

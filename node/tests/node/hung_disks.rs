@@ -75,11 +75,8 @@ async fn leader_with_hung_disk_sheds_writes_and_is_replaced() {
     })
     .await;
     assert_overloaded(&rejected, elapsed);
-    assert_eq!(
-        read_value(&cluster, leader, "colour", "stale").await,
-        None,
-        "reads go on"
-    );
+    let stale = read_value(&cluster, leader, "colour", "stale").await;
+    assert_eq!(stale, None, "reads go on");
     // Followers forward writes to the leader, so a successful write implies a new leader.
     let other = (leader + 1) % 3;
     wait_written(&cluster, other, "colour", "blue").await;

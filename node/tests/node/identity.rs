@@ -72,6 +72,14 @@ pub(crate) async fn cluster(tokens: &TokenIssuer) -> Cluster {
     cluster_with_settings(tokens, Settings::nodes(1)).await
 }
 
+/// Like `cluster`, and also returns clients for Ada and Bob.
+pub(crate) async fn cluster_with_admins() -> (Cluster, ApiClient, ApiClient) {
+    let tokens = TokenIssuer::new();
+    let cluster = cluster(&tokens).await;
+    let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
+    (cluster, ada, bob)
+}
+
 pub(crate) async fn cluster_with_settings(tokens: &TokenIssuer, settings: Settings) -> Cluster {
     let cluster = Cluster::start(settings);
     let admins = ["user:corp/ada", "user:corp/bob"].map(|subject| Principal::parse(subject).expect("a subject"));
@@ -84,9 +92,7 @@ pub(crate) async fn cluster_with_settings(tokens: &TokenIssuer, settings: Settin
 
 #[tokio::test(flavor = "multi_thread")]
 async fn identity_change_needs_second_root_admin() {
-    let tokens = TokenIssuer::new();
-    let cluster = cluster(&tokens).await;
-    let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
+    let (cluster, ada, bob) = cluster_with_admins().await;
     let anonymous = ApiClient::anonymous(cluster.http_address(0));
     let path = "/admin/identity";
     anonymous.get("/whoami").await.assert_status(401);
@@ -99,21 +105,14 @@ async fn identity_change_needs_second_root_admin() {
     let id = submitted.json()["requestId"].as_str().expect("an id").to_owned();
     assert_eq!(ada.get(path).await.json(), current.json(), "not yet");
 
-    let request = bob.get(&format!("/publish-requests/{id}")).await;
-    let decision = json!({"digest": request.json()["digest"]});
-    let approve = format!("/publish-requests/{id}/approve");
-    let own = ada.post(&approve, &decision).await;
+    let request = bob.get(&format!("/publish-requests/{id}")).await.json();
+    let own = ada.decide(&request, "approve").await;
     own.assert_problem(ProblemType::SelfApproval);
-    bob.post(&approve, decision).await.assert_status(200);
+    bob.decide(&request, "approve").await.assert_status(200);
     assert_eq!(bob.get(path).await.json(), desired, "now it is");
-    let anyone = anonymous.get("/whoami").await;
-    assert_eq!(
-        anyone.json()["principal"],
-        "user:anonymous/anonymous",
-        "{}",
-        anyone.text
-    );
-    assert_eq!(anyone.json()["credential"], "nothing");
+    let anyone = anonymous.get("/whoami").await.json();
+    assert_eq!(anyone["principal"], "user:anonymous/anonymous", "{anyone}");
+    assert_eq!(anyone["credential"], "nothing");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -128,23 +127,16 @@ async fn approved_alias_maps_two_logins_to_one_user() {
     set.assert_status(202);
     let second = tokens.api(&cluster, "ada-2");
     let unaliased = second.get("/whoami").await.json();
-    assert_eq!(
-        unaliased["principal"], "user:corp/ada-2",
-        "not before somebody else agreed"
-    );
+    assert_eq!(unaliased["principal"], "user:corp/ada-2", "not approved yet");
     let bob = tokens.api(&cluster, "bob");
     let request = format!("/publish-requests/{}", set.json()["requestId"].as_str().expect("an id"));
     let pending = bob.get(&request).await;
-    let decision = json!({"digest": pending.json()["digest"]});
-    let approve = format!("{request}/approve");
-    bob.post(&approve, decision).await.assert_status(200);
+    bob.decide(&pending.json(), "approve").await.assert_status(200);
     let whoami = second.get("/whoami").await.json();
     assert_eq!(whoami["principal"], "user:corp/ada");
     assert_eq!(whoami["login"], "user:corp/ada-2");
-    assert_eq!(
-        (&whoami["realm"], &whoami["credential"]),
-        (&json!("corp"), &json!("bearerToken"))
-    );
+    assert_eq!(whoami["realm"], "corp");
+    assert_eq!(whoami["credential"], "bearerToken");
     assert!(whoami["expiresAt"].is_string(), "{whoami}");
     let stranger = tokens.api(&cluster, "eve");
     stranger.get("/admin/identity").await.assert_status(404);
@@ -162,19 +154,15 @@ async fn entra_token_with_200_groups_is_accepted() {
         ..tokens.issuer()
     };
     let issuers = vec![issuer("corp", "email", Some(false)), issuer("other", "/email", None)];
-    let cluster = Cluster::start(Settings::nodes(1));
-    let cluster = cluster
-        .ready(|body| {
-            body.identity.issuers = issuers;
-            body.root_admins = vec![Principal::parse("user:corp/ada@example.com").expect("a subject")];
-        })
-        .await;
+    let ready = Cluster::start(Settings::nodes(1)).ready(|body| {
+        body.identity.issuers = issuers;
+        body.root_admins = vec![Principal::parse("user:corp/ada@example.com").expect("a subject")];
+    });
+    let cluster = ready.await;
     let groups: Vec<_> = (0..200).map(|_| uuid::Uuid::new_v4().to_string()).collect();
     let padding = "x".repeat(1200);
-    let ada = tokens.api_with_claims(
-        &cluster,
-        json!({"email": "ada@example.com", "groups": groups, "aio": padding}),
-    );
+    let claims = json!({"email": "ada@example.com", "groups": groups, "aio": padding});
+    let ada = tokens.api_with_claims(&cluster, claims);
     let whoami = ada.get("/whoami").await.json();
     assert_eq!(whoami["groups"].as_array().map(Vec::len), Some(200), "{whoami}");
     assert_eq!(whoami["person"], true);
@@ -186,10 +174,8 @@ async fn entra_token_with_200_groups_is_accepted() {
 
     let overage = json!({"email": "ci@proj.iam.gserviceaccount.com", "_claim_names": {"groups": "src1"}});
     let whoami = tokens.api_with_claims(&cluster, overage).get("/whoami").await.json();
-    assert_eq!(
-        (&whoami["groupsOverage"], &whoami["person"]),
-        (&json!(true), &json!(false))
-    );
+    assert_eq!(whoami["groupsOverage"], true);
+    assert_eq!(whoami["person"], false);
     let unverified = tokens.api_with_claims(&cluster, json!({"email": "ada@example.com", "email_verified": false}));
     unverified.get("/whoami").await.assert_status(401);
 }

@@ -98,21 +98,13 @@ async fn keys_are_listed_without_hashes_and_revoked_permanently() {
     assert_eq!(names, ["other", "teams/a/bot"]);
     assert!(listed.json()["items"][1]["lastUsedAt"].is_string(), "{}", listed.text);
     assert!(listed.json()["items"][0].get("lastUsedAt").is_none(), "{}", listed.text);
-    assert!(
-        !listed.text.contains("sha256") && !listed.text.contains(&key),
-        "{}",
-        listed.text
-    );
+    listed.assert_omits("sha256");
+    listed.assert_omits(&key);
 
     for taken in ["other", "dev"] {
         let body = json!({"name": taken, "environment": "test"});
         let again = dev.api.post("/keys", body).await;
-        assert_eq!(
-            again.problem().kind(),
-            Some(ProblemType::Conflict),
-            "{taken}: {}",
-            again.text
-        );
+        again.assert_problem(ProblemType::Conflict);
     }
     let url = format!("http://{}", dev.node.addresses().http);
     let client = typed_client(&[url], &dev.key, std::time::Duration::from_mins(1));
@@ -121,19 +113,10 @@ async fn keys_are_listed_without_hashes_and_revoked_permanently() {
     rejected.assert_status(401);
     assert!(rejected.problem().detail.contains("revoked"), "{}", rejected.text);
     let page = client.issued_keys(&Paging::default()).await.expect("a page");
-    let bot = page
-        .items
-        .iter()
-        .find(|item| item.name == "teams/a/bot")
-        .expect("it is still listed");
-    assert!(bot.revoked_at.is_some());
-    assert!(
-        client
-            .revoke_key("nobody")
-            .await
-            .expect_err("there is none")
-            .is_not_found()
-    );
+    let bot = page.items.iter().find(|item| item.name == "teams/a/bot");
+    assert!(bot.expect("it is still listed").revoked_at.is_some());
+    let unknown = client.revoke_key("nobody").await;
+    assert!(unknown.expect_err("there is no such key").is_not_found());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -144,10 +127,7 @@ async fn long_poll_with_revoked_key_returns_unauthorized() {
     written.assert_status(200);
     let key = dev.issue("teams/a/bot", json!({"namespace": "/teams/a"}), None).await;
     let bot = dev.api.with_key(&key);
-    let path = format!(
-        "/config/teams/a/colour?wait=30s&index={}",
-        written.header("confman-index")
-    );
+    let path = format!("/config/teams/a/colour?wait=30s&index={}", written.index());
     let waiting = bot.get(&path);
     let revoking = async {
         confman_launcher::wait::eventually("it waits", async || {
@@ -242,11 +222,9 @@ async fn unsupported_request_options_are_rejected_not_ignored() {
     positional.assert_problem(ProblemType::InvalidBody);
     let conditional = dev.api.post("/rollback/teams/a/colour", json!({"toVersion": 1}));
     conditional.header("if-match", "\"1\"").await.assert_field("If-Match");
-    let twice = dev
-        .api
-        .put("/config/teams/a/colour", 1)
-        .header("idempotency-key", "one");
-    let twice = twice.header("idempotency-key", "two").await;
+    let write = dev.api.put("/config/teams/a/colour", 1);
+    let once = write.header("idempotency-key", "one");
+    let twice = once.header("idempotency-key", "two").await;
     twice.assert_field("Idempotency-Key");
 
     for (body, status) in [(1, 200), (1, 200), (2, 409)] {
@@ -265,29 +243,16 @@ async fn approving_superseded_request_explains_how_to_resubmit() {
     let governance = json!({"inherit": true, "roles": {"editor": ["key:bot"]}, "workflow": {"requireApproval": true, "minApprovers": 1}});
     dev.create_namespace("/shop", governance).await;
     let [ada, bob] = ["ada", "bob"].map(|name| dev.user(name));
+    // Null is a value, not a missing field.
     let body = json!({"namespace": "/shop", "key": "colour", "value": null});
-    let (first, second) = (
-        ada.post("/publish-requests", body.clone()).await,
-        ada.post("/publish-requests", body).await,
-    );
-    assert_eq!(
-        (first.status, second.status),
-        (201, 201),
-        "null is a value: {}{}",
-        first.text,
-        second.text
-    );
-    let approve = async |request: &Value| {
-        let path = format!("/publish-requests/{}/approve", request["id"].as_str().expect("an id"));
-        bob.post(&path, json!({"digest": request["digest"]})).await
-    };
-    assert_eq!(approve(&first.json()).await.json()["state"], "Published");
-    let superseded = approve(&second.json()).await;
+    let first = ada.post("/publish-requests", &body).await;
+    let second = ada.post("/publish-requests", &body).await;
+    first.assert_status(201);
+    second.assert_status(201);
+    assert_eq!(bob.decide(&first.json(), "approve").await.json()["state"], "Published");
+    let superseded = bob.decide(&second.json(), "approve").await;
     superseded.assert_status(409);
     superseded.assert_problem(ProblemType::Superseded);
-    assert!(
-        superseded.problem().detail.contains("ask again for colour"),
-        "{}",
-        superseded.text
-    );
+    let detail = superseded.problem().detail;
+    assert!(detail.contains("ask again for colour"), "{detail}");
 }

@@ -38,7 +38,7 @@ impl LoginProvider for FakeLoginProvider {
 }
 
 fn login(stamper: &Stamper, who: &str) -> Login {
-    let key = LoginKey::generate().expect("randomness is there");
+    let key = LoginKey::generate().expect("a random key");
     let stamp = stamper.login(who, key.public_key(), now());
     Login::new(key, stamp)
 }
@@ -53,11 +53,8 @@ async fn login_can_read_and_draft_but_never_review() {
     let cluster = Cluster::running(Settings::nodes(3)).await;
     declare_apps(&cluster).await;
     let submission = cluster.stamper.submit("request-1", "ada", APPS, "limit", "1");
-    let submitted = cluster
-        .operator_client_for_all()
-        .submit(&submission)
-        .await
-        .expect("ada may");
+    let submitted = cluster.operator_client_for_all().submit(&submission).await;
+    let submitted = submitted.expect("ada may submit");
     cluster.wait_all_applied(submitted.position.index).await;
     let request = expect_request(submitted.outcome);
     let (apps, key) = (request.namespace.clone(), ConfigKey::parse("other").expect("a key"));

@@ -49,11 +49,8 @@ async fn yaml_listing_matches_json_listing() {
         assert_eq!(parsed, json.json(), "{path}");
         assert_eq!(yaml.header("cache-control"), json.header("cache-control"), "{path}");
         for response in [&json, &yaml] {
-            assert_eq!(
-                (response.header("vary"), response.header("etag")),
-                ("accept", ""),
-                "{path}"
-            );
+            assert_eq!(response.header("vary"), "accept", "{path}");
+            assert_eq!(response.header("etag"), "", "{path}");
         }
     }
 }

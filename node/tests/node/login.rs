@@ -45,7 +45,7 @@ async fn throttling_spares_valid_credentials_after_restart() {
     cluster.kill(0);
     cluster.start_ready(0).await;
 
-    let wrong = whoami(&cluster, &generate("test").expect("randomness is there"));
+    let wrong = whoami(&cluster, &generate("test").expect("a random key"));
     let with_token = |signer: &Signer| {
         let token = signer.token(&issuer.claims());
         cluster.api(0).with_token(&token).get("/whoami")

@@ -56,10 +56,8 @@ async fn correlation_id_is_echoed_or_replaced_when_invalid() {
         let request =
             HttpRequest::new(method, format!("{}{path}", banner.url), None).header("x-correlation-id", "order-19");
         let response = request.await;
-        assert_eq!(
-            (response.status, response.header("x-correlation-id")),
-            (status, "order-19")
-        );
+        assert_eq!(response.status, status);
+        assert_eq!(response.header("x-correlation-id"), "order-19");
     }
     let address = banner.url.trim_start_matches("http://");
     for bad in ["two words", "tab\there", "caf\u{e9}", &"x".repeat(129)] {

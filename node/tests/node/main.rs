@@ -5,6 +5,7 @@
 mod audit;
 mod audit_values;
 mod bad_input;
+mod bodies;
 mod bootstrap;
 mod canary;
 mod catch_up;

@@ -1,13 +1,12 @@
 //! Tests membership changes: growing, shrinking and replacing lost volumes while writes continue.
 
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use confman_api::cluster::{ClusterStatusView, MembershipBody, MembershipState, MembershipView, TransferBody};
 use confman_api::internal::MemberRole;
 use confman_api::problem::ProblemType;
-use confman_launcher::wait::eventually;
+use confman_launcher::wait::{ensure, eventually};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
@@ -114,10 +113,8 @@ async fn cluster_grows_and_shrinks_under_write_load() {
 
     let four = member_id(&cluster, 0, 4).await;
     let transferred = post(&cluster, 0, "/admin/transfer-leader", &json!({"to": four})).await;
-    assert_eq!(
-        (transferred.status, transferred.json()["leader"].clone()),
-        (200, json!(four))
-    );
+    assert_eq!(transferred.status, 200);
+    assert_eq!(transferred.json()["leader"], four);
     // This includes the leader, which transfers leadership first.
     for node in [4, 3, 2, 1] {
         leave(&mut cluster, 0, node).await;
@@ -151,13 +148,9 @@ async fn operator_adds_members_transfers_leadership_and_removes() {
             remove: None,
         };
         eventually(&format!("node {node} votes"), async || {
-            let joined = node_client
-                .change_membership(&add)
-                .await
-                .map_err(|error| error.to_string())?;
-            (joined.state == MembershipState::Voter)
-                .then_some(())
-                .ok_or(format!("{joined:?}"))
+            let joined = node_client.change_membership(&add).await;
+            let state = joined.map_err(|error| error.to_string())?.state;
+            ensure(state == MembershipState::Voter, format!("{state:?}"))
         })
         .await;
     }
@@ -183,8 +176,7 @@ async fn removed_member_cannot_rejoin_from_pre_join_volume() {
     eventually("the spare node answers", async || cluster.status(1).await).await;
     cluster.kill(1);
     let (volume, copy) = (cluster.data_dir(1), cluster.path("copy"));
-    let copied = Command::new("cp").arg("-a").arg(&volume).arg(&copy).status();
-    assert!(copied.expect("cp runs").success());
+    cluster.copy_volume(1, &copy);
     join(&mut cluster, 0, 1).await;
     leave(&mut cluster, 0, 1).await;
     std::fs::remove_dir_all(&volume).expect("the folder was there");
@@ -226,11 +218,8 @@ async fn node_rejoins_after_first_join_lost_quorum() {
     }
     cluster.wait_ready(followers[0]).await;
     let add = json!({"add": cluster.peer_address(3)});
-    cluster
-        .api(followers[0])
-        .post(MEMBERSHIP, add)
-        .retry_until(200, "")
-        .await;
+    let joining = cluster.api(followers[0]).post(MEMBERSHIP, add);
+    joining.retry_until(200, "").await;
     cluster.wait_ready(3).await;
 }
 
@@ -241,11 +230,7 @@ async fn node_with_conflicting_history_cannot_join() {
     other.start_node(0);
     let mut other = other.ready(|_| {}).await;
     other.kill(0);
-    let copied = Command::new("cp")
-        .arg("-a")
-        .args([other.data_dir(0), cluster.data_dir(1)])
-        .status();
-    assert!(copied.expect("cp runs").success());
+    other.copy_volume(0, &cluster.data_dir(1));
     cluster.start_node(1);
     wait_join_rejected(&cluster, 1).await;
 }
@@ -291,44 +276,29 @@ async fn invalid_or_unsafe_membership_change_is_rejected() {
         (json!({"remove": "first"}), "remove"),
     ] {
         let problem = rejected(body).await;
-        assert_eq!(
-            (problem.kind(), problem.field.as_deref()),
-            (Some(ProblemType::InvalidBody), Some(field))
-        );
+        assert_eq!(problem.kind(), Some(ProblemType::InvalidBody));
+        assert_eq!(problem.field.as_deref(), Some(field));
     }
-    assert_eq!(
-        rejected(json!({"remove": "17"})).await.kind(),
-        Some(ProblemType::NotFound)
-    );
+    let missing = rejected(json!({"remove": "17"})).await;
+    assert_eq!(missing.kind(), Some(ProblemType::NotFound));
     let member = post(&cluster, 1, MEMBERSHIP, &json!({"add": cluster.peer_address(2)})).await;
     assert_eq!((member.status, member.json()["state"].clone()), (200, json!("voter")));
     let unknown = post(&cluster, 0, "/admin/transfer-leader", &json!({"to": "17"})).await;
     unknown.assert_problem(ProblemType::NotFound);
 
     let leader = cluster.leader().await;
-    let [dead, other] = [0, 1, 2]
-        .into_iter()
-        .filter(|node| *node != leader)
-        .collect::<Vec<u8>>()[..]
-    else {
-        unreachable!("three nodes");
-    };
-    let (other, dead_id) = (
-        member_id(&cluster, leader, other).await,
-        member_id(&cluster, leader, dead).await,
-    );
+    let (dead, alive) = ((leader + 1) % 3, (leader + 2) % 3);
+    let other = member_id(&cluster, leader, alive).await;
+    let dead_id = member_id(&cluster, leader, dead).await;
     cluster.kill(dead);
     // Send this immediately: a recent heartbeat from the dead node must not count as proof that it is alive.
     let removal = post(&cluster, leader, MEMBERSHIP, &json!({"remove": other})).await;
     let problem = removal.problem();
     assert_eq!(problem.kind(), Some(ProblemType::Conflict), "{}", problem.detail);
     assert!(problem.detail.contains("would lose quorum"), "{}", problem.detail);
+    // A dead node cannot become the leader.
     let transfer = post(&cluster, leader, "/admin/transfer-leader", &json!({"to": dead_id})).await;
-    assert_eq!(
-        transfer.status, 409,
-        "a dead node takes no leadership: {}",
-        transfer.text
-    );
+    transfer.assert_status(409);
     assert_eq!(status(&cluster, leader).await.members.len(), 3);
     let written = put(&cluster, leader, "after").await;
     assert_eq!(written.status, 200, "the cluster goes on: {}", written.text);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use confman_api::problem::ProblemType;
-use confman_launcher::wait::eventually;
+use confman_launcher::wait::{ensure, eventually};
 use futures::future::join_all;
 use http_body_util::StreamBody;
 use hyper::body::Frame;
@@ -84,11 +84,7 @@ async fn chunked_body_reserves_memory_only_when_large() {
     let blocking = open_stalled_upload(&cluster, 4_097);
     let rejected = eventually("the budget is used up", async || {
         let response = large().await;
-        if response.status == 200 {
-            Err(response)
-        } else {
-            Ok(response)
-        }
+        ensure(response.status != 200, "the write was accepted").map(|()| response)
     })
     .await;
     rejected.assert_problem(ProblemType::RateLimited);

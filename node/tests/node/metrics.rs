@@ -45,9 +45,8 @@ async fn make_traffic(cluster: &Cluster) {
         .declare(APPS, "/canary-path", &[(Role::Publisher, "key:reader")])
         .await;
     let url = |path: &str| format!("http://{}{path}", cluster.http_address(0));
-    let write = cluster
-        .api(0)
-        .put_text("/config/canary-path/canary-key", "canary-value");
+    let api = cluster.api(0);
+    let write = api.put_text("/config/canary-path/canary-key", "canary-value");
     write.clone().await.assert_status(200);
     let other = format!("\"sha256:{}\"", "0".repeat(64));
     write.header("if-match", other).await.assert_status(412);
@@ -83,10 +82,7 @@ async fn all_metrics_are_exposed_with_bounded_labels() {
             assert!(is_bounded(label, value), "{name} has {label}={value:?}");
         }
     }
-    assert!(
-        !text.contains("canary"),
-        "nothing that a caller wrote is in the metrics"
-    );
+    assert!(!text.contains("canary"), "caller input is in the metrics");
     // Spot-check leader state, commit latency and quorum health.
     for (name, expected) in [
         ("confman_raft_is_leader", "1"),
@@ -192,12 +188,8 @@ fn docs_path(file: &str) -> std::path::PathBuf {
 fn committed_metrics_table_matches_code() {
     let path = docs_path("reference/metrics.md");
     let committed = std::fs::read_to_string(&path).expect("the page is there");
-    let (above, rest) = committed
-        .split_once(TABLE_BEGIN_MARKER)
-        .expect("the page says where the table begins");
-    let (_, below) = rest
-        .split_once(TABLE_END_MARKER)
-        .expect("the page says where the table ends");
+    let (above, rest) = committed.split_once(TABLE_BEGIN_MARKER).expect("a begin marker");
+    let (_, below) = rest.split_once(TABLE_END_MARKER).expect("an end marker");
     let generated = format!(
         "{above}{TABLE_BEGIN_MARKER}{}{TABLE_END_MARKER}{below}",
         Metrics::default().table()

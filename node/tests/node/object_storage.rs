@@ -30,7 +30,7 @@ async fn cluster(environment: &Environment) -> Cluster {
 }
 
 async fn backups(cluster: &Cluster) -> Vec<BackupView> {
-    let listed = send_request(cluster, Method::GET, "/admin/backups", None).await;
+    let listed = cluster.api(0).get("/admin/backups").await;
     let listed: BackupsView = serde_json::from_str(&listed.text).expect("a list");
     listed.items
 }
@@ -73,11 +73,7 @@ async fn s3_prunes_without_bulk_delete_and_reports_failures() {
     assert_eq!(metric(&cluster, 0, "confman_backup_failures_total").await, Ok(0));
 
     let third = back_up(&cluster).await;
-    assert_eq!(
-        backups(&cluster).await,
-        [first, third],
-        "a locked backup keeps no other"
-    );
+    assert_eq!(backups(&cluster).await, [first, third], "the second backup is pruned");
 
     gateway.deny(None);
     let fourth = back_up(&cluster).await;

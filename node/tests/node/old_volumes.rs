@@ -1,8 +1,6 @@
 //! Tests volumes restored from an old copy. Such a volume is consistent but has forgotten entries that its node
 //! acknowledged, so only the other members can detect it.
 
-use std::process::Command;
-
 use confman_launcher::wait::eventually;
 use serde_json::json;
 
@@ -14,12 +12,7 @@ use crate::status::{start_admin_cluster, start_with_compare_interval};
 async fn copy_volume_then_write(cluster: &mut Cluster, node: u8) -> u64 {
     assert_eq!(put(cluster, node, "before").await.status, 200);
     cluster.kill(node);
-    let copied = Command::new("cp")
-        .arg("-a")
-        .arg(cluster.data_dir(node))
-        .arg(cluster.path("copy"))
-        .status();
-    assert!(copied.expect("cp runs").success());
+    cluster.copy_volume(node, &cluster.path("copy"));
     cluster.start_ready(node).await;
     let mut index = 0;
     // Write several entries, since the others may not learn that the node had the last one.
@@ -52,9 +45,7 @@ async fn compare_and_kill_all(cluster: &mut Cluster, index: u64) {
 }
 
 fn remaining_node(one: u8, other: u8) -> u8 {
-    (0..3)
-        .find(|node| ![one, other].contains(node))
-        .expect("there are three")
+    (0..3).find(|node| ![one, other].contains(node)).expect("a third node")
 }
 
 #[tokio::test(flavor = "multi_thread")]

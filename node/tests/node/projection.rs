@@ -7,7 +7,7 @@ use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
 
 use crate::cluster::{Cluster, Settings};
-use crate::workflow::{declare_apps, publish};
+use crate::workflow::{APPS, declare_apps, publish};
 
 fn query(path: &str, effective: bool) -> ProjectionQuery {
     ProjectionQuery {
@@ -29,19 +29,12 @@ async fn operator_reads_values_of_projected_namespaces_only() {
     // A role in the child namespace gives no access to its parent.
     let readers = [(Role::Viewer, "user:system:confman-courier")];
     let below = cluster.stamper.declare("web", "/apps/web", &readers, None);
-    node_client
-        .declare_namespace(&below)
-        .await
-        .expect("root may declare it");
-    let own = node_client
-        .projection(&query("/apps/web", false))
-        .await
-        .expect("it is projected");
-    assert_eq!(own.data.len(), 0);
-    let seen = node_client
-        .projection(&query("/apps/web", true))
-        .await
-        .expect("it is projected");
+    let declared = node_client.declare_namespace(&below).await;
+    declared.expect("root may declare it");
+    let own = node_client.projection(&query("/apps/web", false)).await;
+    assert_eq!(own.expect("it is projected").data.len(), 0);
+    let seen = node_client.projection(&query("/apps/web", true)).await;
+    let seen = seen.expect("it is projected");
     assert_eq!(seen.data["colour"], "blue");
     assert!(seen.index > 0);
     assert!(node_client.projection(&query("/apps", true)).await.is_err());
@@ -56,9 +49,7 @@ async fn operator_sees_every_change_and_namespace_status() {
     let first = watch.next().await.expect("it connects");
     assert!(matches!(first, WatchEvent::Ready(_)), "{first:?}");
     publish(&cluster, &node_client, "request-1", "colour", "\"blue\"").await;
-    let submission = cluster
-        .stamper
-        .submit("request-2", "ada", crate::workflow::APPS, "size", "1");
+    let submission = cluster.stamper.submit("request-2", "ada", APPS, "size", "1");
     node_client.submit(&submission).await.expect("ada may submit");
     let mut actions = Vec::new();
     while actions.len() < 4 {

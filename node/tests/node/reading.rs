@@ -34,10 +34,8 @@ async fn view_long_poll_returns_when_inherited_value_changes() {
     let index = before.header("confman-index").to_owned();
     let unchanged = dev.api.get(&format!("{VIEW}?wait=100ms&index={index}")).await;
     unchanged.assert_status(304);
-    let (path, key_path) = (
-        format!("{VIEW}?wait=60s&index={index}"),
-        format!("{VIEW}/colour?wait=60s&index={index}"),
-    );
+    let path = format!("{VIEW}?wait=60s&index={index}");
+    let key_path = format!("{VIEW}/colour?wait=60s&index={index}");
     let change = async {
         dev.put("/elsewhere", "x").await;
         dev.put("/shop/colour", "red").await;
@@ -57,11 +55,8 @@ async fn view_etag_changes_with_view_content() {
     dev.put("/shop/web/colour", "red").await;
     let mut tag = dev.api.get(VIEW).await.header("etag").to_owned();
     dev.get_if_none_match(VIEW, &tag).await.assert_status(304);
-    assert_eq!(
-        dev.get_if_none_match(&format!("{VIEW}?limit=1"), &tag).await.status,
-        200,
-        "another page"
-    );
+    let page = dev.get_if_none_match(&format!("{VIEW}?limit=1"), &tag).await;
+    assert_eq!(page.status, 200, "another page");
     let changes = [
         (Method::PUT, "/config/shop/size", json!(1)),
         (Method::DELETE, "/config/shop/size", json!({})),
@@ -80,11 +75,8 @@ async fn view_etag_changes_with_view_content() {
         assert_eq!(view.status, 200, "{path}");
         view.header("etag").clone_into(&mut tag);
     }
-    assert_eq!(
-        dev.api.get(VIEW).await.json()["items"][0]["value"],
-        "blue",
-        "that of the namespace above"
-    );
+    let view = dev.api.get(VIEW).await.json();
+    assert_eq!(view["items"][0]["value"], "blue", "the parent's value");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -103,11 +95,8 @@ async fn deprecated_key_shows_advice_and_secrets_are_uncacheable() {
     let bound = dev.api.put("/namespaces/shop:schema", binding).await;
     bound.assert_status(200);
     for path in ["/config/shop/time-out", "/effective/shop/web/time-out"] {
-        assert_eq!(
-            dev.api.get(path).await.header("confman-deprecated"),
-            "use timeout",
-            "{path}"
-        );
+        let read = dev.api.get(path).await;
+        assert_eq!(read.header("confman-deprecated"), "use timeout", "{path}");
     }
     let view = dev.api.get(VIEW).await.json();
     assert_eq!(view["items"][0]["deprecated"], "use timeout", "{view}");
@@ -131,12 +120,8 @@ async fn invalid_draft_lists_its_violations() {
     let written = dev.api.put("/drafts/shop/retries", "many").await;
     written.assert_status(200);
     for response in [written, dev.api.get("/drafts/shop/retries").await] {
-        assert_eq!(
-            response.json()["violations"][0]["pointer"],
-            "/retries",
-            "{}",
-            response.text
-        );
+        let draft = response.json();
+        assert_eq!(draft["violations"][0]["pointer"], "/retries", "{draft}");
     }
     let fixed = dev.api.put("/drafts/shop/retries", 3).await;
     assert_eq!(fixed.json()["violations"], json!([]), "{}", fixed.text);

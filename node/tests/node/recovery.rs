@@ -7,7 +7,6 @@ use std::process::{Command, Output};
 use confman_api::cluster::{BackupView, BackupsView};
 use confman_api::problem::ProblemType;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::publish_request::RequestState;
 use confman_launcher::wait::eventually;
 use reqwest::Method;
 use serde::Serialize;
@@ -39,7 +38,7 @@ pub(crate) async fn put(cluster: &Cluster, key: &str, value: impl Serialize) -> 
 
 pub(crate) async fn value(cluster: &Cluster, key: &str) -> Option<Value> {
     let path = format!("/config/{key}?consistency=linearizable");
-    let response = send_request(cluster, Method::GET, &path, None).await;
+    let response = cluster.api(0).get(&path).await;
     (response.status == 200).then(|| response.json()["value"].clone())
 }
 
@@ -91,6 +90,14 @@ fn verify_backups(backup_url: &str) -> Output {
     output
 }
 
+/// Starts a cluster with direct writes that backs up to a new directory. Also returns the directory and its URL.
+pub(crate) async fn start_with_backups(settings: Settings) -> (tempfile::TempDir, String, Cluster) {
+    let backups = tempfile::tempdir().expect("a temporary folder");
+    let url = file_url(backups.path());
+    let cluster = start_admin_cluster(settings.direct_writes().with_env("CONFMAN_BACKUP_URL", &url)).await;
+    (backups, url, cluster)
+}
+
 /// Prepares a cluster to restore into, with one spare node.
 pub(crate) fn new_cluster() -> Cluster {
     Cluster::prepare(Settings::nodes(1).with_spares(1).direct_writes())
@@ -102,17 +109,14 @@ pub(crate) async fn start(cluster: &mut Cluster) {
 }
 
 pub(crate) async fn assert_audit_chain_valid(cluster: &Cluster) {
-    let verified = send_request(cluster, Method::GET, "/audit:verify", None).await;
+    let verified = cluster.api(0).get("/audit:verify").await;
     verified.assert_status(200);
     assert_eq!(verified.json()["ok"], true, "{}", verified.text);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn restore_creates_new_cluster_and_resets_stale_readers() {
-    let backups = tempfile::tempdir().expect("a temporary folder");
-    let backup_url = file_url(backups.path());
-    let settings = Settings::nodes(3).direct_writes().early_snapshots();
-    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", &backup_url)).await;
+    let (_backups, backup_url, old) = start_with_backups(Settings::nodes(3).early_snapshots()).await;
     declare_apps(&old).await;
     let node_client = old.operator_client_for_all();
     publish(&old, &node_client, "published", "colour", "\"blue\"").await;
@@ -120,12 +124,8 @@ async fn restore_creates_new_cluster_and_resets_stale_readers() {
     expect_request(node_client.submit(&open).await.expect("ada may submit").outcome);
     let large = "x".repeat(32 << 10);
     for number in 0..20 {
-        put(
-            &old,
-            &format!("key-{number}"),
-            json!({ "text": large, "number": number }),
-        )
-        .await;
+        let value = json!({ "text": large, "number": number });
+        put(&old, &format!("key-{number}"), value).await;
     }
     let kept = put(&old, "last", "kept").await;
     let backup = back_up(&old).await;
@@ -134,7 +134,7 @@ async fn restore_creates_new_cluster_and_resets_stale_readers() {
         "{backup:?}"
     );
     let lost = put(&old, "last", "lost").await;
-    let listed = send_request(&old, Method::GET, "/admin/backups", None).await;
+    let listed = old.api(0).get("/admin/backups").await;
     let listed: BackupsView = serde_json::from_value(listed.json()).expect("a list");
     assert_eq!(listed.items.as_slice(), std::slice::from_ref(&backup));
 
@@ -152,18 +152,11 @@ async fn restore_creates_new_cluster_and_resets_stale_readers() {
         let expected = json!({ "text": large, "number": number });
         assert_eq!(value(&new, &format!("key-{number}")).await, Some(expected));
     }
-    assert_eq!(
-        read_value(&new, 0, "colour", "linearizable").await.as_deref(),
-        Some("\"blue\"")
-    );
+    let colour = read_value(&new, 0, "colour", "linearizable").await;
+    assert_eq!(colour.as_deref(), Some("\"blue\""));
     assert_audit_chain_valid(&new).await;
-    let request = send_request(&new, Method::GET, "/publish-requests/open", None).await;
-    assert_eq!(
-        request.json()["state"],
-        json!(RequestState::Withdrawn),
-        "{}",
-        request.text
-    );
+    let request = new.api(0).get("/publish-requests/open").await;
+    assert_eq!(request.json()["state"], "Withdrawn", "{}", request.text);
 
     // Positions after the backup belong to the lost log, even once the new log has passed them.
     let after = put(&new, "last", "new").await;
@@ -174,14 +167,14 @@ async fn restore_creates_new_cluster_and_resets_stale_readers() {
         assert_eq!(reset.as_deref(), reason, "from {position}");
     }
     let path = format!("/config/last?consistency=index={lost}");
-    let stale = send_request(&new, Method::GET, &path, None).await.problem();
+    let stale = new.api(0).get(&path).await.problem();
     assert_eq!(stale.kind(), Some(ProblemType::TooStale), "{stale:?}");
     assert!(stale.detail.contains("was lost"), "{stale:?}");
     join(&mut new, 0, 1).await;
     let second = reader_client(&new, 1);
     let (root, key) = (NamespacePath::root(), ConfigKey::parse("last").expect("a key"));
     let found = second.value(&root, &key).await.expect("it is served");
-    assert_eq!(found.expect("it is there").value.get(), "\"new\"");
+    assert_eq!(found.expect("it exists").value.get(), "\"new\"");
 }
 
 /// Returns the reset reason for a watch resumed at `position`, or `None` if it resumes normally.
@@ -209,22 +202,15 @@ async fn bucket_backup_restores_to_requested_log_index() {
         write!(noise, "{:08x}", number.wrapping_mul(2_654_435_761)).expect("a text takes more");
     }
     for number in 0..4 {
-        put(
-            &old,
-            &format!("noise-{number}"),
-            &noise[number * 800_000..(number + 1) * 800_000],
-        )
-        .await;
+        let part = &noise[number * 800_000..(number + 1) * 800_000];
+        put(&old, &format!("noise-{number}"), part).await;
     }
     let backup = back_up(&old).await;
 
     let mut new = new_cluster();
     let target_index = indexes[2].to_string();
-    assert_succeeded(&run_node_command(
-        &new,
-        &["restore", "--at-index", &target_index],
-        &environment,
-    ));
+    let restored = run_node_command(&new, &["restore", "--at-index", &target_index], &environment);
+    assert_succeeded(&restored);
     start(&mut new).await;
     assert_eq!(value(&new, "number").await, Some(json!(2)));
     assert_eq!(value(&new, "noise-0").await, None);
@@ -246,10 +232,7 @@ async fn bucket_backup_restores_to_requested_log_index() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn init_container_restores_once_on_first_node_only() {
-    let backups = tempfile::tempdir().expect("a temporary folder");
-    let backup_url = file_url(backups.path());
-    let settings = Settings::nodes(1).direct_writes();
-    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", &backup_url)).await;
+    let (_backups, backup_url, old) = start_with_backups(Settings::nodes(1)).await;
     put(&old, "key", 1).await;
     back_up(&old).await;
 
@@ -297,9 +280,7 @@ fn corrupt_file(path: &Path) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn backup_of_corrupt_snapshot_fails() {
-    let backups = tempfile::tempdir().expect("a temporary folder");
-    let settings = Settings::nodes(1).direct_writes();
-    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", file_url(backups.path()))).await;
+    let (_backups, _, old) = start_with_backups(Settings::nodes(1)).await;
     put(&old, "key", 1).await;
     let snapshot = send_request(&old, Method::POST, "/admin/snapshot", None).await;
     snapshot.assert_status(200);
@@ -310,25 +291,18 @@ async fn backup_of_corrupt_snapshot_fails() {
     send_request(&old, Method::POST, "/admin/backup", None)
         .await
         .assert_status(500);
-    let listed = send_request(&old, Method::GET, "/admin/backups", None).await;
+    let listed = old.api(0).get("/admin/backups").await;
     let listed: BackupsView = serde_json::from_str(&listed.text).expect("a list");
     assert_eq!(listed.items, [intact]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn restore_rejects_corrupt_or_missing_backup() {
-    let backups = tempfile::tempdir().expect("a temporary folder");
-    let backup_url = file_url(backups.path());
-    let settings = Settings::nodes(1).direct_writes();
-    let old = start_admin_cluster(settings.with_env("CONFMAN_BACKUP_URL", &backup_url)).await;
+    let (backups, backup_url, old) = start_with_backups(Settings::nodes(1)).await;
     put(&old, "key", 1).await;
     let new = new_cluster();
     let none = run_node_command(&new, &["restore", "--backup-url", &backup_url], &[]);
-    assert!(
-        output_text(&none).contains("there is no such backup; there are: none"),
-        "{}",
-        output_text(&none)
-    );
+    assert_output_contains(&none, "there is no such backup; there are: none");
     let snapshot = send_request(&old, Method::POST, "/admin/snapshot", None).await;
     snapshot.assert_status(200);
     put(&old, "key", 2).await;
@@ -368,7 +342,7 @@ async fn leader_takes_scheduled_backups_and_prunes_old_ones() {
         .with_env("CONFMAN_BACKUP_KEEP", "2");
     let cluster = start_admin_cluster(settings).await;
     let names = async || {
-        let listed = send_request(&cluster, Method::GET, "/admin/backups", None).await;
+        let listed = cluster.api(0).get("/admin/backups").await;
         let listed: BackupsView = serde_json::from_value(listed.json()).map_err(|error| error.to_string())?;
         Ok::<_, String>(listed.items.into_iter().map(|backup| backup.name).collect::<Vec<_>>())
     };
@@ -377,7 +351,7 @@ async fn leader_takes_scheduled_backups_and_prunes_old_ones() {
         (names.len() == 2).then_some(names.clone()).ok_or(format!("{names:?}"))
     })
     .await;
-    eventually("two newer ones took their place", async || {
+    eventually("two newer backups replace them", async || {
         let names = names().await?;
         let are_new = names.len() == 2 && !names.iter().any(|name| first.contains(name));
         are_new.then_some(()).ok_or(format!("{names:?}"))
@@ -402,7 +376,7 @@ async fn backup_without_destination_names_missing_flag() {
         .problem();
     assert_eq!(rejected.kind(), Some(ProblemType::Conflict));
     assert!(rejected.detail.contains("--backup-url"), "{}", rejected.detail);
-    let listed = send_request(&cluster, Method::GET, "/admin/backups", None).await;
+    let listed = cluster.api(0).get("/admin/backups").await;
     assert_eq!((listed.status, listed.json()), (200, json!({"items": []})));
 }
 
@@ -423,7 +397,7 @@ async fn last_surviving_volume_recovers_into_new_cluster_once() {
     }
     let tail = old.api(leader).put("/config/last", "uncommitted");
     let tail = tokio::time::timeout(std::time::Duration::from_millis(300), tail.send()).await;
-    assert!(tail.is_err(), "nobody may be told that it is committed: {tail:?}");
+    assert!(tail.is_err(), "the write must not be acknowledged: {tail:?}");
     old.kill(leader);
 
     let mut new = new_cluster();
@@ -440,11 +414,8 @@ async fn last_surviving_volume_recovers_into_new_cluster_once() {
     assert_output_contains(&again, &format!("belongs to cluster {}", new.id));
 
     start(&mut new).await;
-    assert_eq!(
-        value(&new, "last").await,
-        Some(json!("uncommitted")),
-        "the tail is kept"
-    );
+    let surviving = value(&new, "last").await;
+    assert_eq!(surviving, Some(json!("uncommitted")), "the tail is kept");
     for number in 0..30 {
         assert_eq!(value(&new, &format!("key-{number}")).await, Some(json!(number)));
     }

@@ -12,17 +12,14 @@ use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
 use confman_node::tasks::webhooks::Options;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
-use reqwest::Method;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::cluster::{Cluster, NODE_BINARY, Settings};
-use crate::http::{HttpRequest, HttpResponse};
+use crate::http::HttpResponse;
 use crate::membership::status;
 use crate::metrics::scrape;
-use crate::recovery::{
-    assert_audit_chain_valid, file_url, new_cluster, output_text, run_node_command, send_request, start,
-};
+use crate::recovery::{assert_audit_chain_valid, file_url, new_cluster, output_text, run_node_command, start};
 
 const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/testdata");
 const CLUSTER_ID: &str = "00000000-0000-4000-8000-000000075f58";
@@ -66,20 +63,12 @@ fn run(command: &mut Command) {
 }
 
 async fn idempotent_write(cluster: &Cluster) -> HttpResponse {
-    let url = format!("http://{}/api/v1/config/open/once", cluster.http_address(0));
-    let call = HttpRequest::new(Method::PUT, url, Some(&cluster.reader_key)).header("idempotency-key", "recorded-once");
-    call.body("application/json", "1").send().await.expect("an answer")
+    let request = cluster.api(0).put("/config/open/once", 1);
+    request.header("idempotency-key", "recorded-once").await
 }
 
 async fn post_as(cluster: &Cluster, token: &str, path: &str, body: &Value) -> Value {
-    let call = HttpRequest::new(
-        Method::POST,
-        format!("http://{}/api/v1{path}", cluster.http_address(0)),
-        None,
-    );
-    let call = call.header("authorization", format!("Bearer {token}"));
-    let response = call.body("application/json", body.to_string()).send().await;
-    let response = response.expect("an answer");
+    let response = cluster.api(0).with_token(token).post(path, body).await;
     assert!(response.status < 300, "{path}: {}", response.text);
     response.json()
 }
@@ -130,17 +119,17 @@ impl Recording {
 
     async fn assert_responses(&self, cluster: &Cluster, applies: impl Fn(&str) -> bool) {
         // Waits until the log has been replayed.
-        send_request(cluster, Method::GET, "/config?consistency=linearizable", None).await;
+        cluster.api(0).get("/config?consistency=linearizable").await;
         let responses = self.responses();
         assert!(responses.len() > 50, "{} responses", responses.len());
         for (path, recorded) in responses.iter().filter(|(path, _)| applies(path)) {
-            let response = send_request(cluster, Method::GET, path, None).await;
+            let response = cluster.api(0).get(path).await;
             assert_contains(&response.json(), recorded, path);
         }
         assert_audit_chain_valid(cluster).await;
-        let url = format!("http://{}/api/v1/config/open/text", cluster.http_address(0));
-        let read = crate::http::get(&url, Some(&self.read("issued-key"))).await;
-        assert_eq!(read.expect("an answer").status, 200, "an issued API key still works");
+        let issued = cluster.api(0).with_key(&self.read("issued-key"));
+        let read = issued.get("/config/open/text").await;
+        assert_eq!(read.status, 200, "an issued API key still works");
     }
 }
 
@@ -165,7 +154,7 @@ fn assert_contains(found: &Value, recorded: &Value, at: &str) {
 /// Checks every recorded response, then completes the requests that the release left open.
 async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     recording.assert_responses(cluster, |_| true).await;
-    let webhooks = send_request(cluster, Method::GET, "/namespaces/open:webhooks", None).await;
+    let webhooks = cluster.api(0).get("/namespaces/open:webhooks").await;
     let target = &webhooks.json()["status"][0];
     let deliveries = ["pending", "dead"].map(|state| target[state].as_u64().expect("a count"));
     assert_eq!(deliveries.iter().sum::<u64>(), 1, "{target}");
@@ -175,9 +164,7 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     let bob = recording.people().token("bob");
     let approved = post_as(cluster, &bob, &format!("{path}/approve"), &json!({"digest": digest})).await;
     assert_eq!(approved["state"], "Published");
-    let secret = send_request(cluster, Method::GET, "/config/vault/password", None)
-        .await
-        .json();
+    let secret = cluster.api(0).get("/config/vault/password").await.json();
     assert_eq!((&secret["value"], &secret["version"]), (&json!("second"), &json!(2)));
     if recording.release.cluster_version >= 2 {
         version_two::finish(recording, cluster).await;
@@ -194,10 +181,8 @@ async fn assert_volume_opens(volume: &str) {
     for recording in Recording::all() {
         let cluster = recording.open(volume, Settings::nodes(1)).await;
         assert_unchanged_and_usable(&recording, &cluster).await;
-        assert_eq!(
-            status(&cluster, 0).await.cluster_version,
-            recording.release.cluster_version
-        );
+        let version = status(&cluster, 0).await.cluster_version;
+        assert_eq!(version, recording.release.cluster_version);
     }
 }
 
@@ -241,10 +226,8 @@ async fn dev_mode_opens_released_volume() {
         let started = confman_node::cli::dev::start(recording.directory.path(), 0, key, Options::default()).await;
         let node = started.expect("the node starts");
         let cluster = node.app().reader.state().cluster().expect("the recorded cluster");
-        assert_eq!(
-            (cluster.cluster_id.as_str(), cluster.initial_version),
-            (CLUSTER_ID, None)
-        );
+        assert_eq!(cluster.cluster_id.as_str(), CLUSTER_ID);
+        assert_eq!(cluster.initial_version, None);
         node.stop().await;
     }
 }
@@ -253,7 +236,7 @@ async fn dev_mode_opens_released_volume() {
 async fn cluster_version_one_rejects_newer_schema_features() {
     let recording = Recording::all().next().expect("release 0.1.0");
     let cluster = recording.open("stopped", Settings::nodes(1)).await;
-    send_request(&cluster, Method::GET, "/config?consistency=linearizable", None).await;
+    cluster.api(0).get("/config?consistency=linearizable").await;
     let bob = recording.people().token("bob");
     let bob = cluster.api(0).with_token(&bob);
     let draft_7 = json!({"$schema": "http://json-schema.org/draft-07/schema#"});
@@ -266,7 +249,7 @@ async fn cluster_version_one_rejects_newer_schema_features() {
         bob.put("/namespaces/open:schema?dryRun=true", &inline).await,
     ] {
         rejected.assert_status(409);
-        assert!(rejected.text.contains("needs cluster version 2"), "{}", rejected.text);
+        rejected.assert_contains("needs cluster version 2");
     }
     bob.put("/schemas/open", json!({"type": "object", "examples": [reference]}))
         .await

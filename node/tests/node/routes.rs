@@ -200,7 +200,7 @@ async fn every_route_denies_access_by_default() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     declare_apps(&cluster).await;
     publish(&cluster, &cluster.operator_client(0), "request-1", "colour", "\"blue\"").await;
-    let unknown = confman_node::auth::api_keys::generate("test").expect("randomness is there");
+    let unknown = confman_node::auth::api_keys::generate("test").expect("a random key");
     let mut checked = 0;
     for route in ROUTES.iter().filter(|route| route.port != Port::Internal) {
         let name = format!("{:?}", route.id);

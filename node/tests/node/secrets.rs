@@ -39,10 +39,8 @@ async fn listings_and_views_decrypt_like_single_reads() {
     let single = tree.get("/config/vault/token", "application/json").await.json();
     assert_eq!(single["value"], "hunter2");
     let listed = tree.get("/config/vault?values=true", "application/json").await.json();
-    assert_eq!(
-        (&listed["items"][1], &listed["items"][0]["value"]),
-        (&single, &"swordfish2".into())
-    );
+    assert_eq!(listed["items"][1], single);
+    assert_eq!(listed["items"][0]["value"], "swordfish2");
     let view = tree.get("/effective/vault", "application/json").await.json();
     let secrets: Vec<_> = (view["items"].as_array().expect("items").iter())
         .filter(|item| item["sensitive"] == true)
@@ -53,7 +51,7 @@ async fn listings_and_views_decrypt_like_single_reads() {
         [("pin".into(), "swordfish2".into()), ("token".into(), "hunter2".into())]
     );
     let file = tree.get("/effective/vault", "text/x-dotenv").await;
-    assert!(file.text.contains("pin=swordfish2\ntoken=hunter2\n"), "{}", file.text);
+    file.assert_contains("pin=swordfish2\ntoken=hunter2\n");
     let one = tree.get("/effective/vault/token", "text/plain").await;
     assert_eq!(one.text, "hunter2");
 }
@@ -66,20 +64,16 @@ async fn history_and_diff_mask_sensitive_values() {
         let difference = tree.get(&format!("/history/vault/{key}:diff"), "*/*").await;
         for response in [&versions, &difference] {
             response.assert_status(200);
-            assert!(
-                !response.text.contains("hunter") && !response.text.contains("swordfish"),
-                "{}",
-                response.text
-            );
+            response.assert_omits("hunter");
+            response.assert_omits("swordfish");
         }
         let newest = &versions.json()["items"][0];
-        assert_eq!(
-            (&newest["version"], &newest["sensitive"], &newest["type"]),
-            (&2.into(), &true.into(), &"string".into())
-        );
+        assert_eq!(newest["version"], 2);
+        assert_eq!(newest["sensitive"], true);
+        assert_eq!(newest["type"], "string");
         let difference = difference.json();
         assert_eq!((&difference["from"], &difference["to"]), (&1.into(), &2.into()));
-        assert_eq!(difference["diff"]["masked"], true, "that it changed is told");
+        assert_eq!(difference["diff"]["masked"], true, "the change is reported");
     }
 }
 
@@ -87,10 +81,8 @@ async fn history_and_diff_mask_sensitive_values() {
 async fn drafts_are_visible_to_editors_but_not_viewers() {
     let tree = setup().await;
     for (key, json) in [("colour", "\"green\""), ("pin", "\"swordfish3\"")] {
-        let request = tree
-            .cluster
-            .api(0)
-            .request(Method::PUT, &format!("/drafts/vault/{key}"));
+        let path = format!("/drafts/vault/{key}");
+        let request = tree.cluster.api(0).request(Method::PUT, &path);
         request.body("application/json", json).await.assert_status(200);
     }
     let as_editor = |query: &str| tree.cluster.api(0).get(&format!("/drafts/vault{query}"));
@@ -100,7 +92,7 @@ async fn drafts_are_visible_to_editors_but_not_viewers() {
     let rest = as_editor(&format!("?limit=1&cursor={cursor}")).await;
     let pin = &rest.json()["items"][0];
     assert_eq!((&pin["key"], &pin["sensitive"]), (&"pin".into(), &true.into()));
-    assert!(!rest.text.contains("swordfish"), "{}", rest.text);
+    rest.assert_omits("swordfish");
     for path in ["/drafts/vault", "/drafts/vault/colour", "/drafts/vault/none"] {
         assert_eq!(tree.get(path, "*/*").await.problem().status, 404, "{path}");
     }
@@ -116,7 +108,7 @@ async fn missing_encryption_key_rejects_secrets_but_allows_references() {
     let plain = api.put("/config/vault/token", "hunter3").await;
     plain.assert_problem(ProblemType::ValidationFailed);
     assert!(plain.text.contains("sealing"), "it says which setting: {}", plain.text);
-    assert!(!plain.text.contains("hunter"), "{}", plain.text);
+    plain.assert_omits("hunter");
     let path = "/config/vault/token?type=secret-ref";
     let reference = api.put_text(path, "vault://payments/stripe#key").await;
     reference.assert_status(200);
@@ -158,5 +150,5 @@ async fn no_op_request_hides_secret_reference() {
     let body = json!({"namespace": "/vault", "key": "pin"});
     let opened = dev.api.post("/publish-requests", body).await;
     assert_eq!(opened.json()["state"], "Published", "{}", opened.text);
-    assert!(!opened.text.contains("swordfish"), "{}", opened.text);
+    opened.assert_omits("swordfish");
 }

@@ -110,7 +110,7 @@ async fn forwarded_write_produces_one_span_tree() {
         .await;
     written.assert_status(200);
 
-    let spans = eventually("every span has come", async || {
+    let spans = eventually("every span is exported", async || {
         let spans = collector.spans_for_trace(TRACE_ID);
         let names: Vec<_> = spans.iter().map(|span| span.name.clone()).collect();
         let all = SPAN_TREE.iter().all(|(name, _)| find_span(&spans, name).is_some())
@@ -118,19 +118,15 @@ async fn forwarded_write_produces_one_span_tree() {
         all.then_some(spans).ok_or(names)
     })
     .await;
-    let root = find_span(&spans, REQUEST_SPAN).expect("it has come");
-    assert_eq!(
-        hex(&root.parent_span_id),
-        CALLER_SPAN_ID,
-        "the caller's span is the parent of all"
-    );
+    let root = find_span(&spans, REQUEST_SPAN).expect("a span");
+    assert_eq!(hex(&root.parent_span_id), CALLER_SPAN_ID, "the caller's span");
     assert_eq!(
         written.header("traceparent"),
         format!("00-{TRACE_ID}-{}-01", hex(&root.span_id))
     );
     for (name, parent) in SPAN_TREE {
         let (span, parent) = (find_span(&spans, name), find_span(&spans, parent));
-        let (span, parent) = (span.expect("it has come"), parent.expect("it has come"));
+        let (span, parent) = (span.expect("a span"), parent.expect("a span"));
         assert_eq!(
             span.parent_span_id, parent.span_id,
             "{name} is a part of {}",
@@ -145,7 +141,7 @@ async fn forwarded_write_produces_one_span_tree() {
     let audit = api.get(&format!("/audit/apps?consistency=index={index}&limit=1")).await;
     let event = &audit.json()["items"][0];
     assert_eq!(event["traceId"], TRACE_ID, "{}", audit.text);
-    let apply = find_span(&spans, "apply").expect("it has come");
+    let apply = find_span(&spans, "apply").expect("a span");
     assert_eq!(
         attribute(apply, "confman.audit.event_id").as_deref(),
         event["id"].as_str()
@@ -153,10 +149,7 @@ async fn forwarded_write_produces_one_span_tree() {
     assert_eq!(attribute(apply, "confman.raft.index").as_deref(), Some(index));
     for node in 0..3 {
         let log = cluster.log(node);
-        assert!(
-            !log.contains(&cluster.reader_key),
-            "node {node} has logged a credential"
-        );
+        assert!(!log.contains(&cluster.reader_key), "node {node} logged the key");
     }
 }
 

@@ -23,12 +23,10 @@ async fn application_gets_only_sources_its_caller_may_read() {
     let tree = AppsTree::new().await;
     let cluster = &tree.cluster;
     let get = |path: &str, key: &str| {
+        let credentials = format!("Basic {}", STANDARD.encode(format!("user:{key}")));
         HttpRequest::new(Method::GET, format!("http://{}{path}", cluster.http_address(0)), None)
             .header("accept", "application/vnd.spring-cloud.config-server.v2+json")
-            .header(
-                "authorization",
-                format!("Basic {}", STANDARD.encode(format!("user:{key}"))),
-            )
+            .header("authorization", credentials)
     };
     let (all, eu_only) = (cluster.reader_key.as_str(), cluster.stranger_key.as_str());
 

@@ -44,10 +44,8 @@ async fn status_reports_member_progress_and_unreachable_members() {
         let is_leader = Some(&member.node_id) == status.leader.as_ref();
         assert_eq!(member.role == MemberRole::Leader, is_leader, "{status:?}");
         let report = member.report.as_ref().expect("it answers");
-        assert_eq!(
-            (report.version.as_str(), report.term),
-            (env!("CARGO_PKG_VERSION"), status.term)
-        );
+        assert_eq!(report.version.as_str(), env!("CARGO_PKG_VERSION"));
+        assert_eq!(report.term, status.term);
         assert!(report.last_applied_index >= index && report.last_log_index >= report.last_applied_index);
         assert!(report.disk.free_bytes > 0 && report.disk.total_bytes >= report.disk.free_bytes);
     }

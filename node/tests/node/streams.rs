@@ -65,7 +65,7 @@ impl<'a> WatchRequest<'a> {
             text: String::new(),
             heartbeats: 0,
         };
-        let first = stream.next().await.expect("a stream says first where it begins");
+        let first = stream.next().await.expect("a first event");
         (stream, first)
     }
 }
@@ -101,16 +101,10 @@ impl EventStream {
 
     /// Returns `false` at the end of the stream.
     async fn read_chunk(&mut self) -> bool {
-        let chunk = timeout(DEADLINE, self.response.chunk())
-            .await
-            .expect("something is heard");
-        match chunk {
-            Ok(Some(bytes)) => {
-                self.text.push_str(std::str::from_utf8(&bytes).expect("text"));
-                true
-            }
-            Ok(None) | Err(_) => false,
-        }
+        let chunk = timeout(DEADLINE, self.response.chunk()).await.expect("data arrives");
+        let Ok(Some(bytes)) = chunk else { return false };
+        self.text.push_str(std::str::from_utf8(&bytes).expect("text"));
+        true
     }
 
     pub(crate) async fn wait_heartbeat(&mut self) -> Duration {

@@ -39,11 +39,8 @@ async fn tokens_verify_across_issuers_and_key_rotation() {
     corp.publish(&[&new]);
     let by_new = new.token(&corp.claims());
     whoami(&cluster, &by_new).retry_until(200, "").await;
-    assert_eq!(
-        whoami(&cluster, &by_old).await.status,
-        401,
-        "the withdrawn key is forgotten"
-    );
+    let withdrawn = whoami(&cluster, &by_old).await;
+    assert_eq!(withdrawn.status, 401, "the withdrawn key is forgotten");
     corp.set_behavior(Behavior::Disconnect);
     assert_eq!(whoami(&cluster, &by_new).await.status, 200, "known keys serve");
 }

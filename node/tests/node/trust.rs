@@ -39,40 +39,17 @@ async fn each_port_accepts_only_its_certificate_kind() {
     let own = &cluster.authority;
     let node = own.issue(CertificateRole::Node, &cluster.id, cluster.ip(0));
     let operator = own.issue(CertificateRole::Courier, &cluster.id, cluster.ip(0));
-    assert!(
-        is_accepted(&cluster, INTERNAL_PORT, Some(&operator)).await,
-        "the courier on the internal port"
-    );
-    assert!(
-        is_accepted(&cluster, PEER_PORT, Some(&node)).await,
-        "a node on the peer port"
-    );
-    assert!(
-        !is_accepted(&cluster, INTERNAL_PORT, Some(&node)).await,
-        "a node on the internal port"
-    );
-    assert!(
-        !is_accepted(&cluster, PEER_PORT, Some(&operator)).await,
-        "the courier on the peer port"
-    );
-
     let stranger = TestCa::new();
-    for port in [INTERNAL_PORT, PEER_PORT] {
-        assert!(
-            !is_accepted(&cluster, port, None).await,
-            "nobody in particular at {port}"
-        );
+    for (port, own_kind, other_kind) in [(INTERNAL_PORT, &operator, &node), (PEER_PORT, &node, &operator)] {
+        assert!(is_accepted(&cluster, port, Some(own_kind)).await, "port {port}");
+        assert!(!is_accepted(&cluster, port, Some(other_kind)).await, "port {port}");
+        assert!(!is_accepted(&cluster, port, None).await, "port {port}");
         for holder in [CertificateRole::Courier, CertificateRole::Node] {
-            let unknown = stranger.issue(holder, &cluster.id, cluster.ip(0));
-            assert!(
-                !is_accepted(&cluster, port, Some(&unknown)).await,
-                "{holder:?} of another CA at {port}"
-            );
-            let foreign = own.issue(holder, &other.id, cluster.ip(0));
-            assert!(
-                !is_accepted(&cluster, port, Some(&foreign)).await,
-                "{holder:?} of another cluster at {port}"
-            );
+            for (what, issuer, id) in [("CA", &stranger, &cluster.id), ("cluster", own, &other.id)] {
+                let foreign = issuer.issue(holder, id, cluster.ip(0));
+                let accepted = is_accepted(&cluster, port, Some(&foreign)).await;
+                assert!(!accepted, "{holder:?} of another {what} at {port}");
+            }
         }
     }
 }
@@ -101,7 +78,7 @@ async fn leader_reauthenticates_forwarded_writes() {
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     cluster.wait_applied(follower, index).await;
 
-    let late = generate("test").expect("randomness is there");
+    let late = generate("test").expect("a random key");
     let install_key = |node: u8| std::fs::write(key_dirs[usize::from(node)].join("late"), digest_of(&late).to_string());
     install_key(follower).expect("the key can be written");
     let api = cluster.api(follower);

@@ -101,7 +101,7 @@ async fn typed_client_supports_review_workflow() {
     let DevClients { ada, bob, app, .. } = &dev;
     let (shop, rate) = (path("/shop"), key("rate"));
     create(ada, &shop, Some(Workflow::REVIEWED)).await;
-    let workflow = ada.workflow(&shop).await.expect("an answer").expect("it is there");
+    let workflow = ada.workflow(&shop).await.expect("an answer").expect("it exists");
     assert_eq!(workflow.workflow, Some(Workflow::REVIEWED));
     let direct = app
         .write_value(&shop, &rate, NewValue::Json(json("1000")), Precondition::Any)
@@ -116,10 +116,8 @@ async fn typed_client_supports_review_workflow() {
     assert_eq!(drafts.items[0].digest, drafted.digest);
     let from_draft = OpenRequestBody::new(shop.clone(), rate.clone(), Operation::Put);
     let request = ada.open_request(&from_draft).await.expect("a request");
-    assert_eq!(
-        problem_type(ada.approve(&request.id, request.digest, None).await),
-        Some(ProblemType::SelfApproval)
-    );
+    let own = ada.approve(&request.id, request.digest, None).await;
+    assert_eq!(problem_type(own), Some(ProblemType::SelfApproval));
     let waiting = RequestFilter {
         waiting_for_me: true,
         ..RequestFilter::default()
@@ -174,12 +172,9 @@ async fn typed_client_supports_review_workflow() {
         ..AuditQuery::default()
     };
     let oldest = AuditOrder::OldestFirst;
-    let events = bob
-        .audit(&shop, &query, oldest, &Paging::default())
-        .await
-        .expect("a page");
+    let page = bob.audit(&shop, &query, oldest, &Paging::default()).await;
+    let events = page.expect("a page").items;
     let versions: Vec<_> = events
-        .items
         .iter()
         .filter_map(|event| event.0.change.as_ref()?.new_version)
         .collect();
@@ -206,15 +201,15 @@ async fn assert_all_representations(app: &Client, tools: &NamespacePath, word: &
     let values = app.values(&root, &filter, &Paging::default()).await.expect("a page");
     let values: Vec<_> = values.items.iter().map(|item| item.value.get()).collect();
     assert_eq!(values, ["\"one\""]);
-    let view = app.value(tools, word).await.expect("an answer").expect("it is there");
+    let view = app.value(tools, word).await.expect("an answer").expect("it exists");
     let text = app.formatted_value(tools, word, Representation::Text).await;
-    let text = text.expect("an answer").expect("it is there");
+    let text = text.expect("an answer").expect("it exists");
     assert_eq!(text.bytes, b"one");
     assert_eq!(text.media_type, Representation::Text.media_type());
     assert_eq!((text.version, text.digest), (view.version, view.digest));
     let form = Representation::Octets;
     let seen = app.formatted_effective_value(tools, word, form).await;
-    assert_eq!(seen.expect("an answer").expect("it is there").bytes, b"one");
+    assert_eq!(seen.expect("an answer").expect("it exists").bytes, b"one");
     let none = app.formatted_value(tools, &key("none"), form).await;
     assert!(none.expect("an answer").is_none());
     let form = ViewRepresentation::Properties;
@@ -265,7 +260,7 @@ async fn typed_client_supports_application_operations() {
     let stored = app.write_schema(&tools, &schema, Some(0)).await.expect("it is stored");
     assert_eq!(stored.revision, 1);
     let read = app.schema(&tools, None).await.expect("an answer");
-    assert_eq!(read.expect("it is there").revision, 1);
+    assert_eq!(read.expect("it exists").revision, 1);
     let binding = Some(SchemaBinding::Stored(SchemaReference {
         path: tools.clone(),
         revision: 1,
@@ -274,27 +269,15 @@ async fn typed_client_supports_application_operations() {
     assert!(report.live.is_empty() && report.requests.is_empty(), "{report:?}");
     expect_in_force(app.bind_schema(&tools, binding.clone(), None).await);
     let bound = app.schema_binding(&tools).await.expect("an answer");
-    assert_eq!(bound.expect("it is there").schema, binding);
-    let wrong = app
-        .write_value(
-            &tools,
-            &key("retries"),
-            NewValue::Text("x".to_owned()),
-            Precondition::Any,
-        )
-        .await;
+    assert_eq!(bound.expect("it exists").schema, binding);
+    let (retries, text) = (key("retries"), NewValue::Text("x".to_owned()));
+    let wrong = app.write_value(&tools, &retries, text, Precondition::Any).await;
     assert_eq!(problem_type(wrong), Some(ProblemType::ValidationFailed));
 
     assert_all_representations(app, &tools, &word).await;
-    let deleted = app
-        .delete_value(
-            &tools,
-            &word,
-            Precondition::Digest(first.digest.expect("a value is there")),
-        )
-        .await
-        .expect("it is deleted");
-    assert_eq!(deleted.version, 2);
+    let unchanged = Precondition::Digest(first.digest.expect("the value has a digest"));
+    let deleted = app.delete_value(&tools, &word, unchanged).await;
+    assert_eq!(deleted.expect("it is deleted").version, 2);
     let gone = path("/gone");
     let created = create(app, &gone, None).await;
     let settings = NamespaceSettings::from_governance(Governance {
@@ -334,11 +317,9 @@ async fn typed_client_supports_cluster_administration() {
     };
     assert!(ada.stamp_keys().await.expect("the keys").items.is_empty());
     let request = bob.publish_request(&pending.request_id).await.expect("an answer");
-    let digest = request.expect("it is there").digest;
-    assert_eq!(
-        problem_type(ada.approve(&pending.request_id, digest, None).await),
-        Some(ProblemType::SelfApproval)
-    );
+    let digest = request.expect("it exists").digest;
+    let own = ada.approve(&pending.request_id, digest, None).await;
+    assert_eq!(problem_type(own), Some(ProblemType::SelfApproval));
     let approved = bob.approve(&pending.request_id, digest, None).await;
     assert_eq!(approved.expect("it is approved").state, RequestState::Published);
     assert_eq!(

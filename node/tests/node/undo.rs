@@ -7,27 +7,16 @@ use confman_launcher::wait::eventually;
 use confman_node::time::now;
 use serde_json::{Value, json};
 
+use crate::bodies::request_path;
 use crate::cluster::Settings;
-use crate::http::{ApiClient, HttpResponse};
-use crate::identity::{TokenIssuer, cluster, cluster_with_settings};
-
-fn request_path(request: &Value) -> String {
-    format!("/publish-requests/{}", request["id"].as_str().expect("an ID"))
-}
-
-async fn decide(by: &ApiClient, request: &Value, action: &str) -> HttpResponse {
-    by.post(
-        &format!("{}/{action}", request_path(request)),
-        json!({"digest": request["digest"]}),
-    )
-    .await
-}
+use crate::http::ApiClient;
+use crate::identity::{TokenIssuer, cluster_with_admins, cluster_with_settings};
 
 /// Submits `body` as Ada, approves it as Bob and returns the updated request.
 async fn submit_and_approve(ada: &ApiClient, bob: &ApiClient, body: Value) -> Value {
     let submitted = ada.post("/publish-requests", body).await;
     submitted.assert_status(201);
-    let response = decide(bob, &submitted.json(), "approve").await;
+    let response = bob.decide(&submitted.json(), "approve").await;
     response.assert_status(200);
     response.json()
 }
@@ -46,20 +35,12 @@ fn in_seconds(seconds: i64) -> Timestamp {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn undo_bypasses_freeze_and_held_request_publishes_afterwards() {
-    let tokens = TokenIssuer::new();
-    let cluster = cluster(&tokens).await;
-    let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
+    let (_cluster, ada, bob) = cluster_with_admins().await;
     let schema = json!({"properties": {"password": {"x-confman-encrypted": true}, "port": {"maximum": 65535}}});
     let governance = json!({"schema": {"inline": schema.to_string()}});
-    ada.put("/namespaces/app", json!({"governance": governance}))
-        .await
-        .assert_status(200);
-    submit_and_approve(
-        &ada,
-        &bob,
-        json!({"namespace": "/app", "key": "password", "text": "old"}),
-    )
-    .await;
+    ada.put_namespace("/app", governance).await;
+    let body = json!({"namespace": "/app", "key": "password", "text": "old"});
+    submit_and_approve(&ada, &bob, body).await;
     for (field, value) in [
         ("undoWindow", json!("an hour")),
         ("undoWindow", json!("8d")),
@@ -67,27 +48,17 @@ async fn undo_bypasses_freeze_and_held_request_publishes_afterwards() {
         ("publishAt", json!("2020-01-01T00:00:00Z")),
         ("publishAt", json!("2999-01-01 10:00")),
     ] {
-        let rejected = ada
-            .post(
-                "/publish-requests",
-                json!({"namespace": "/app", "key": "a", "value": 1, field: value}),
-            )
-            .await;
+        let body = json!({"namespace": "/app", "key": "a", "value": 1, field: value});
+        let rejected = ada.post("/publish-requests", body).await;
         rejected.assert_problem(ProblemType::InvalidBody);
         rejected.assert_field(field);
     }
     let changes = json!([{"key": "password", "text": "new"}, {"key": "port", "value": 80}]);
-    let bad = submit_and_approve(
-        &ada,
-        &bob,
-        json!({"namespace": "/app", "changes": changes, "undoWindow": "90m"}),
-    )
-    .await;
+    let body = json!({"namespace": "/app", "changes": changes, "undoWindow": "90m"});
+    let bad = submit_and_approve(&ada, &bob, body).await;
     assert_eq!(bad["undoWindow"], "1h30m");
-    assert_eq!(
-        ada.get(&request_path(&bad)).await.json()["review"]["refusals"].get("undo"),
-        None
-    );
+    let shown = ada.get(&request_path(&bad)).await.json();
+    assert_eq!(shown["review"]["refusals"].get("undo"), None);
 
     for nothing in [json!({}), json!({"freeze": {"until": "2020-01-01T00:00:00Z"}})] {
         ada.put("/namespaces/app:freeze", nothing)
@@ -96,36 +67,26 @@ async fn undo_bypasses_freeze_and_held_request_publishes_afterwards() {
     }
     let freeze = json!({"freeze": {"reason": "Black Friday"}});
     ada.put("/namespaces/app:freeze", freeze).await.assert_status(200);
-    let waiting = submit_and_approve(
-        &ada,
-        &bob,
-        json!({"namespace": "/app", "key": "colour", "text": "blue"}),
-    )
-    .await;
-    assert_eq!(
-        wait_for_state(&ada, &waiting, "Approved").await["review"]["waiting"]["reason"],
-        "Frozen"
-    );
-    assert_eq!(
-        ada.get("/namespaces/app").await.json()["effective"]["freeze"]["reason"],
-        "Black Friday"
-    );
+    let body = json!({"namespace": "/app", "key": "colour", "text": "blue"});
+    let waiting = submit_and_approve(&ada, &bob, body).await;
+    let held = wait_for_state(&ada, &waiting, "Approved").await;
+    assert_eq!(held["review"]["waiting"]["reason"], "Frozen");
+    let namespace = ada.get("/namespaces/app").await.json();
+    assert_eq!(namespace["effective"]["freeze"]["reason"], "Black Friday");
 
     ada.post(&format!("{}/undo", request_path(&bad)), json!({}))
         .await
         .assert_field("digest");
-    assert_eq!(decide(&ada, &bad, "undo").await.json()["undone"]["by"], "user:corp/ada");
+    assert_eq!(ada.decide(&bad, "undo").await.json()["undone"]["by"], "user:corp/ada");
     assert_eq!(ada.get("/config/app/password").await.json()["value"], "old");
     ada.get("/config/app/port").await.assert_status(404);
-    decide(&bob, &bad, "undo").await.assert_problem(ProblemType::Conflict);
+    bob.decide(&bad, "undo").await.assert_problem(ProblemType::Conflict);
 
     let lift = ada.put("/namespaces/app:freeze", json!({"freeze": null})).await;
     lift.assert_status(202);
-    let lift = ada
-        .get(&request_path(&json!({"id": lift.json()["requestId"]})))
-        .await
-        .json();
-    decide(&bob, &lift, "approve").await.assert_status(200);
+    let pending = json!({"id": lift.json()["requestId"]});
+    let lift = ada.get(&request_path(&pending)).await.json();
+    bob.decide(&lift, "approve").await.assert_status(200);
     wait_for_state(&ada, &waiting, "Published").await;
 }
 
@@ -135,14 +96,10 @@ async fn new_leader_revalidates_and_publishes_scheduled_requests_once() {
     let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3)).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, follower, name));
-    ada.put("/namespaces/app", json!({"governance": {}}))
-        .await
-        .assert_status(200);
+    ada.put_namespace("/app", json!({})).await;
     let body = |key| json!({"namespace": "/app", "key": key, "value": 1, "publishAt": in_seconds(5)});
-    let (good, broken) = (
-        submit_and_approve(&ada, &bob, body("good")).await,
-        submit_and_approve(&ada, &bob, body("broken")).await,
-    );
+    let good = submit_and_approve(&ada, &bob, body("good")).await;
+    let broken = submit_and_approve(&ada, &bob, body("broken")).await;
     let schema = json!({"schema": {"inline": json!({"properties": {"broken": false}}).to_string()}});
     ada.put("/namespaces/app:schema", schema).await.assert_status(200);
     cluster.kill(leader);
@@ -160,12 +117,8 @@ async fn new_leader_revalidates_and_publishes_scheduled_requests_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn operator_lists_projected_publications_and_undoes_one() {
-    let tokens = TokenIssuer::new();
-    let cluster = cluster(&tokens).await;
-    let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
-    ada.put("/namespaces/app", json!({"governance": {}}))
-        .await
-        .assert_status(200);
+    let (cluster, ada, bob) = cluster_with_admins().await;
+    ada.put_namespace("/app", json!({})).await;
     let projected = json!({"governance": {"roles": {"viewer": ["user:system:confman-courier"]}}});
     ada.put("/namespaces/app/eu", projected).await.assert_status(200);
     let publish = async |namespace: &str, key: &str| {
@@ -177,15 +130,11 @@ async fn operator_lists_projected_publications_and_undoes_one() {
     let added = publish("/app/eu", "rate").await;
     publish("/app", "size").await;
 
-    let (node_client, eu) = (
-        cluster.operator_client(0),
-        NamespacePath::parse("/app/eu").expect("a path"),
-    );
+    let node_client = cluster.operator_client(0);
+    let eu = NamespacePath::parse("/app/eu").expect("a path");
     let listed = async |effective, after| {
-        node_client
-            .publications(&eu, effective, after, u64::MAX)
-            .await
-            .expect("a list")
+        let found = node_client.publications(&eu, effective, after, u64::MAX).await;
+        found.expect("a list")
     };
     let all = listed(true, 0).await;
     let ids: Vec<_> = all.iter().map(|it| json!(it.request_id)).collect();
@@ -202,9 +151,8 @@ async fn operator_lists_projected_publications_and_undoes_one() {
             digest: all[at].digest.expect("a digest"),
             cause: "pod canary-0 is in CrashLoopBackOff".to_owned(),
         };
-        node_client
-            .undo_rollout(all[at].request_id.as_ref().expect("an ID"), rollout)
-            .await
+        let id = all[at].request_id.as_ref().expect("an ID");
+        node_client.undo_rollout(id, rollout).await
     };
     undo(1).await.expect_err("it is the parent's");
     undo(2).await.expect("it is its own");
@@ -220,9 +168,7 @@ async fn operator_lists_projected_publications_and_undoes_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn auto_undo_without_rollout_or_watch_warns() {
-    let tokens = TokenIssuer::new();
-    let cluster = cluster(&tokens).await;
-    let ada = tokens.api(&cluster, "ada");
+    let (_cluster, ada, _) = cluster_with_admins().await;
     let settings = json!({"governance": {"workflow": {"warnings": "deny"}}});
     ada.put("/namespaces/app", settings).await.assert_status(200);
     for (auto_undo, code) in [(true, json!("AutoUndoWithoutTrigger")), (false, Value::Null)] {

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 
 use confman_api::cluster::TransferBody;
 use confman_core::principal::Principal;
-use confman_launcher::wait::eventually;
+use confman_launcher::wait::{ensure, eventually};
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION as SUPPORTED;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, NODE_BINARY, Settings};
 use crate::http::ApiClient;
 use crate::identity::TokenIssuer;
-use crate::membership::{BackgroundWriter, assert_reads, post, status};
+use crate::membership::{BackgroundWriter, assert_reads, status};
 use crate::metrics::metric;
 use crate::released::released_node;
 use crate::status::{bootstrap_with_admin_key, start_admin_cluster};
@@ -28,8 +28,7 @@ async fn rolling_restart(cluster: &mut Cluster, binary: &Path, rollback_window: 
     cluster.set_binary_and_env(binary, ROLLBACK_WINDOW_ENV_VAR, rollback_window);
     for node in 0..3 {
         assert!(cluster.process(node).stop("TERM").await.success(), "node {node} stops");
-        cluster.start_node(node);
-        cluster.wait_ready(node).await;
+        cluster.start_ready(node).await;
     }
 }
 
@@ -42,9 +41,7 @@ async fn wait_for_versions(cluster: &Cluster, version: u16, supported: u16) {
             .map(|report| report.map(|report| report.cluster_version))
             .collect();
         let found = (status.cluster_version, reported);
-        (found == (version, vec![Some(supported); 3]))
-            .then_some(())
-            .ok_or(found)
+        ensure(found == (version, vec![Some(supported); 3]), found)
     })
     .await;
 }
@@ -94,8 +91,7 @@ async fn previous_release_upgrades_and_rolls_back_without_divergence() {
             if node == 0 {
                 std::fs::remove_dir_all(cluster.data_dir(node)).expect("the folder was there");
             }
-            cluster.start_node(node);
-            cluster.wait_ready(node).await;
+            cluster.start_ready(node).await;
             assert_eq!(cluster.status(node).await.expect("a status").version, version);
             assert_no_divergence(&cluster).await;
         }
@@ -144,13 +140,6 @@ async fn previous_release_transfers_leadership_without_waiting_for_a_lease() {
     assert_prompt_transfer(&cluster, upgraded, old).await;
 }
 
-async fn decide(by: &ApiClient, request: &Value, action: &str) {
-    let path = format!("/publish-requests/{}/{action}", request["id"].as_str().expect("an ID"));
-    by.post(&path, json!({"digest": request["digest"]}))
-        .await
-        .assert_status(200);
-}
-
 /// Release 0.1.0 cannot apply a change set, undo or schedule, so these must be rejected while a rollback is possible.
 async fn assert_version_two_rejected(requester: &ApiClient, change_set: &Value) {
     let with = |field: &str, value: &str| json!({"namespace": "/db", "key": "host", "value": "db-1", field: value});
@@ -161,7 +150,7 @@ async fn assert_version_two_rejected(requester: &ApiClient, change_set: &Value) 
     ] {
         let rejected = requester.post("/publish-requests", request).await;
         rejected.assert_status(409);
-        assert!(rejected.text.contains("cluster version"), "{}", rejected.text);
+        rejected.assert_contains("cluster version");
     }
 }
 
@@ -182,8 +171,7 @@ async fn previous_release_accepts_change_sets_after_version_raise() {
     let mut cluster = ready.await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
     let governance = json!({"inherit": true, "workflow": {"requireApproval": true, "minApprovers": 1}});
-    let declared = ada.put("/namespaces/db", json!({"governance": governance})).await;
-    declared.assert_status(200);
+    ada.put_namespace("/db", governance).await;
     let writer = BackgroundWriter::start(&cluster);
     let set =
         json!({"namespace": "/db", "changes": [{"key": "host", "value": "db-1"}, {"key": "port", "value": 5432}]});
@@ -197,9 +185,9 @@ async fn previous_release_accepts_change_sets_after_version_raise() {
         let mut undoable = set.clone();
         undoable["undoWindow"] = json!("1h");
         let opened = ada.post("/publish-requests", &undoable).await.json();
-        decide(&bob, &opened, "approve").await;
+        bob.decide(&opened, "approve").await.assert_status(200);
         rolling_restart(&mut cluster, &released, "3600").await;
-        decide(&ada, &opened, "undo").await;
+        ada.decide(&opened, "undo").await.assert_status(200);
         ada.get("/config/db/host?consistency=linearizable")
             .await
             .assert_status(404);
@@ -209,7 +197,7 @@ async fn previous_release_accepts_change_sets_after_version_raise() {
     wait_for_versions(&cluster, SUPPORTED, SUPPORTED).await;
     let opened = ada.post("/publish-requests", &set).await;
     opened.assert_status(201);
-    decide(&bob, &opened.json(), "approve").await;
+    bob.decide(&opened.json(), "approve").await.assert_status(200);
     assert_no_divergence(&cluster).await;
 
     let written = writer.stop().await;
@@ -227,9 +215,7 @@ async fn previous_release_accepts_change_sets_after_version_raise() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the next version's binary, which `make upgrades` builds"]
 async fn upgrade_can_roll_back_until_version_is_raised() {
-    let next = PathBuf::from(
-        std::env::var_os(NEXT_BINARY_ENV_VAR).expect("CONFMAN_NEXT_PROGRAM says where the next version is"),
-    );
+    let next = PathBuf::from(std::env::var_os(NEXT_BINARY_ENV_VAR).expect("CONFMAN_NEXT_PROGRAM is set"));
     let current = Path::new(NODE_BINARY);
     // Run frequent consistency checks, so that a diverged replica would exit.
     let settings = Settings::nodes(3).direct_writes().early_snapshots();
@@ -263,18 +249,14 @@ async fn upgrade_can_roll_back_until_version_is_raised() {
     std::fs::remove_dir_all(cluster.path("data-2")).expect("the folder was there");
     cluster.start_node(2);
     let body = json!({"add": cluster.peer_address(2)});
-    eventually("an old program is refused as a new member too", async || {
-        let response = post(&cluster, 0, "/admin/membership", &body).await;
-        let is_rejected =
-            response.status == 409 && response.text.contains(&format!("supports cluster version {SUPPORTED}"));
-        is_rejected.then_some(()).ok_or(response.text)
-    })
-    .await;
+    let joining = cluster.api(0).post("/admin/membership", body);
+    joining
+        .retry_until(409, &format!("supports cluster version {SUPPORTED}"))
+        .await;
 
     cluster.kill(2);
     cluster.set_binary_and_env(&next, ROLLBACK_WINDOW_ENV_VAR, "0");
-    cluster.start_node(2);
-    cluster.wait_ready(2).await;
+    cluster.start_ready(2).await;
     let written = writer.stop().await;
     assert!(written > 50, "only {written} writes");
     for node in 0..3 {

@@ -59,10 +59,8 @@ async fn value_representations_share_one_digest() {
 
     let json = api.get("/config/apps/limits").await;
     assert_eq!(json.json()["value"], serde_json::json!({"a": [true, null], "b": 1}));
-    assert_eq!(
-        (json.header("etag"), json.header("confman-version")),
-        (etag.as_str(), "1")
-    );
+    assert_eq!(json.header("etag"), etag.as_str());
+    assert_eq!(json.header("confman-version"), "1");
     assert!(!json.header("confman-index").is_empty() && !json.header("confman-age-ms").is_empty());
     assert!(!json.header("traceparent").is_empty() && !json.header("x-correlation-id").is_empty());
 
@@ -72,10 +70,8 @@ async fn value_representations_share_one_digest() {
         .await;
     let document: serde_json::Value = serde_yaml::from_str(&yaml.text).expect("YAML");
     assert_eq!(document, json.json(), "the same document");
-    assert_eq!(
-        (yaml.header("content-type"), yaml.header("etag")),
-        ("application/yaml", etag.as_str())
-    );
+    assert_eq!(yaml.header("content-type"), "application/yaml");
+    assert_eq!(yaml.header("etag"), etag.as_str());
 
     let text = api.get("/config/apps/limits").header("accept", "text/plain").await;
     assert_eq!(
@@ -85,16 +81,14 @@ async fn value_representations_share_one_digest() {
     assert_eq!(text.header("content-type"), "text/plain; charset=utf-8");
 
     let head = api.request(Method::HEAD, "/config/apps/limits").await;
-    assert_eq!(
-        (head.status, head.text.as_str(), head.header("etag")),
-        (200, "", etag.as_str())
-    );
+    assert_eq!(head.status, 200);
+    assert_eq!(head.text, "");
+    assert_eq!(head.header("etag"), etag.as_str());
 
     let unchanged = api.get("/config/apps/limits").header("if-none-match", &etag).await;
-    assert_eq!(
-        (unchanged.status, unchanged.text.as_str(), unchanged.header("etag")),
-        (304, "", etag.as_str())
-    );
+    assert_eq!(unchanged.status, 304);
+    assert_eq!(unchanged.text, "");
+    assert_eq!(unchanged.header("etag"), etag.as_str());
 
     let image = api.get("/config/apps/limits").header("accept", "image/png").await;
     assert_eq!(image.problem().status, 406);
@@ -157,10 +151,8 @@ async fn listings_paginate_filter_and_bind_cursors_to_query() {
         )
     };
     let (all, next) = keys(&api.get("/config/apps").await);
-    assert_eq!(
-        (all, next),
-        (vec!["a-1".to_owned(), "a-2".to_owned(), "b-1".to_owned()], None)
-    );
+    assert_eq!(all, ["a-1", "a-2", "b-1"]);
+    assert_eq!(next, None);
     let (prefixed, _) = keys(&api.get("/config/apps?prefix=a-").await);
     assert_eq!(prefixed, ["a-1", "a-2"]);
     let (below, _) = keys(&api.get("/config/apps?recursive=true").await);
@@ -178,10 +170,8 @@ async fn listings_paginate_filter_and_bind_cursors_to_query() {
     }
     assert_eq!(seen, below);
     let cursor = keys(&api.get("/config/apps?limit=1").await).1.expect("a next page");
-    let foreign = api
-        .get(&format!("/config/apps?prefix=b&cursor={cursor}"))
-        .await
-        .problem();
+    let path = format!("/config/apps?prefix=b&cursor={cursor}");
+    let foreign = api.get(&path).await.problem();
     assert_eq!((foreign.status, foreign.field.as_deref()), (400, Some("cursor")));
 
     let values = api.get("/config/apps?values=true&limit=1").await.json();

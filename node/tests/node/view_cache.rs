@@ -8,6 +8,7 @@ use proptest::prelude::Rng as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 use serde_json::{Value, json};
 
+use crate::bodies::request_path;
 use crate::cluster::{Cluster, Settings};
 use crate::http::{ApiClient, HttpResponse};
 use crate::identity::{TokenIssuer, cluster_with_settings};
@@ -41,14 +42,9 @@ async fn apply_random_change(ada: &ApiClient, bob: &ApiClient, random: &mut Test
         response.text
     );
     if response.status == 202 {
-        let request = format!(
-            "/publish-requests/{}",
-            response.json()["requestId"].as_str().expect("an ID")
-        );
-        let digest = bob.get(&format!("{request}?consistency=linearizable")).await.json()["digest"].clone();
-        bob.post(&format!("{request}/approve"), json!({"digest": digest}))
-            .await
-            .assert_status(200);
+        let path = request_path(&json!({"id": response.json()["requestId"]}));
+        let request = bob.get(&format!("{path}?consistency=linearizable")).await.json();
+        bob.decide(&request, "approve").await.assert_status(200);
     }
 }
 
@@ -64,10 +60,8 @@ async fn assert_view_matches_keys(ada: &ApiClient, stranger: &ApiClient) {
     }
     for _ in 0..2 {
         assert_eq!(ada.get(VIEW).await.json()["items"], Value::from(items.clone()));
-        assert_eq!(
-            ada.get(VIEW).header("accept", "text/x-java-properties").await.text,
-            properties
-        );
+        let file = ada.get(VIEW).header("accept", "text/x-java-properties").await;
+        assert_eq!(file.text, properties);
     }
     let may_read = stranger.get("/namespaces/a/b/c").await.status;
     assert_eq!(stranger.get(VIEW).await.status, may_read);
@@ -75,11 +69,9 @@ async fn assert_view_matches_keys(ada: &ApiClient, stranger: &ApiClient) {
 
 async fn start(tokens: &TokenIssuer, settings: Settings) -> Cluster {
     let cluster = cluster_with_settings(tokens, settings.direct_writes()).await;
+    let ada = tokens.api(&cluster, "ada");
     for namespace in NAMESPACES {
-        let created = tokens
-            .api(&cluster, "ada")
-            .put(&format!("/namespaces{namespace}"), json!({"governance": {}}));
-        created.await.assert_status(200);
+        ada.put_namespace(namespace, json!({})).await;
     }
     cluster
 }
@@ -90,10 +82,8 @@ async fn cached_view_is_current_after_changes_and_snapshot() {
     let mut cluster = start(&tokens, Settings::nodes(3).early_snapshots()).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, leader, name));
-    let (reader, stranger) = (
-        tokens.api_for_node(&cluster, follower, "ada"),
-        cluster.api(follower).with_key(&cluster.stranger_key),
-    );
+    let reader = tokens.api_for_node(&cluster, follower, "ada");
+    let stranger = cluster.api(follower).with_key(&cluster.stranger_key);
     let mut random = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
     for _ in 0..60 {
         apply_random_change(&ada, &bob, &mut random).await;
@@ -133,11 +123,8 @@ async fn view_supports_gzip_and_etag_ignores_unrelated_writes() {
     let request = crate::http::streaming_client()
         .get(url)
         .bearer_auth(tokens.token(json!({"sub": "ada"})));
-    let response = request
-        .header("accept-encoding", "br, gzip")
-        .send()
-        .await
-        .expect("an answer");
+    let response = request.header("accept-encoding", "br, gzip").send().await;
+    let response = response.expect("an answer");
     assert_eq!(response.headers()["content-encoding"], "gzip");
     let tag = response.headers()["etag"].to_str().expect("ASCII").to_owned();
     let (bytes, mut text) = (response.bytes().await.expect("a body"), String::new());

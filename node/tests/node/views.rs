@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use confman_api::client::{Client, OperatorClient, RequestFilter};
 use confman_api::listing::Paging;
-use confman_api::publish_request::PublishRequestItem;
 use confman_api::reading::ViewRepresentation;
 use confman_core::access::Role;
 use confman_core::ids::RequestId;
@@ -65,28 +64,19 @@ impl AppsTree {
 async fn effective_view_lists_inherited_values_with_origin() {
     let tree = AppsTree::new().await;
     let page = tree.client().effective(&path("/apps/web/eu"), &Paging::default()).await;
+    let page = page.expect("the stranger may view /apps/web/eu");
     let items: Vec<_> = page
-        .expect("the stranger may view /apps/web/eu")
         .items
-        .into_iter()
-        .map(|item| {
-            (
-                item.key.to_string(),
-                item.origin.to_string(),
-                item.value.get().to_owned(),
-            )
-        })
+        .iter()
+        .map(|item| (item.key.as_str(), item.origin.as_str(), item.value.get()))
         .collect();
-    let item = |key: &str, origin: &str, value: &str| (key.to_owned(), origin.to_owned(), value.to_owned());
-    assert_eq!(
-        items,
-        [
-            item("colour", "/apps/web", "\"red\""),
-            item("limit", "/apps", "10"),
-            item("vat", "/apps/web/eu", "{\"rate\":0.25}"),
-            item("web-key", "/apps", "true"),
-        ]
-    );
+    let expected = [
+        ("colour", "/apps/web", "\"red\""),
+        ("limit", "/apps", "10"),
+        ("vat", "/apps/web/eu", "{\"rate\":0.25}"),
+        ("web-key", "/apps", "true"),
+    ];
+    assert_eq!(items, expected);
     let one = tree
         .client()
         .effective_value(&path("/apps/web/eu"), &key("limit"))
@@ -111,15 +101,11 @@ async fn effective_view_is_paged_json_or_whole_file() {
         .await
         .json();
     let cursor = first["pagination"]["nextCursor"].as_str().expect("there is more");
-    let rest = tree
-        .get(&format!("/effective/apps/web/eu?limit=3&cursor={cursor}"), "*/*")
-        .await
-        .json();
+    let next_page = format!("/effective/apps/web/eu?limit=3&cursor={cursor}");
+    let rest = tree.get(&next_page, "*/*").await.json();
     assert_eq!(rest["items"][0]["key"], "web-key");
-    assert_eq!(
-        (rest["items"].as_array().map(Vec::len), &rest["pagination"]["hasMore"]),
-        (Some(1), &false.into())
-    );
+    assert_eq!(rest["items"].as_array().map(Vec::len), Some(1));
+    assert_eq!(rest["pagination"]["hasMore"], false);
 
     let dotenv = tree.get("/effective/apps/web/eu", "text/x-dotenv").await;
     assert_eq!(dotenv.header("content-type"), "text/x-dotenv; charset=utf-8");
@@ -128,7 +114,7 @@ async fn effective_view_is_paged_json_or_whole_file() {
         "colour=red\nlimit=10\nvat='{\"rate\":0.25}'\nweb_key=true\n"
     );
     let properties = tree.get("/effective/apps/web/eu", "text/x-java-properties").await;
-    assert!(properties.text.contains("web-key"), "{}", properties.text);
+    properties.assert_contains("web-key");
     let yaml = tree
         .client()
         .effective_file(&path("/apps/web/eu"), ViewRepresentation::Yaml)
@@ -156,34 +142,20 @@ async fn history_lists_newest_first_and_diffs_versions() {
     }
     let client = tree.client();
     let (eu, vat) = (path("/apps/web/eu"), key("vat"));
-    let versions = client
-        .history(&eu, &vat, true, &Paging::default())
-        .await
-        .expect("an answer")
-        .expect("there is a key")
-        .items;
+    let history = client.history(&eu, &vat, true, &Paging::default()).await;
+    let versions = history.expect("an answer").expect("the key exists").items;
     let shown: Vec<_> = versions
         .iter()
-        .map(|version| {
-            (
-                version.version,
-                version.live,
-                version.value.as_ref().map(|value| value.get()),
-            )
-        })
+        .map(|it| (it.version, it.live, it.value.as_ref().map(|value| value.get())))
         .collect();
     assert_eq!(shown[0], (4, true, Some("{\"rate\":0.22,\"since\":2026}")));
     assert_eq!(shown[3], (1, false, Some("{\"rate\":0.25}")));
     let page = tree.get("/history/apps/web/eu/vat?limit=3", "*/*").await.json();
-    assert_eq!(
-        (&page["items"][0]["value"], &page["items"][0]["deleted"]),
-        (&serde_json::Value::Null, &false.into())
-    );
+    assert_eq!(page["items"][0]["value"], serde_json::Value::Null);
+    assert_eq!(page["items"][0]["deleted"], false);
     let cursor = page["pagination"]["nextCursor"].as_str().expect("there is more");
-    let rest = tree
-        .get(&format!("/history/apps/web/eu/vat?limit=3&cursor={cursor}"), "*/*")
-        .await
-        .json();
+    let next_page = format!("/history/apps/web/eu/vat?limit=3&cursor={cursor}");
+    let rest = tree.get(&next_page, "*/*").await.json();
     assert_eq!(rest["items"][0]["version"], 1);
 
     let diff = async |from, to| {
@@ -200,11 +172,8 @@ async fn history_lists_newest_first_and_diffs_versions() {
     let gone = tree.get("/history/apps/web/eu/vat:diff?from=9", "*/*").await.problem();
     assert_eq!((gone.status, gone.field.as_deref()), (404, Some("from")));
     assert_eq!(tree.get("/history/apps/web/eu/none", "*/*").await.problem().status, 404);
-    assert_eq!(
-        tree.get("/history/apps/limit", "*/*").await.problem().status,
-        404,
-        "another tenant's"
-    );
+    let foreign = tree.get("/history/apps/limit", "*/*").await.problem();
+    assert_eq!(foreign.status, 404, "another tenant's");
     let misplaced = tree.get("/history/apps/web/eu/vat?from=1", "*/*").await.problem();
     assert_eq!((misplaced.status, misplaced.field.as_deref()), (400, Some("from")));
 }
@@ -219,9 +188,8 @@ async fn create_requests(cluster: &Cluster) -> OperatorClient {
         ("r3", "bob", "{\"a\":1,\"b\":3}"),
         ("r4", "ada", "4"),
     ] {
-        let submission = cluster
-            .stamper
-            .submit(id, who, APPS, if id == "r3" { "colour" } else { id }, json);
+        let key = if id == "r3" { "colour" } else { id };
+        let submission = cluster.stamper.submit(id, who, APPS, key, json);
         let submitted = node_client.submit(&submission).await.expect("editors may submit");
         if id == "r2" {
             let request = expect_request(submitted.outcome);
@@ -238,15 +206,9 @@ async fn requests_are_filtered_and_listed_newest_first() {
     create_requests(&cluster).await;
     let client = reader_client(&cluster, 0);
     let listed = async |filter: RequestFilter| {
-        let page = client
-            .publish_requests(&filter, &Paging::default())
-            .await
-            .expect("the list is served");
-        let ids = page
-            .items
-            .into_iter()
-            .map(|item: PublishRequestItem| item.id.to_string());
-        ids.collect::<Vec<_>>()
+        let page = client.publish_requests(&filter, &Paging::default()).await;
+        let items = page.expect("the list is served").items;
+        items.iter().map(|item| item.id.to_string()).collect::<Vec<_>>()
     };
     let all = RequestFilter::default;
     assert_eq!(listed(all()).await, ["r4", "r3", "r2", "r1"]);
@@ -266,11 +228,7 @@ async fn requests_are_filtered_and_listed_newest_first() {
         waiting_for_me: true,
         ..all()
     };
-    assert_eq!(
-        listed(waiting).await,
-        [""; 0],
-        "nothing waits for a key: it is no person"
-    );
+    assert_eq!(listed(waiting).await, [""; 0], "an API key cannot approve");
 
     let api = cluster.api(0);
     let get = |query: &str, key: &str| api.with_key(key).get(&format!("/publish-requests{query}"));
@@ -283,15 +241,9 @@ async fn requests_are_filtered_and_listed_newest_first() {
     let foreign = get(&format!("?state=Rejected&cursor={cursor}"), &cluster.reader_key).await;
     foreign.assert_field("cursor");
     let hidden = get("", &cluster.stranger_key).await.json();
-    assert_eq!(
-        hidden["items"],
-        serde_json::json!([]),
-        "another tenant sees none of them"
-    );
-    assert_eq!(
-        get("?namespace=/apps", &cluster.stranger_key).await.problem().status,
-        404
-    );
+    assert_eq!(hidden["items"], serde_json::json!([]), "another tenant");
+    let denied = get("?namespace=/apps", &cluster.stranger_key).await.problem();
+    assert_eq!(denied.status, 404);
     for (query, field) in [
         ("?state=Done", "state"),
         ("?submitter=ada", "submitter"),
@@ -299,11 +251,8 @@ async fn requests_are_filtered_and_listed_newest_first() {
         ("?namespace=apps", "namespace"),
     ] {
         let problem = get(query, &cluster.reader_key).await.problem();
-        assert_eq!(
-            (problem.status, problem.field.as_deref()),
-            (400, Some(field)),
-            "{query}"
-        );
+        assert_eq!(problem.status, 400, "{query}");
+        assert_eq!(problem.field.as_deref(), Some(field), "{query}");
     }
 }
 
@@ -314,12 +263,8 @@ async fn request_shows_diff_approvals_and_eligible_approvers() {
     let client = reader_client(&cluster, 0);
     let review = async |id: &str| {
         let id = RequestId::parse(id).expect("an id");
-        let request = client
-            .publish_request(&id)
-            .await
-            .expect("an answer")
-            .expect("it is there");
-        request.review.expect("a reviewer is told")
+        let request = client.publish_request(&id).await.expect("an answer");
+        request.expect("it exists").review.expect("it has review details")
     };
     let names = |people: Vec<&Principal>| people.iter().map(ToString::to_string).collect::<Vec<_>>();
     let open = review("r3").await;
@@ -337,5 +282,5 @@ async fn request_shows_diff_approvals_and_eligible_approvers() {
     assert_eq!(open.approvals_counted, []);
     let done = review("r1").await;
     assert_eq!(names(done.approvals_counted.iter().collect()), ["user:bob"]);
-    assert!(done.eligible_approvers.is_empty(), "nobody has a say any more");
+    assert!(done.eligible_approvers.is_empty(), "the request is finished");
 }

@@ -14,10 +14,8 @@ use crate::workflow::reader_client;
 async fn long_poll_returns_when_key_changes() {
     let cluster = cluster(Settings::nodes(1)).await;
     let client = reader_client(&cluster, 0);
-    let (namespace, colour) = (
-        NamespacePath::parse("/apps").expect("a path"),
-        ConfigKey::parse("colour").expect("a key"),
-    );
+    let namespace = NamespacePath::parse("/apps").expect("a path");
+    let colour = ConfigKey::parse("colour").expect("a key");
     let wait = |index, wait| client.wait_for_value(&namespace, &colour, index, wait);
     let index = write(&cluster, 0, "other", "x").await;
     let (short, long) = (Duration::from_millis(200), Duration::from_mins(1));
@@ -48,44 +46,30 @@ async fn long_poll_returns_when_key_changes() {
     listed(format!("?prefix=oth&wait=200ms&index={changed}"))
         .await
         .assert_status(304);
-    assert_eq!(
-        listed(format!("?wait=60s&index={}", changed + 1_000)).await.status,
-        200,
-        "ahead of the log"
-    );
+    let ahead = listed(format!("?wait=60s&index={}", changed + 1_000)).await;
+    assert_eq!(ahead.status, 200, "ahead of the log");
 }
 
-/// Each case is (path and query, expected status, problem type, field).
-const INVALID_REQUESTS: &[(&str, u16, &str, &str)] = &[
-    ("/watch/apps?from=x", 400, "invalid-parameter", "from"),
-    ("/watch/apps?from=-1", 400, "invalid-parameter", "from"),
-    ("/watch/apps?types=", 400, "invalid-parameter", "types"),
-    ("/watch/apps?types=values,drafts", 400, "invalid-parameter", "types"),
-    ("/watch/apps?recursive=yes", 400, "invalid-parameter", "recursive"),
-    ("/watch/apps?values=1", 400, "invalid-parameter", "values"),
-    ("/watch/apps?cursor=x", 400, "invalid-parameter", "cursor"),
-    ("/watch/Apps", 400, "invalid-path", "path"),
-    ("/config/apps/colour?wait=5s", 400, "invalid-parameter", "index"),
-    ("/config/apps/colour?index=5", 400, "invalid-parameter", "index"),
-    ("/config/apps/colour?wait=5s&index=x", 400, "invalid-parameter", "index"),
-    (
-        "/config/apps/colour?wait=5s&index=1.0",
-        400,
-        "invalid-parameter",
-        "index",
-    ),
-    ("/config/apps/colour?wait=5&index=1", 400, "invalid-parameter", "wait"),
-    ("/config/apps/colour?wait=0s&index=1", 400, "invalid-parameter", "wait"),
-    ("/config/apps/colour?wait=61s&index=1", 400, "invalid-parameter", "wait"),
-    (
-        "/config/apps/colour?wait=5s&index=1&version=1",
-        400,
-        "invalid-parameter",
-        "version",
-    ),
-    ("/config/apps/colour?maxAge=5", 400, "invalid-parameter", "maxAge"),
-    ("/config/apps/colour?maxAge=-5s", 400, "invalid-parameter", "maxAge"),
-    ("/audit/apps?maxAge=soon", 400, "invalid-parameter", "maxAge"),
+/// Each case is (path and query, expected field).
+const INVALID_PARAMETERS: &[(&str, &str)] = &[
+    ("/watch/apps?from=x", "from"),
+    ("/watch/apps?from=-1", "from"),
+    ("/watch/apps?types=", "types"),
+    ("/watch/apps?types=values,drafts", "types"),
+    ("/watch/apps?recursive=yes", "recursive"),
+    ("/watch/apps?values=1", "values"),
+    ("/watch/apps?cursor=x", "cursor"),
+    ("/config/apps/colour?wait=5s", "index"),
+    ("/config/apps/colour?index=5", "index"),
+    ("/config/apps/colour?wait=5s&index=x", "index"),
+    ("/config/apps/colour?wait=5s&index=1.0", "index"),
+    ("/config/apps/colour?wait=5&index=1", "wait"),
+    ("/config/apps/colour?wait=0s&index=1", "wait"),
+    ("/config/apps/colour?wait=61s&index=1", "wait"),
+    ("/config/apps/colour?wait=5s&index=1&version=1", "version"),
+    ("/config/apps/colour?maxAge=5", "maxAge"),
+    ("/config/apps/colour?maxAge=-5s", "maxAge"),
+    ("/audit/apps?maxAge=soon", "maxAge"),
 ];
 
 #[tokio::test(flavor = "multi_thread")]
@@ -93,15 +77,15 @@ async fn invalid_watch_and_wait_parameters_are_rejected() {
     let cluster = cluster(Settings::nodes(1)).await;
     write(&cluster, 0, "colour", "blue").await;
     let api = cluster.api(0);
-    for (path, status, kind, field) in INVALID_REQUESTS {
+    let assert_invalid = async |path: &str, kind: ProblemType, field: &str| {
         let problem = api.get(path).await.problem();
-        let name = problem.kind().expect("a known type").name();
-        assert_eq!(
-            (problem.status, name, problem.field.as_deref()),
-            (*status, *kind, Some(*field)),
-            "{path}"
-        );
+        assert_eq!((problem.status, problem.kind()), (400, Some(kind)), "{path}");
+        assert_eq!(problem.field.as_deref(), Some(field), "{path}");
+    };
+    for &(path, field) in INVALID_PARAMETERS {
+        assert_invalid(path, ProblemType::InvalidParameter, field).await;
     }
+    assert_invalid("/watch/Apps", ProblemType::InvalidPath, "path").await;
     for (header, value, status) in [("last-event-id", "x.y", 400), ("accept", "application/json", 406)] {
         let call = api.get("/watch/apps").header(header, value);
         assert_eq!(call.await.status, status, "{header}");
@@ -121,7 +105,7 @@ async fn max_age_read_is_rejected_on_stale_node() {
     cluster.wait_applied(survivor, index).await;
     let api = cluster.api(survivor);
     let read = |query: &str| api.get(&format!("/config/apps/colour{query}"));
-    assert_eq!(read("?maxAge=30s").await.status, 200, "leaders are heard all the time");
+    assert_eq!(read("?maxAge=30s").await.status, 200, "the leader sends heartbeats");
     for node in (0..3).filter(|node| *node != survivor) {
         cluster.kill(node);
     }
@@ -129,5 +113,5 @@ async fn max_age_read_is_rejected_on_stale_node() {
     assert_eq!(rejected.kind(), Some(ProblemType::TooStale), "{rejected:?}");
     assert_eq!(rejected.field.as_deref(), Some("maxAge"));
     assert!(rejected.detail.contains("ms old"), "{rejected:?}");
-    assert_eq!(read("").await.status, 200, "who sets no bound is answered");
+    assert_eq!(read("").await.status, 200, "a read without maxAge is served");
 }

@@ -3,9 +3,10 @@
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
+use crate::bodies::changes;
 use crate::cluster::Cluster;
 use crate::http::{ApiClient, HttpResponse};
-use crate::identity::{TokenIssuer, cluster};
+use crate::identity::cluster_with_admins;
 use crate::writing::DevNode;
 
 /// A cluster whose root admins are Ada and Bob. `/app` has a secret key, and `/app/eu` inherits from it.
@@ -17,9 +18,7 @@ struct Fixture {
 
 impl Fixture {
     async fn start() -> Self {
-        let tokens = TokenIssuer::new();
-        let cluster = cluster(&tokens).await;
-        let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
+        let (cluster, ada, bob) = cluster_with_admins().await;
         let fixture = Self { cluster, ada, bob };
         fixture.govern(Value::Null).await.assert_status(200);
         let labels = json!({"confman.io/effective-projections": "keys,dotenv-docker"});
@@ -38,19 +37,13 @@ impl Fixture {
 
     /// Submits a change set of `values`, where null means deletion.
     async fn submit(&self, query: &str, namespace: &str, values: Value) -> HttpResponse {
-        let changes = values.as_object().expect("an object").iter().map(|(key, value)| {
-            if value.is_null() {
-                return json!({"key": key, "operation": "Delete"});
-            }
-            json!({"key": key, "value": value})
-        });
-        let body = json!({"namespace": namespace, "changes": changes.collect::<Vec<_>>()});
+        let mut body = changes(values);
+        body["namespace"] = json!(namespace);
         self.ada.post(&format!("/publish-requests{query}"), body).await
     }
 
     async fn approve(&self, request: &Value) -> HttpResponse {
-        let path = format!("/publish-requests/{}/approve", request["id"].as_str().expect("an ID"));
-        self.bob.post(&path, json!({"digest": request["digest"]})).await
+        self.bob.decide(request, "approve").await
     }
 
     async fn publish(&self, namespace: &str, values: Value) {
@@ -171,17 +164,9 @@ async fn unrenderable_key_warns_and_spares_other_keys() {
     // The operator shows warnings to users who may have no role at all.
     let opened = fixture.submit("", "/app", json!({"tax_rate": 2})).await.json();
     let id = confman_core::ids::RequestId::parse(opened["id"].as_str().expect("an ID")).expect("an ID");
-    let relayed = fixture
-        .cluster
-        .operator_client(0)
-        .publish_request(&id)
-        .await
-        .expect("an answer");
-    let relayed: Vec<_> = relayed
-        .into_iter()
-        .flat_map(|it| it.warnings)
-        .map(|it| it.message)
-        .collect();
+    let relayed = fixture.cluster.operator_client(0).publish_request(&id).await;
+    let relayed = relayed.expect("an answer").into_iter().flat_map(|it| it.warnings);
+    let relayed: Vec<_> = relayed.map(|it| it.message).collect();
     assert_single_warning(&relayed, &["same name as another key", "a namespace below"]);
     assert!(
         !relayed[0].contains("tax.rate") && !relayed[0].contains("/eu"),
@@ -191,10 +176,8 @@ async fn unrenderable_key_warns_and_spares_other_keys() {
     fixture.publish("/app", json!({"UID": 1})).await;
     assert_eq!(fixture.dry_run_warnings("/app", json!({"UID": 2})).await, [""; 0]);
     let dotenv = |query: &str| {
-        fixture
-            .ada
-            .get(&format!("/effective/app{query}"))
-            .header("accept", "text/x-dotenv")
+        let view = fixture.ada.get(&format!("/effective/app{query}"));
+        view.header("accept", "text/x-dotenv")
     };
     dotenv("").await.assert_problem(ProblemType::NotAcceptable);
     let partial = dotenv("?partial=true").await;
@@ -205,11 +188,8 @@ async fn unrenderable_key_warns_and_spares_other_keys() {
         .await;
     assert_eq!(docker.text, "UID=1\nlog_level=info\nshop=Corner Shop\n");
     dotenv("?dialect=fish").await.assert_field("dialect");
-    fixture
-        .ada
-        .get("/effective/app?dialect=node")
-        .await
-        .assert_field("dialect");
+    let as_json = fixture.ada.get("/effective/app?dialect=node").await;
+    as_json.assert_field("dialect");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -234,11 +214,8 @@ async fn deny_rejects_requests_dry_runs_rollbacks_and_approvals() {
     fixture.publish("/app", json!({"port": 80})).await;
     let earlier = fixture.submit("", "/app", json!({"app.json": "{"})).await.json();
     fixture.govern(json!({"warnings": "deny"})).await.assert_status(200);
-    let (one, other) = (json!({"a.b": 1}), json!({"a-b": 1}));
-    let (one, other) = (
-        fixture.submit("", "/app", one).await,
-        fixture.submit("", "/app", other).await,
-    );
+    let one = fixture.submit("", "/app", json!({"a.b": 1})).await;
+    let other = fixture.submit("", "/app", json!({"a-b": 1})).await;
     fixture.approve(&one.json()).await.assert_status(200);
     for (rejected, code) in [
         (fixture.approve(&earlier).await, "InvalidSyntax"),
@@ -287,10 +264,8 @@ async fn deny_rejects_direct_writes_including_concurrent_collisions() {
         assert_eq!(statuses, [200, 422, 422]);
     }
     dev.api.put("/config/app/port", 80).await.assert_status(200);
-    assert_single_warning(
-        &warnings(&dev.api.put("/config/app/port", "80").await),
-        &["TypeChanged"],
-    );
+    let retyped = dev.api.put("/config/app/port", "80").await;
+    assert_single_warning(&warnings(&retyped), &["TypeChanged"]);
     dev.api.delete("/config/app/port").await.assert_status(200);
     dev.api.put("/config/app/port", "80").await.assert_status(200);
 }

@@ -10,7 +10,7 @@ use confman_api::limits;
 use confman_api::watch::ChangeKind;
 use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use crate::catch_up::{cluster, try_write, write};
@@ -28,6 +28,11 @@ async fn redeclare(cluster: &Cluster, name: &str, path: &str, roles: &[(Role, &s
     declared.expect("root may declare it").position.index
 }
 
+fn key_and_version(item: &Value) -> (String, u64) {
+    let key = item["key"].as_str().expect("a key").to_owned();
+    (key, item["version"].as_u64().expect("a number"))
+}
+
 async fn take_events(stream: &mut EventStream, count: usize) -> Vec<Event> {
     let mut events = Vec::new();
     while events.len() < count {
@@ -42,10 +47,8 @@ async fn stream_delivers_requested_changes_in_log_order() {
     declare_apps(&cluster).await;
     let all = "/apps?types=values,workflow,governance&values=true";
     let (mut stream, ready) = WatchRequest::new(&cluster, all).open(&cluster).await;
-    assert_eq!(
-        (ready.name.as_str(), ready.data["index"].to_string()),
-        ("ready", ready.id().to_owned())
-    );
+    assert_eq!(ready.name.as_str(), "ready");
+    assert_eq!(ready.data["index"].to_string(), ready.id());
     let (mut values, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
     let (_, index) = publish(&cluster, &cluster.operator_client(0), "request-1", "colour", "\"blue\"").await;
 
@@ -70,36 +73,23 @@ async fn stream_delivers_requested_changes_in_log_order() {
         "the publication follows the approval in one log entry"
     );
     let published = &events[2].data;
-    assert_eq!(
-        (&published["namespace"], &published["key"]),
-        (&json!("/apps"), &json!("colour"))
-    );
-    assert_eq!(
-        (&published["version"], &published["value"]),
-        (&json!(1), &json!("blue"))
-    );
-    assert!(
-        published["digest"]
-            .as_str()
-            .is_some_and(|digest| digest.starts_with("sha256:"))
-    );
+    assert_eq!(published["namespace"], "/apps");
+    assert_eq!(published["key"], "colour");
+    assert_eq!(published["version"], 1);
+    assert_eq!(published["value"], "blue");
+    let digest = published["digest"].as_str().expect("a digest");
+    assert!(digest.starts_with("sha256:"), "{digest}");
 
     let only = values.next().await.expect("an event");
-    assert_eq!(only.id(), events[2].id(), "without types only values are told");
+    assert_eq!(only.id(), events[2].id(), "the default type is values");
     assert_eq!(only.data.get("value"), None, "and without the values themselves");
     // Governance events are delivered too, and descendants are included with `recursive=true`.
     let index = redeclare(&cluster, "web", "/apps/web", &[]).await;
-    let (mut below, _) = WatchRequest::new(
-        &cluster,
-        &format!("/apps?types=governance&recursive=true&from={}", index - 1),
-    )
-    .open(&cluster)
-    .await;
+    let path = format!("/apps?types=governance&recursive=true&from={}", index - 1);
+    let (mut below, _) = WatchRequest::new(&cluster, &path).open(&cluster).await;
     let created = below.next().await.expect("an event");
-    assert_eq!(
-        (created.name.as_str(), &created.data["namespace"]),
-        ("governance", &json!("/apps/web"))
-    );
+    assert_eq!(created.name.as_str(), "governance");
+    assert_eq!(created.data["namespace"], "/apps/web");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -108,22 +98,13 @@ async fn watch_from_listing_index_misses_no_change() {
     let writers = Writers::start(&cluster, [0; 4]);
     for _ in 0..5 {
         let listed = cluster.api(0).get("/config/apps?limit=1000").await;
-        let mut versions: BTreeMap<String, u64> = listed.json()["items"]
-            .as_array()
-            .expect("items")
-            .iter()
-            .map(|item| {
-                (
-                    item["key"].as_str().expect("a key").to_owned(),
-                    item["version"].as_u64().expect("a number"),
-                )
-            })
-            .collect();
+        let page = listed.json();
+        let items = page["items"].as_array().expect("items");
+        let mut versions: BTreeMap<_, _> = items.iter().map(key_and_version).collect();
         let path = format!("/apps?from={}", listed.header("confman-index"));
         let (mut stream, _) = WatchRequest::new(&cluster, &path).open(&cluster).await;
         for event in take_events(&mut stream, 40).await {
-            let key = event.data["key"].as_str().expect("a key").to_owned();
-            let version = event.data["version"].as_u64().expect("a number");
+            let (key, version) = key_and_version(&event.data);
             let known = versions.insert(key, version).unwrap_or(0);
             // The listing may be newer than its index, so a change may repeat, but none may be skipped.
             assert!(version <= known + 1, "version {version} follows {known}");
@@ -267,10 +248,8 @@ async fn unknown_position_resets_stream_and_continues() {
     for id in [(last + 1_000).to_string(), format!("{last}.7")] {
         request.last_id = Some(id);
         let (mut stream, reset) = request.open(&cluster).await;
-        assert_eq!(
-            (reset.name.as_str(), reset.data["index"].to_string()),
-            ("reset", reset.id().to_owned())
-        );
+        assert_eq!(reset.name.as_str(), "reset");
+        assert_eq!(reset.data["index"].to_string(), reset.id());
         reasons.push(reset.data["reason"].as_str().expect("a reason").to_owned());
         // A listing at the reset's index plus the following events gives the complete state.
         let index: u64 = reset.id().parse().expect("an index");
@@ -333,22 +312,14 @@ async fn slow_reader_misses_nothing_and_blocks_nobody() {
     // Write far more than the node buffers per watch scope, and more than the socket buffers hold.
     let value = "v".repeat(60_000);
     for number in 0..300 {
-        write(
-            &cluster,
-            0,
-            &format!("key-{}", number % 7),
-            &format!("{number}-{value}"),
-        )
-        .await;
+        let key = format!("key-{}", number % 7);
+        write(&cluster, 0, &key, &format!("{number}-{value}")).await;
     }
     let (mut quick, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
     let last = write(&cluster, 0, "last", "x").await;
     assert_eq!(quick.next().await.expect("an event").id(), format!("{last}.0"));
-    let received: Vec<_> = take_events(&mut slow, 301)
-        .await
-        .iter()
-        .map(|event| event.id().to_owned())
-        .collect();
+    let events = take_events(&mut slow, 301).await;
+    let received: Vec<_> = events.iter().map(|event| event.id().to_owned()).collect();
     assert_eq!(received, audited_event_ids(&cluster, start_index).await);
 }
 
@@ -362,33 +333,23 @@ async fn watches_are_limited_per_principal() {
     let clients: Vec<_> = (0..connections).map(|_| crate::http::http2_client()).collect();
     let mut open = Vec::new();
     for client in clients.iter().cycle().take(MAX_PER_PRINCIPAL) {
-        let response = client
-            .get(&url)
-            .header("x-api-key", &cluster.reader_key)
-            .send()
-            .await
-            .expect("an answer");
+        let request = client.get(&url).header("x-api-key", &cluster.reader_key);
+        let response = request.send().await.expect("an answer");
         assert_eq!(response.status().as_u16(), 200);
         open.push(response);
     }
     let rejected = cluster.api(0).get("/watch/apps").await;
     assert!(!rejected.header("retry-after").is_empty());
     let rejected = rejected.problem();
-    assert_eq!(
-        (rejected.status, rejected.limit),
-        (429, Some(format!("{MAX_PER_PRINCIPAL} watches")))
-    );
+    assert_eq!(rejected.status, 429);
+    assert_eq!(rejected.limit, Some(format!("{MAX_PER_PRINCIPAL} watches")));
     // Writes still succeed at the limit, and every open stream receives the change.
     let index = write(&cluster, 0, "colour", "blue").await;
     for stream in &mut open {
         let wanted = format!("id: {index}.0\n");
         let mut text = String::new();
         while !text.contains(&wanted) {
-            let bytes = stream
-                .chunk()
-                .await
-                .expect("the stream goes on")
-                .expect("the stream goes on");
+            let bytes = stream.chunk().await.expect("a read").expect("the stream goes on");
             text.push_str(&String::from_utf8_lossy(&bytes));
         }
     }

@@ -35,9 +35,8 @@ pub(crate) async fn publish(
     key: &str,
     json: &str,
 ) -> (PublishRequest, u64) {
-    let submitted = node_client
-        .submit(&cluster.stamper.submit(id, "ada", APPS, key, json))
-        .await;
+    let submission = cluster.stamper.submit(id, "ada", APPS, key, json);
+    let submitted = node_client.submit(&submission).await;
     let request = expect_request(submitted.expect("ada may submit").outcome);
     let review = cluster.stamper.review(&request, "bob", Decision::Approve);
     let approved = node_client.review(&review).await.expect("bob may approve");
@@ -104,30 +103,21 @@ async fn approved_request_is_readable_on_every_node() {
     assert_eq!(read_value(&cluster, leader, "rate-limit", "linearizable").await, None);
 
     let review = cluster.stamper.review(&request, "bob", Decision::Approve);
-    let approved = cluster
-        .operator_client(followers[1])
-        .review(&review)
-        .await
-        .expect("bob may approve");
+    let other_client = cluster.operator_client(followers[1]);
+    let approved = other_client.review(&review).await.expect("bob may approve");
     let published = expect_request(approved.outcome);
-    assert_eq!(
-        (published.state, published.published_version),
-        (RequestState::Published, Some(1))
-    );
+    assert_eq!(published.state, RequestState::Published);
+    assert_eq!(published.published_version, Some(1));
 
     for index in 0..3 {
         let value = read_value(&cluster, index, "rate-limit", "linearizable").await;
         assert_eq!(value.as_deref(), Some("1000"), "node {index}");
         let at_least = format!("index={}", approved.position.index);
-        assert_eq!(
-            read_value(&cluster, index, "rate-limit", &at_least).await.as_deref(),
-            Some("1000")
-        );
+        let value = read_value(&cluster, index, "rate-limit", &at_least).await;
+        assert_eq!(value.as_deref(), Some("1000"));
     }
-    let listed = node_client
-        .publish_requests(RequestState::Published)
-        .await
-        .expect("the list is served");
+    let listed = node_client.publish_requests(RequestState::Published).await;
+    let listed = listed.expect("the list is served");
     let object = published.object.as_ref().expect("it came from an object");
     assert_eq!(
         listed,
@@ -149,18 +139,14 @@ async fn list_of_large_requests_spans_several_pages() {
     let json = format!("\"{}\"", "v".repeat(128 << 10));
     let ids: Vec<_> = (0..40).map(|number| format!("request-{number:02}")).collect();
     for id in &ids {
-        let submitted = node_client
-            .submit(&cluster.stamper.submit(id, "ada", APPS, id, &json))
-            .await;
+        let submission = cluster.stamper.submit(id, "ada", APPS, id, &json);
+        let submitted = node_client.submit(&submission).await;
         submitted.expect("ada may submit");
     }
     let listed = node_client.publish_requests(RequestState::PendingReview).await;
-    let resolver: Vec<_> = listed
-        .expect("the list is served")
-        .into_iter()
-        .map(|request| request.name)
-        .collect();
-    assert_eq!(resolver, ids);
+    let listed = listed.expect("the list is served");
+    let names: Vec<_> = listed.into_iter().map(|request| request.name).collect();
+    assert_eq!(names, ids);
 }
 
 async fn assert_visible_to_readers(cluster: &Cluster, index: u8) {

@@ -6,6 +6,7 @@ use confman_node::node::Node;
 use confman_node::tasks::webhooks::Options;
 use serde_json::{Value, json};
 
+use crate::bodies::request_path;
 use crate::http::ApiClient;
 
 /// A single node in dev mode, with an API key that has every permission.
@@ -19,7 +20,7 @@ pub(crate) struct DevNode {
 impl DevNode {
     pub(crate) async fn start() -> Self {
         let dir = tempfile::tempdir().expect("a temporary folder");
-        let key = confman_node::auth::api_keys::generate("test").expect("randomness is there");
+        let key = confman_node::auth::api_keys::generate("test").expect("a random key");
         let started = confman_node::cli::dev::start(dir.path(), 0, &key, Options::default());
         let node = started.await.expect("it starts");
         let api = ApiClient::anonymous(node.addresses().http).with_key(&key);
@@ -52,20 +53,14 @@ async fn draft_supports_create_conditional_update_and_delete() {
     written.assert_status(200);
     let etag = written.header("etag").to_owned();
     let read = dev.api.get("/drafts/colour").await;
-    assert_eq!(
-        (read.json()["value"].as_str(), read.header("etag")),
-        (Some("blue"), etag.as_str())
-    );
+    assert_eq!(read.json()["value"].as_str(), Some("blue"));
+    assert_eq!(read.header("etag"), etag.as_str());
     assert_eq!(read.json()["contributors"], json!(["key:dev"]));
     let other = "\"sha256:0000000000000000000000000000000000000000000000000000000000000000\"";
-    let stale = dev
-        .api
-        .put_text("/drafts/colour", "red")
-        .header("if-match", other)
-        .await;
+    let update = dev.api.put_text("/drafts/colour", "red");
+    let stale = update.clone().header("if-match", other).await;
     stale.assert_problem(ProblemType::PreconditionFailed);
-    let fresh = dev.api.put_text("/drafts/colour", "red").header("if-match", etag);
-    assert_eq!(fresh.await.status, 200);
+    update.header("if-match", etag).await.assert_status(200);
     dev.api.delete("/drafts/colour").await.assert_status(204);
     dev.api.get("/drafts/colour").await.assert_status(404);
     assert_eq!(dev.api.get("/config/colour").await.status, 404, "a draft is not public");
@@ -84,39 +79,21 @@ async fn request_from_draft_rejects_machine_approval() {
     let request = opened.json();
     assert_eq!(request["state"], "PendingReview");
     assert_eq!(request["value"], 1000);
-    assert_eq!(
-        request["requiredApprovals"], 2,
-        "a machine asked, so one more person must agree"
-    );
-    let location = opened.header("location").to_owned();
-    assert_eq!(
-        location,
-        format!("/api/v1/publish-requests/{}", request["id"].as_str().expect("an id"))
-    );
-    let path = location.strip_prefix("/api/v1").expect("the prefix");
-    let approved = dev
-        .api
-        .post(&format!("{path}/approve"), json!({"digest": request["digest"]}))
-        .await;
-    approved.assert_status(403);
+    assert_eq!(request["requiredApprovals"], 2, "one more for an API key");
+    let path = request_path(&request);
+    assert_eq!(opened.header("location"), format!("/api/v1{path}"));
+    dev.api.decide(&request, "approve").await.assert_status(403);
     let without_digest = dev.api.post(&format!("{path}/approve"), json!({})).await;
     without_digest.assert_field("digest");
-    let withdrawn = dev
-        .api
-        .post(&format!("{path}/withdraw"), json!({"comment": "too early"}))
-        .await;
+    let comment = json!({"comment": "too early"});
+    let withdrawn = dev.api.post(&format!("{path}/withdraw"), comment).await;
     assert_eq!(withdrawn.json()["state"], "Withdrawn", "{}", withdrawn.text);
     let resubmitted = json!({"namespace": "/payments", "key": "rate", "resubmits": request["id"]});
     let resubmitted = dev.api.post("/publish-requests", resubmitted).await;
-    assert_eq!(
-        (resubmitted.status, &resubmitted.json()["resubmits"]),
-        (201, &request["id"])
-    );
-    assert_eq!(
-        dev.api.get("/config/payments/rate").await.status,
-        404,
-        "nothing was published"
-    );
+    assert_eq!(resubmitted.status, 201);
+    assert_eq!(resubmitted.json()["resubmits"], request["id"]);
+    let live = dev.api.get("/config/payments/rate").await;
+    assert_eq!(live.status, 404, "nothing was published");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -134,11 +111,9 @@ async fn repeated_idempotency_key_returns_first_result() {
     let second = submit("launch").await;
     assert_eq!(second.json()["id"], first.json()["id"], "no second request");
     submit("another reason").await.assert_status(409);
-    let bad = dev
-        .api
-        .put("/drafts/payments/rate", 1)
-        .header("idempotency-key", "k".repeat(200));
-    assert_eq!(bad.await.problem().field.as_deref(), Some("Idempotency-Key"));
+    let draft = dev.api.put("/drafts/payments/rate", 1);
+    let too_long = draft.header("idempotency-key", "k".repeat(200)).await;
+    too_long.assert_field("Idempotency-Key");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -166,22 +141,15 @@ async fn namespace_is_created_updated_and_deleted_when_empty() {
     assert_eq!(request.json()["operation"], "Govern", "{}", request.text);
     let unchanged = dev.api.get("/namespaces/teams:workflow").await;
     assert_eq!(unchanged.json()["workflow"]["minApprovers"], 2, "the old rules hold");
-    let not_empty = dev.api.delete("/namespaces/teams").await;
-    assert_eq!(
-        not_empty.problem().kind(),
-        Some(ProblemType::Conflict),
-        "a request is open"
-    );
+    let with_open_request = dev.api.delete("/namespaces/teams").await;
+    with_open_request.assert_problem(ProblemType::Conflict);
     let id = request.json()["id"].as_str().expect("an id").to_owned();
     dev.api
         .post(&format!("/publish-requests/{id}/withdraw"), json!({}))
         .await;
+    // Deleting the namespace would remove its stricter workflow.
     let strict = dev.api.delete("/namespaces/teams").await;
-    assert_eq!(
-        strict.problem().kind(),
-        Some(ProblemType::ApprovalRequired),
-        "what it asks for would be gone"
-    );
+    strict.assert_problem(ProblemType::ApprovalRequired);
     dev.create_namespace("/plain", json!({"inherit": true})).await;
     dev.api.delete("/namespaces/plain").await.assert_status(204);
     let listed = dev.api.get("/namespaces").await;
@@ -200,33 +168,23 @@ async fn schema_rejects_invalid_value_and_lists_violations() {
         },
     });
     let stored = dev.api.put("/schemas/shop", schema).await;
-    assert_eq!(
-        (stored.status, &stored.json()["revision"]),
-        (200, &json!(1)),
-        "{}",
-        stored.text
-    );
+    assert_eq!(stored.status, 200, "{}", stored.text);
+    assert_eq!(stored.json()["revision"], 1, "{}", stored.text);
     dev.api.put("/config/shop/retries", -3).await.assert_status(200);
     let binding = json!({"schema": {"stored": {"path": "/shop", "revision": 1}}});
     let report = dev
         .api
-        .put("/namespaces/shop:schema?dryRun=true", binding.clone())
-        .await;
-    assert_eq!(
-        report.json()["live"].as_array().map(Vec::len),
-        Some(2),
-        "{}",
-        report.text
-    );
+        .put("/namespaces/shop:schema?dryRun=true", &binding)
+        .await
+        .json();
+    assert_eq!(report["live"].as_array().map(Vec::len), Some(2), "{report}");
     let bound = dev.api.put("/namespaces/shop:schema", binding).await;
     bound.assert_status(200);
     let rejected = dev.api.put("/config/shop/colour", "green").await;
     rejected.assert_problem(ProblemType::ValidationFailed);
     let violation = &rejected.json()["violations"][0];
-    assert_eq!(
-        (&violation["pointer"], &violation["choices"]["red"]),
-        (&json!("/colour"), &json!("warm"))
-    );
+    assert_eq!(violation["pointer"], "/colour");
+    assert_eq!(violation["choices"]["red"], "warm");
     dev.api.put("/config/shop/colour", "blue").await.assert_status(200);
     let misspelt = json!({"properties": {"a": {"x-confman-imutable": true}}});
     dev.api.put("/schemas/shop", misspelt).await.assert_status(400);
@@ -241,22 +199,16 @@ async fn rollback_creates_new_version_with_old_value() {
         dev.api.put("/config/word", value).await.assert_status(200);
     }
     let deleted = dev.api.delete("/config/word").await;
-    assert_eq!(
-        (deleted.status, &deleted.json()["version"]),
-        (200, &json!(3)),
-        "{}",
-        deleted.text
-    );
-    assert_eq!(deleted.json().get("digest"), None, "nothing is there to be named");
+    assert_eq!(deleted.status, 200, "{}", deleted.text);
+    assert_eq!(deleted.json()["version"], 3, "{}", deleted.text);
+    assert_eq!(deleted.json().get("digest"), None, "a deletion has no digest");
     dev.api.get("/config/word").await.assert_status(404);
     // A rollback is reviewed unless the workflow makes it instant, even where direct writes are allowed.
     let body = json!({"toVersion": 1, "comment": "oops"});
     let rollback = dev.user("ada").post("/rollback/word", body).await;
     rollback.assert_status(202);
     dev.api.get("/config/word").await.assert_status(404);
-    let request = rollback.json();
-    let path = format!("/publish-requests/{}/approve", request["id"].as_str().expect("an id"));
-    let approved = dev.user("bob").post(&path, json!({"digest": request["digest"]})).await;
+    let approved = dev.user("bob").decide(&rollback.json(), "approve").await;
     assert_eq!(approved.json()["state"], "Published", "{}", approved.text);
     let read = dev.api.get("/config/word").await.json();
     assert_eq!((&read["value"], &read["version"]), (&json!("one"), &json!(4)));
@@ -294,10 +246,8 @@ async fn concurrent_metadata_patches_are_all_applied() {
         );
         assert_eq!((described.status, tagged.status), (200, 200), "{}", described.text);
         let meta = dev.api.get("/config/word:meta").await.json();
-        assert_eq!(
-            (&meta["description"], &meta["tags"]),
-            (&json!(description), &json!([tag]))
-        );
+        assert_eq!(meta["description"], json!(description));
+        assert_eq!(meta["tags"], json!([tag]));
     }
 }
 
@@ -320,14 +270,10 @@ async fn secret_key_accepts_plaintext_or_reference() {
     let plain = dev.api.put("/config/vaulted/token", "hunter2").await;
     plain.assert_status(200);
     assert_eq!(dev.api.get("/config/vaulted/token").await.json()["value"], "hunter2");
-    let reference = dev
-        .api
-        .put_text("/config/vaulted/token?type=secret-ref", "vault://payments/stripe#key")
-        .await;
+    let path = "/config/vaulted/token?type=secret-ref";
+    let reference = dev.api.put_text(path, "vault://payments/stripe#key").await;
     reference.assert_status(200);
     let read = dev.api.get("/config/vaulted/token").await;
-    assert_eq!(
-        (&read.json()["value"], &read.json()["type"]),
-        (&json!("vault://payments/stripe#key"), &json!("secret-ref"))
-    );
+    assert_eq!(read.json()["value"], "vault://payments/stripe#key");
+    assert_eq!(read.json()["type"], "secret-ref");
 }

@@ -173,15 +173,11 @@ impl Destination {
                 let to = Self::object_path(prefix, location);
                 let first = hasher.read_chunk(&mut source, from).await?.unwrap_or_default();
                 if first.len() < CHUNK_BYTES {
-                    store
-                        .put(&to, first.into())
-                        .await
-                        .map_err(bucket_error("write", location))?;
+                    let written = store.put(&to, first.into()).await;
+                    written.map_err(bucket_error("write", location))?;
                 } else {
-                    let upload = store
-                        .put_multipart(&to)
-                        .await
-                        .map_err(bucket_error("write", location))?;
+                    let upload = store.put_multipart(&to).await;
+                    let upload = upload.map_err(bucket_error("write", location))?;
                     let mut upload = WriteMultipart::new_with_chunk_size(upload, CHUNK_BYTES);
                     upload.write(&first);
                     let sent = upload_remaining_parts(&mut upload, &mut hasher, &mut source, from, location).await;
@@ -310,10 +306,8 @@ impl Destination {
                 let dir = Self::object_path(prefix, location);
                 let mut objects = store.list(Some(&dir));
                 while let Some(found) = objects.try_next().await.map_err(bucket_error("list", location))? {
-                    store
-                        .delete(&found.location)
-                        .await
-                        .map_err(bucket_error("remove", location))?;
+                    let deleted = store.delete(&found.location).await;
+                    deleted.map_err(bucket_error("remove", location))?;
                 }
                 Ok(())
             }

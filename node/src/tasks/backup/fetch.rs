@@ -102,13 +102,8 @@ pub async fn find(source: &Destination, selector: &BackupSelector) -> Result<Bac
     }
     let Some(backup) = backups.iter().rev().find(|backup| selector.matches(backup)) else {
         let describe = |backup: &BackupManifest| {
-            let BackupManifest {
-                name,
-                snapshot_index,
-                last_index,
-                ..
-            } = backup;
-            format!("{name} (log index {snapshot_index} to {last_index})")
+            let (first, last) = (backup.snapshot_index, backup.last_index);
+            format!("{} (log index {first} to {last})", backup.name)
         };
         let available: Vec<_> = backups.iter().map(describe).collect();
         let available = if available.is_empty() {

@@ -103,17 +103,8 @@ impl Change {
         let head = self.frame.strip_suffix(FRAME_END)?;
         let value_type = serde_json::to_string(&value.value_type()).ok()?;
         let text = value.to_json_text();
-        Some(
-            [
-                head,
-                b",\"type\":",
-                value_type.as_bytes(),
-                b",\"value\":",
-                text.as_bytes(),
-                FRAME_END,
-            ]
-            .concat(),
-        )
+        let fields = format!(",\"type\":{value_type},\"value\":{text}");
+        Some([head, fields.as_bytes(), FRAME_END].concat())
     }
 }
 

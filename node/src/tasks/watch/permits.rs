@@ -107,10 +107,10 @@ mod tests {
         let take =
             |number: usize| permits.try_acquire(&Principal::api_key(&format!("key-{number}")), WatchLimits::default());
         let mut held: Vec<_> = (0..limits::WATCHES_PER_PRINCIPAL.value)
-            .map(|_| take(0).expect("a place is free"))
+            .map(|_| take(0).expect("a permit"))
             .collect();
         assert_eq!(take(0).err(), Some(WatchLimitExceeded::Principal));
-        held.push(take(1).expect("others are not in the way"));
+        held.push(take(1).expect("another principal gets a permit"));
         let mut number = 2;
         while let Ok(permit) = take(number) {
             held.push(permit);
@@ -120,6 +120,6 @@ mod tests {
         assert_eq!(take(number).err(), Some(WatchLimitExceeded::Node));
         held.clear();
         assert_eq!(permits.in_use(), 0);
-        assert!(take(0).is_ok(), "places that were left are free");
+        assert!(take(0).is_ok(), "dropped permits are released");
     }
 }

@@ -159,11 +159,8 @@ mod tests {
             (at(5, u32::MAX), pruned, WatchStart::After(at(5, u32::MAX))),
         ];
         for (requested, known, expected) in cases {
-            assert_eq!(
-                WatchStart::decide(requested, known),
-                expected,
-                "{requested:?} {known:?}"
-            );
+            let start = WatchStart::decide(requested, known);
+            assert_eq!(start, expected, "{requested:?} {known:?}");
         }
     }
 }

@@ -263,12 +263,13 @@ pub(super) mod tests {
         AuditPosition { index, seq }
     }
 
+    const SIZES: BufferSizes = BufferSizes {
+        recent: 4,
+        per_scope: 2,
+    };
+
     fn table() -> SubscriptionTable {
-        let sizes = BufferSizes {
-            recent: 4,
-            per_scope: 2,
-        };
-        SubscriptionTable::new(sizes, at(10, u32::MAX))
+        SubscriptionTable::new(SIZES, at(10, u32::MAX))
     }
 
     fn publish(table: &mut SubscriptionTable, event: AuditEvent) {
@@ -329,18 +330,9 @@ pub(super) mod tests {
         publish(&mut table, event(11, 0, "/a", None));
         let woken = woken.iter().map(|wake| wake.has_changed().expect("the table lives"));
         assert_eq!(woken.collect::<Vec<_>>(), [true, true, true, false]);
-        assert_eq!(
-            next_at(&table, &scopes[1], at(10, u32::MAX)),
-            None,
-            "it is no change of theirs"
-        );
-        let mut of_root = super::SubscriptionTable::new(
-            BufferSizes {
-                recent: 4,
-                per_scope: 2,
-            },
-            at(10, 0),
-        );
+        let next = next_at(&table, &scopes[1], at(10, u32::MAX));
+        assert_eq!(next, None, "descendants are woken but get no change");
+        let mut of_root = SubscriptionTable::new(SIZES, at(10, 0));
         let wake = of_root.subscribe(&watch_scope("/z", true));
         publish(&mut of_root, event(11, 0, "/", None));
         assert!(
@@ -368,7 +360,7 @@ pub(super) mod tests {
             publish(&mut table, event(index, 0, "/b", Some("key")));
         }
         assert!(matches!(table.next(&own, at(11, 0)), NextChange::Lagged));
-        assert_eq!(next_at(&table, &own, at(13, 0)), None, "but nothing new is nothing new");
+        assert_eq!(next_at(&table, &own, at(13, 0)), None, "the end never lags");
     }
 
     #[test]

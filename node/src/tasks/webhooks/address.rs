@@ -18,9 +18,9 @@ pub struct AddressRules {
 
 impl AddressRules {
     pub fn permit(&self, address: IpAddr) -> bool {
-        let (address, reach) = classify(address);
+        let (address, class) = classify(address);
         let is_in = |networks: &[Network]| networks.iter().any(|network| network.contains(address));
-        match reach {
+        match class {
             AddressClass::Public => !is_in(&self.own) || is_in(&self.allowed),
             AddressClass::Internal => is_in(&self.allowed),
             AddressClass::Loopback => self.allow_loopback,
@@ -30,8 +30,8 @@ impl AddressRules {
 
     /// Whether `address` is on the Internet. Only such addresses mean the same host to a proxy in another network.
     pub fn is_external(&self, address: IpAddr) -> bool {
-        let (address, reach) = classify(address);
-        reach == AddressClass::Public && !self.own.iter().any(|network| network.contains(address))
+        let (address, class) = classify(address);
+        class == AddressClass::Public && !self.own.iter().any(|network| network.contains(address))
     }
 }
 

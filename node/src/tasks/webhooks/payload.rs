@@ -47,7 +47,9 @@ impl EventFacts {
         let workflow = audit_event.workflow.as_ref();
         let keys = workflow.and_then(|workflow| workflow.set_size);
         let change = audit_event.change.as_ref().filter(|_| keys.is_none());
+        let key = audit_event.resource.key.as_ref().filter(|_| keys.is_none());
         let value_digest = change.and_then(|change| change.new_digest);
+        let digest = workflow.map(|workflow| workflow.digest).or(value_digest);
         let is_automatic = workflow.is_some() && audit_event.actor.principal == Principal::operator();
         Self {
             event,
@@ -55,21 +57,13 @@ impl EventFacts {
             time: audit_event.time.to_string(),
             cluster_id: cluster_id.to_string(),
             namespace: audit_event.resource.namespace.to_string(),
-            key: audit_event
-                .resource
-                .key
-                .as_ref()
-                .filter(|_| keys.is_none())
-                .map(ToString::to_string),
+            key: key.map(ToString::to_string),
             keys,
             version: change.and_then(|change| change.new_version),
             request_id: workflow.map(|workflow| workflow.request_id.to_string()),
             state: workflow.map(|workflow| workflow.state.to_string()),
             actor: audit_event.actor.principal.to_string(),
-            digest: workflow
-                .map(|workflow| workflow.digest)
-                .or(value_digest)
-                .map(|digest| digest.to_string()),
+            digest: digest.map(|digest| digest.to_string()),
             cause: audit_event.comment.clone().filter(|_| is_automatic),
             changes: Vec::new(),
         }

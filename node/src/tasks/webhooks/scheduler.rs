@@ -80,14 +80,11 @@ impl DeliveryScheduler {
             (previous_failures + 1, delay)
         };
         if delay >= INITIAL_BACKOFF {
-            let until = now + delay;
-            self.backoffs.insert(
-                target.clone(),
-                Backoff {
-                    consecutive_failures,
-                    until,
-                },
-            );
+            let backoff = Backoff {
+                consecutive_failures,
+                until: now + delay,
+            };
+            self.backoffs.insert(target.clone(), backoff);
         }
     }
 
@@ -164,7 +161,7 @@ mod tests {
         assert_eq!(delays, [1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300]);
         let started = scheduler.start(due(), now);
         scheduler.ended(&target_of(&started[0]), true, now);
-        assert_eq!(scheduler.start(due(), now).len(), 1, "one success ends the rest");
+        assert_eq!(scheduler.start(due(), now).len(), 1, "one success ends the backoff");
     }
 
     #[test]

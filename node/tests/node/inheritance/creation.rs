@@ -50,9 +50,8 @@ async fn nested_namespace_below_secret_needs_second_admin() {
 async fn secret_declared_by_sibling_needs_second_admin() {
     let tree = Tree::new(json!({}), encrypted("pw")).await;
     tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
-    let created = tree
-        .create(&format!("{}/sandbox", tree.parent), role("viewer", "kim"))
-        .await;
+    let sandbox = format!("{}/sandbox", tree.parent);
+    let created = tree.create(&sandbox, role("viewer", "kim")).await;
     created.assert_status(202);
 }
 
@@ -71,23 +70,20 @@ async fn namespace_exposing_no_secret_is_created_immediately() {
     }
     let plain = Tree::parent(json!({})).await;
     plain.publish(&plain.parent, json!({"port": 80})).await;
-    plain
-        .create(&plain.child, role("admin", "kim"))
-        .await
-        .assert_status(200);
+    let created = plain.create(&plain.child, role("admin", "kim")).await;
+    created.assert_status(200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn spring_profile_with_new_publisher_needs_second_admin() {
     let tree = application().await;
     let created = tree.create(&tree.child, role("publisher", "kim")).await;
-    let request = tree
-        .open(&tree.child, json!({"key": "db.url", "value": "unreviewed"}))
-        .await;
+    let body = json!({"key": "db.url", "value": "unreviewed"});
+    let request = tree.open(&tree.child, body).await;
     tree.decide("kim", &request, "approve").await;
     let effective = tree.spring("app").await;
     effective.assert_status(200);
-    assert!(!effective.text.contains("unreviewed"), "{}", effective.text);
+    effective.assert_omits("unreviewed");
     created.assert_status(202);
 }
 

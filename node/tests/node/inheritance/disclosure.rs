@@ -13,12 +13,8 @@ async fn recreated_namespace_hides_previously_inherited_events() {
     let isolated = json!({"inherit": false, "roles": {"viewer": users(&["kim"])}});
     tree.create(&tree.child, isolated).await.assert_status(200);
     let audit = tree.user("kim").get(&format!("/audit{}?values=true", tree.child)).await;
-    assert!(
-        audit
-            .item_fields("resource")
-            .iter()
-            .all(|it| it["namespace"] == tree.child)
-    );
+    let resources = audit.item_fields("resource");
+    assert!(resources.iter().all(|it| it["namespace"] == tree.child));
     assert!(audit.text.contains("namespace.created") && !audit.text.contains("canary"));
 }
 
@@ -27,9 +23,8 @@ async fn exposing_secret_stored_before_schema_needs_approval() {
     let tree = Tree::parent(json!({})).await;
     tree.write(&tree.parent, "pw", json!("plain")).await.assert_status(200);
     tree.govern(&tree.parent, encrypted("pw")).await;
-    let created = tree
-        .create(&tree.child, json!({"roles": {"viewer": users(&["kim"])}}))
-        .await;
+    let viewer = json!({"roles": {"viewer": users(&["kim"])}});
+    let created = tree.create(&tree.child, viewer).await;
     assert_rejected(&created, "looseningNeedsApproval");
     tree.create(&tree.child, json!({})).await.assert_status(200);
 }
@@ -40,11 +35,9 @@ async fn inherit_request_does_not_reveal_parent_keys() {
     let tree = Tree::unprotected(merged(reviewed(3), isolated)).await;
     let written = tree.write(&tree.parent, "canary-key", json!("canary-value")).await;
     written.assert_status(200);
-    let request = tree
-        .pending_request(&tree.update(&tree.child, json!({"inherit": true})).await)
-        .await;
+    let request = tree.request_inherit(true).await;
     assert_eq!(warnings(&request), ["UnprotectedDescendant"]);
     let seen = tree.user("kim").get(&super::tree::request_path(&request)).await;
     seen.assert_status(200);
-    assert!(!seen.text.contains("canary"), "{}", seen.text);
+    seen.assert_omits("canary");
 }

@@ -75,9 +75,8 @@ async fn held_request_cannot_revive_final_over_later_override() {
     publish(&tree.parent, json!({"db": "first"})).await;
     tree.set_final("db", true).await.assert_status(200);
     publish(&tree.parent, json!({"db": null})).await;
-    let request = tree
-        .submit_and_approve(&tree.parent, changes(json!({"db": "new"})))
-        .await;
+    let body = changes(json!({"db": "new"}));
+    let request = tree.submit_and_approve(&tree.parent, body).await;
     publish(&tree.child, json!({"db": "reviewed"})).await;
     tree.decide("pat", &request, "publish").await.assert_status(409);
     assert_eq!(tree.effective(&tree.child, "db").await, "reviewed");
@@ -97,8 +96,7 @@ async fn undoing_final_key_deletion_cannot_override_child() {
 #[tokio::test(flavor = "multi_thread")]
 async fn instant_rollback_reviving_final_becomes_request() {
     let tree = with_dormant_final(Tree::new(json!({}), json!({})).await).await;
-    let workflow = json!({"requireApproval": false, "rollback": "instant"});
-    tree.govern(&tree.parent, json!({"workflow": workflow})).await;
+    tree.enable_instant_rollback().await;
     let request = tree.pending_request(&tree.roll_back(&tree.parent, "db", 1).await).await;
     assert_eq!(request["review"]["needsAdmin"], true);
     assert_eq!(request["operation"], "Rollback");
@@ -232,8 +230,7 @@ async fn final_request_is_superseded_when_value_changes() {
     tree.publish(&tree.parent, json!({"port": 80})).await;
     let request = tree.pending_request(&tree.set_final("port", true).await).await;
     tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
-    let approved = tree.decide("bob", &request, "approve").await;
-    approved.assert_problem(ProblemType::Superseded);
+    tree.assert_superseded("bob", &request).await;
     let effective = &request["review"]["effective"];
     assert_eq!(field_values(effective, "namespace"), [&tree.child]);
     assert_eq!(
@@ -254,8 +251,7 @@ async fn review_shows_descendant_values_replaced_or_revealed() {
     assert_eq!(summaries(&deletion), [format!("{inherited} → \"reviewed\"")]);
     tree.delete(&tree.child, "db").await.assert_status(200);
     assert_eq!(tree.read(&deletion).await["review"]["outdatedKeys"], json!(["db"]));
-    let approved = tree.decide("pat", &deletion, "approve").await;
-    approved.assert_problem(ProblemType::Superseded);
+    tree.assert_superseded("pat", &deletion).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

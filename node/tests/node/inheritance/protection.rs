@@ -92,9 +92,8 @@ async fn child_created_during_review_raises_required_approvals() {
 #[tokio::test(flavor = "multi_thread")]
 async fn held_request_is_superseded_when_child_raises_approvals() {
     let tree = Tree::new(frozen(), json!({})).await;
-    let request = tree
-        .submit_and_approve(&tree.parent, changes(json!({"port": 80})))
-        .await;
+    let body = changes(json!({"port": 80}));
+    let request = tree.submit_and_approve(&tree.parent, body).await;
     tree.govern(&tree.child, reviewed(2)).await;
     tree.govern(&tree.parent, unfrozen()).await;
     assert_eq!(tree.wait_finished(&request).await["state"], "Superseded");
@@ -109,9 +108,8 @@ async fn approved_and_scheduled_requests_wait_for_child_freeze() {
     assert_eq!(at_once["state"], "Approved");
     let later = tree.submit_and_approve(&tree.parent, scheduled(json!({"b": 1}))).await;
     // This request is due after the previous one and does not affect the child.
-    let control = tree
-        .submit_and_approve(&tree.parent, scheduled(json!({"overridden": 1})))
-        .await;
+    let body = scheduled(json!({"overridden": 1}));
+    let control = tree.submit_and_approve(&tree.parent, body).await;
     assert_eq!(tree.wait_finished(&control).await["state"], "Published");
     for request in [&at_once, &later] {
         let held = tree.read(request).await;
@@ -127,9 +125,8 @@ async fn approved_and_scheduled_requests_wait_for_child_freeze() {
 #[tokio::test(flavor = "multi_thread")]
 async fn manual_publish_is_rejected_during_child_freeze() {
     let tree = Tree::new(json!({"workflow": {"publish": "manual"}}), frozen()).await;
-    let request = tree
-        .submit_and_approve(&tree.parent, changes(json!({"port": 80})))
-        .await;
+    let body = changes(json!({"port": 80}));
+    let request = tree.submit_and_approve(&tree.parent, body).await;
     assert_rejected(&tree.decide("pat", &request, "publish").await, "frozen");
 }
 
@@ -147,15 +144,13 @@ async fn instant_rollback_becomes_request_unless_child_allows_it() {
     for port in [80, 81] {
         tree.publish(&tree.parent, json!({"port": port})).await;
     }
-    let workflow = json!({"requireApproval": false, "rollback": "instant"});
-    tree.govern(&tree.parent, json!({"workflow": workflow})).await;
+    tree.enable_instant_rollback().await;
     tree.roll_back(&tree.parent, "port", 1).await.assert_status(200);
 
     let workflow = json!({"minApprovers": 2, "rollback": "reviewed"});
     tree.govern(&tree.child, json!({"workflow": workflow})).await;
-    let request = tree
-        .pending_request(&tree.roll_back(&tree.parent, "port", 2).await)
-        .await;
+    let rollback = tree.roll_back(&tree.parent, "port", 2).await;
+    let request = tree.pending_request(&rollback).await;
     assert_eq!(request["review"]["approvalsNeeded"], 2);
     assert_eq!(tree.effective(&tree.child, "port").await, 80);
 }
@@ -166,8 +161,7 @@ async fn instant_rollback_is_rejected_during_child_freeze() {
     for port in [80, 81] {
         tree.publish(&tree.parent, json!({"port": port})).await;
     }
-    let workflow = json!({"requireApproval": false, "rollback": "instant"});
-    tree.govern(&tree.parent, json!({"workflow": workflow})).await;
+    tree.enable_instant_rollback().await;
     tree.govern(&tree.child, frozen()).await;
     assert_rejected(&tree.roll_back(&tree.parent, "port", 1).await, "frozen");
 }
@@ -178,9 +172,7 @@ async fn changing_inherit_respects_approvals_and_descendant_freeze() {
     tree.publish(&tree.parent, json!({"port": 80})).await;
     let leaf = format!("{}/leaf", tree.child);
     tree.create(&leaf, frozen()).await.assert_status(200);
-    let request = tree
-        .pending_request(&tree.update(&tree.child, json!({"inherit": false})).await)
-        .await;
+    let request = tree.request_inherit(false).await;
     assert_eq!(tree.approve_by(&request, &["bob"]).await["state"], "PendingReview");
     let held = tree.approve_by(&request, &["amy"]).await;
     assert_eq!(held["review"]["waiting"]["reason"], "Frozen", "{held}");

@@ -1,6 +1,5 @@
 //! Tests that a revert or restore is never published over changes made after it was computed.
 
-use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
 use super::tree::{Tree, assert_violates, changes, frozen, merged, schema, unfrozen};
@@ -19,8 +18,7 @@ async fn restore_is_superseded_when_other_keys_change() {
     let restore = open_restore(&tree).await;
     tree.publish(&tree.parent, json!({"b": 2, "c": 3})).await;
     assert_eq!(tree.read(&restore).await["review"]["outdatedKeys"], json!(["c", "b"]));
-    let approved = tree.decide("pat", &restore, "approve").await;
-    approved.assert_problem(ProblemType::Superseded);
+    tree.assert_superseded("pat", &restore).await;
     assert_eq!(tree.effective(&tree.parent, "a").await, 2);
 }
 
@@ -44,8 +42,7 @@ async fn change_set_with_outdated_revision_is_rejected() {
     let request = tree.open(&tree.parent, body.clone()).await;
     tree.publish(&tree.parent, json!({"d": 4})).await;
     tree.submit(&tree.parent, body).await.assert_status(412);
-    let approved = tree.decide("pat", &request, "approve").await;
-    approved.assert_problem(ProblemType::Superseded);
+    tree.assert_superseded("pat", &request).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

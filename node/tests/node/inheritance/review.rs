@@ -1,6 +1,5 @@
 //! Tests that reviewers see and approve the effective value that a request will produce.
 
-use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
 use super::tree::{
@@ -61,10 +60,8 @@ async fn change_set_review_lists_only_keys_involving_inheritance() {
     assert_eq!(field_values(effective, "key"), ["motd", "port"]);
     assert_eq!(effective[0]["before"].get("value"), None, "it is over 1 KiB");
     assert!(summaries(&request)[0].len() < 120, "{effective}");
-    assert_eq!(
-        field_values(&request["review"]["diff"]["entries"], "op"),
-        ["replace", "add", "replace"]
-    );
+    let operations = field_values(&request["review"]["diff"]["entries"], "op");
+    assert_eq!(operations, ["replace", "add", "replace"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -76,8 +73,7 @@ async fn deletion_is_superseded_when_revealed_value_changes() {
         .await
         .assert_status(200);
     let outdated = tree.read(&request).await;
-    let approved = tree.decide("pam", &request, "approve").await;
-    approved.assert_problem(ProblemType::Superseded);
+    tree.assert_superseded("pam", &request).await;
     assert_eq!(outdated["review"]["outdatedKeys"], json!(["port"]));
     assert_eq!(tree.effective(&tree.child, "port").await, 443);
 }
@@ -91,8 +87,7 @@ async fn deletion_is_superseded_when_parent_key_appears_or_disappears() {
     tree.publish(&tree.parent, json!({"host": "unseen", "port": null}))
         .await;
     for request in [appears, disappears] {
-        let approved = tree.decide("pat", &request, "approve").await;
-        approved.assert_problem(ProblemType::Superseded);
+        tree.assert_superseded("pat", &request).await;
     }
 }
 
@@ -101,12 +96,10 @@ async fn rollback_to_deletion_is_superseded_when_revealed_value_changes() {
     let tree = with_override(reviewed(1)).await;
     tree.publish(&tree.child, json!({"port": null})).await;
     tree.publish(&tree.child, json!({"port": 444})).await;
-    let request = tree
-        .pending_request(&tree.roll_back(&tree.child, "port", 2).await)
-        .await;
+    let rollback = tree.roll_back(&tree.child, "port", 2).await;
+    let request = tree.pending_request(&rollback).await;
     tree.publish(&tree.parent, json!({"port": 81})).await;
-    let approved = tree.decide("pam", &request, "approve").await;
-    approved.assert_problem(ProblemType::Superseded);
+    tree.assert_superseded("pam", &request).await;
     assert_eq!(summaries(&request), [format!("444 → 80 (from {})", tree.parent)]);
 }
 
@@ -114,9 +107,8 @@ async fn rollback_to_deletion_is_superseded_when_revealed_value_changes() {
 async fn held_deletion_is_superseded_when_revealed_value_changes() {
     let tree = with_override(reviewed(1)).await;
     tree.govern(&tree.child, frozen()).await;
-    let request = tree
-        .submit_and_approve(&tree.child, changes(json!({"port": null})))
-        .await;
+    let body = changes(json!({"port": null}));
+    let request = tree.submit_and_approve(&tree.child, body).await;
     tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
     tree.govern(&tree.child, unfrozen()).await;
     assert_eq!(tree.wait_finished(&request).await["state"], "Superseded");
@@ -126,9 +118,8 @@ async fn held_deletion_is_superseded_when_revealed_value_changes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn unrelated_parent_change_does_not_supersede_request() {
     let tree = with_override(json!({})).await;
-    let request = tree
-        .open(&tree.child, changes(json!({"port": null, "host": "own"})))
-        .await;
+    let body = changes(json!({"port": null, "host": "own"}));
+    let request = tree.open(&tree.child, body).await;
     tree.publish(&tree.parent, json!({"host": "above", "other": 1})).await;
     assert_eq!(tree.approve_by(&request, &["pat"]).await["state"], "Published");
 }
@@ -151,16 +142,11 @@ async fn enabling_inherit_is_superseded_when_effect_changes() {
     let leaf = format!("{}/leaf", tree.child);
     tree.create(&leaf, json!({})).await.assert_status(200);
     tree.publish(&tree.parent, json!({"port": 80})).await;
-    let request = tree
-        .pending_request(&tree.update(&tree.child, json!({"inherit": true})).await)
-        .await;
+    let request = tree.request_inherit(true).await;
     tree.write(&tree.parent, "port", json!(81)).await.assert_status(200);
-    let approved = tree.decide("bob", &request, "approve").await;
-    approved.assert_problem(ProblemType::Superseded);
-    assert_eq!(
-        field_values(&request["review"]["effective"], "namespace"),
-        [&tree.child]
-    );
+    tree.assert_superseded("bob", &request).await;
+    let namespaces = field_values(&request["review"]["effective"], "namespace");
+    assert_eq!(namespaces, [&tree.child]);
     let impact = request["review"]["impact"]["namespaces"].as_array();
     assert!(impact.is_some_and(|all| all.contains(&json!(leaf))), "{request}");
     assert_eq!(summaries(&request)[0], format!("(none) → 80 (from {})", tree.parent));
@@ -168,17 +154,12 @@ async fn enabling_inherit_is_superseded_when_effect_changes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn inherit_request_hides_values_of_unreadable_parent() {
-    let tree = Tree::new(
-        json!({}),
-        json!({"inherit": false, "roles": {"admin": users(&["kim"])}}),
-    )
-    .await;
+    let isolated = json!({"inherit": false, "roles": {"admin": users(&["kim"])}});
+    let tree = Tree::new(json!({}), isolated).await;
     tree.publish(&tree.parent, json!({"plan": "confidential"})).await;
-    let request = tree
-        .pending_request(&tree.update(&tree.child, json!({"inherit": true})).await)
-        .await;
+    let request = tree.request_inherit(true).await;
     assert!(request.to_string().contains("confidential"), "{request}");
     let read = tree.user("kim").get(&request_path(&request)).await;
     read.assert_status(200);
-    assert!(!read.text.contains("confidential"), "{}", read.text);
+    read.assert_omits("confidential");
 }

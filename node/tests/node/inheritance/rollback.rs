@@ -7,8 +7,7 @@ use super::tree::{Tree, reviewed};
 /// An unreviewed parent with instant rollback, which its reviewed child inherits.
 async fn with_instant_rollback() -> Tree {
     let tree = Tree::parent(json!({})).await;
-    let workflow = json!({"requireApproval": false, "rollback": "instant"});
-    tree.govern(&tree.parent, json!({"workflow": workflow})).await;
+    tree.enable_instant_rollback().await;
     tree.create(&tree.child, reviewed(1)).await.assert_status(200);
     tree
 }

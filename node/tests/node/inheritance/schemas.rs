@@ -52,8 +52,7 @@ async fn direct_writes_and_rollbacks_respect_grandchild_schema() {
     tree.create(&grandchild, small_pool()).await.assert_status(200);
     assert_violates(&tree.write(&tree.parent, "pool", json!(11)).await, "maximum");
     assert_violates(&tree.roll_back(&tree.parent, "pool", 1).await, "maximum");
-    let workflow = json!({"requireApproval": false, "rollback": "instant"});
-    tree.govern(&tree.parent, json!({"workflow": workflow})).await;
+    tree.enable_instant_rollback().await;
     assert_violates(&tree.roll_back(&tree.parent, "pool", 1).await, "maximum");
     assert_eq!(tree.effective(&grandchild, "pool").await, 5);
 }
@@ -89,10 +88,8 @@ async fn deleting_override_cannot_reveal_invalid_value() {
     tree.publish(&tree.child, json!({"pool": 5})).await;
     tree.publish(&tree.parent, json!({"pool": 999})).await;
     assert_violates(&tree.delete(&tree.child, "pool").await, "maximum");
-    assert_violates(
-        &tree.submit(&tree.child, changes(json!({"pool": null}))).await,
-        "maximum",
-    );
+    let rejected = tree.submit(&tree.child, changes(json!({"pool": null}))).await;
+    assert_violates(&rejected, "maximum");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -100,20 +97,16 @@ async fn parent_cannot_delete_key_required_by_child() {
     let tree = Tree::new(json!({}), required_pool()).await;
     tree.publish(&tree.parent, json!({"pool": 5})).await;
     assert_violates(&tree.delete(&tree.parent, "pool").await, "required");
-    assert_violates(
-        &tree.submit(&tree.parent, changes(json!({"pool": null}))).await,
-        "required",
-    );
+    let rejected = tree.submit(&tree.parent, changes(json!({"pool": null}))).await;
+    assert_violates(&rejected, "required");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cross_key_rule_sees_inherited_values() {
     let tree = Tree::new(json!({}), no_debug_in_prod()).await;
     tree.publish(&tree.parent, json!({"env": "prod"})).await;
-    assert_violates(
-        &tree.submit(&tree.child, changes(json!({"debug": true}))).await,
-        "const",
-    );
+    let rejected = tree.submit(&tree.child, changes(json!({"debug": true}))).await;
+    assert_violates(&rejected, "const");
     tree.publish(&tree.child, json!({"debug": true, "env": "test"})).await;
 }
 
@@ -205,9 +198,8 @@ async fn schema_bound_during_review_applies_at_publish() {
     assert_violates(&tree.decide("pat", &pending, "approve").await, "maximum");
 
     let tree = Tree::new(json!({"workflow": {"publish": "manual"}}), json!({})).await;
-    let approved = tree
-        .submit_and_approve(&tree.parent, changes(json!({"pool": 999})))
-        .await;
+    let body = changes(json!({"pool": 999}));
+    let approved = tree.submit_and_approve(&tree.parent, body).await;
     tree.govern(&tree.child, small_pool()).await;
     assert_violates(&tree.decide("pat", &approved, "publish").await, "maximum");
 }
@@ -216,9 +208,8 @@ async fn schema_bound_during_review_applies_at_publish() {
 async fn schedule_violating_child_schema_is_superseded_without_details() {
     // The freeze delays publishing until the schema is bound, however slow the machine is.
     let tree = Tree::new(frozen(), json!({})).await;
-    let request = tree
-        .submit_and_approve(&tree.parent, scheduled(json!({"pool": 999})))
-        .await;
+    let body = scheduled(json!({"pool": 999}));
+    let request = tree.submit_and_approve(&tree.parent, body).await;
     tree.govern(&tree.child, small_pool()).await;
     tree.govern(&tree.parent, unfrozen()).await;
     let ended = tree.wait_finished(&request).await;
@@ -232,9 +223,7 @@ async fn schedule_violating_child_schema_is_superseded_without_details() {
 async fn enabling_inherit_cannot_reveal_invalid_value() {
     let tree = Tree::new(json!({}), merged(small_pool(), json!({"inherit": false}))).await;
     tree.publish(&tree.parent, json!({"pool": 999})).await;
-    let request = tree
-        .pending_request(&tree.update(&tree.child, json!({"inherit": true})).await)
-        .await;
+    let request = tree.request_inherit(true).await;
     assert_violates(&tree.decide("bob", &request, "approve").await, "maximum");
     assert_eq!(tree.effective(&tree.child, "pool").await, Value::Null);
 }
@@ -243,9 +232,7 @@ async fn enabling_inherit_cannot_reveal_invalid_value() {
 async fn disabling_inherit_is_validated_against_remaining_schemas() {
     let tree = Tree::new(required_pool(), required_pool()).await;
     tree.publish(&tree.parent, json!({"pool": 5})).await;
-    let request = tree
-        .pending_request(&tree.update(&tree.child, json!({"inherit": false})).await)
-        .await;
+    let request = tree.request_inherit(false).await;
     let approved = tree.decide("bob", &request, "approve").await;
     approved.assert_problem(ProblemType::ValidationFailed);
     tree.govern(&tree.child, json!({"inherit": false, "schema": null}))

@@ -20,7 +20,7 @@ fn is_stored(path: &Path, text: &str) -> bool {
 #[track_caller]
 fn assert_rejected_as_unencrypted(response: &HttpResponse) {
     assert_rejected(response, "notSealed");
-    assert!(!response.text.contains("no sealing key"), "{}", response.text);
+    response.assert_omits("no sealing key");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -34,10 +34,8 @@ async fn value_encrypted_by_child_schema_never_hits_disk_unencrypted() {
     tree.publish(parent, json!({"pw": "hunter-set", "note": "hunter-control"}))
         .await;
     assert_eq!(tree.effective(&tree.child, "pw").await, "hunter-set");
-    let draft = tree
-        .user("eve")
-        .put(&format!("/drafts{parent}/pw"), "hunter-draft")
-        .await;
+    let path = format!("/drafts{parent}/pw");
+    let draft = tree.user("eve").put(&path, "hunter-draft").await;
     draft.assert_status(200);
     tree.publish_body(parent, json!({"key": "pw"})).await;
     tree.publish(&tree.child, json!({"pw": "hunter-own"})).await;
@@ -52,11 +50,8 @@ async fn value_encrypted_by_child_schema_never_hits_disk_unencrypted() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn value_sensitive_in_child_is_masked_in_parent() {
-    let tree = Tree::new(
-        json!({}),
-        schema(json!({"properties": {"pin": {"x-confman-sensitive": true}}})),
-    )
-    .await;
+    let sensitive = schema(json!({"properties": {"pin": {"x-confman-sensitive": true}}}));
+    let tree = Tree::new(json!({}), sensitive).await;
     let request = tree.publish(&tree.parent, json!({"pin": "swordfish"})).await;
     let history = format!("/history{}/pin?values=true", tree.parent);
     for text in [request.to_string(), tree.user("ada").get(&history).await.text] {
@@ -114,8 +109,8 @@ async fn schema_dry_run_reports_plaintext_of_encrypted_key() {
         let path = format!("/namespaces{namespace}:schema?dryRun=true");
         let report = tree.user("ada").put(&path, encrypted("pw")).await;
         assert_eq!(field_values(&report.json()["live"], "keyword"), ["x-confman-encrypted"]);
-        assert!(report.text.contains("version"), "{}", report.text);
-        assert!(!report.text.contains("swordfish"), "{}", report.text);
+        report.assert_contains("version");
+        report.assert_omits("swordfish");
     }
 }
 
@@ -129,13 +124,11 @@ async fn binding_schema_warns_until_plaintext_is_replaced() {
     for response in [created, bound] {
         response.assert_status(200);
         assert_eq!(warnings(&response.json()), ["PlainSecret"]);
-        assert!(!response.text.contains("swordfish"), "{}", response.text);
+        response.assert_omits("swordfish");
     }
     tree.publish(&tree.parent, json!({"pw": "swordfish"})).await;
-    let report = tree
-        .user("ada")
-        .put(&format!("{path}?dryRun=true"), encrypted("pw"))
-        .await;
+    let dry_run = format!("{path}?dryRun=true");
+    let report = tree.user("ada").put(&dry_run, encrypted("pw")).await;
     assert_eq!(report.json()["live"], json!([]));
 }
 

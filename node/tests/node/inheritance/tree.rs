@@ -14,6 +14,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
+pub(super) use crate::bodies::{changes, request_path, schema};
 use crate::cluster::{Cluster, Settings};
 use crate::http::{ApiClient, HttpRequest, HttpResponse};
 use crate::identity::{TokenIssuer, cluster_with_settings};
@@ -48,9 +49,8 @@ impl Tree {
             "publisher": users(&["pat", "pam", "pia"]),
             "editor": users(&["eve"]),
         }});
-        tree.create(&tree.parent, merged(roles, governance))
-            .await
-            .assert_status(200);
+        let created = tree.create(&tree.parent, merged(roles, governance)).await;
+        created.assert_status(200);
         tree
     }
 
@@ -95,6 +95,23 @@ impl Tree {
     /// Changes governance fields, collecting admin approvals if needed.
     pub(super) async fn govern(&self, path: &str, fields: Value) {
         self.approve_if_pending(self.update(path, fields).await).await;
+    }
+
+    /// Requests a change to the child's `inherit` flag and returns the pending request.
+    pub(super) async fn request_inherit(&self, inherit: bool) -> Value {
+        let response = self.update(&self.child, json!({"inherit": inherit})).await;
+        self.pending_request(&response).await
+    }
+
+    pub(super) async fn enable_instant_rollback(&self) {
+        let workflow = json!({"requireApproval": false, "rollback": "instant"});
+        self.govern(&self.parent, json!({"workflow": workflow})).await;
+    }
+
+    /// Asserts that an approval by user `name` finds the request superseded.
+    pub(super) async fn assert_superseded(&self, name: &str, request: &Value) {
+        let approved = self.decide(name, request, "approve").await;
+        approved.assert_problem(ProblemType::Superseded);
     }
 
     pub(super) async fn set_final(&self, key: &str, is_final: bool) -> HttpResponse {
@@ -156,10 +173,7 @@ impl Tree {
     }
 
     pub(super) async fn decide(&self, name: &str, request: &Value, action: &str) -> HttpResponse {
-        let body = json!({"digest": request["digest"]});
-        self.user(name)
-            .post(&format!("{}/{action}", request_path(request)), body)
-            .await
+        self.user(name).decide(request, action).await
     }
 
     /// Approves as each of `names` in turn, until the request is no longer pending.
@@ -228,10 +242,6 @@ impl Tree {
     }
 }
 
-pub(super) fn request_path(request: &Value) -> String {
-    format!("/publish-requests/{}", request["id"].as_str().expect("an ID"))
-}
-
 pub(super) fn users(names: &[&str]) -> Value {
     names.iter().map(|name| format!("user:corp/{name}")).collect()
 }
@@ -241,18 +251,6 @@ pub(super) fn merged(mut base: Value, fields: Value) -> Value {
         base.extend(fields);
     }
     base
-}
-
-/// Builds a change set request body from `values`, where null means deletion.
-#[expect(clippy::needless_pass_by_value, reason = "callers pass literals")]
-pub(super) fn changes(values: Value) -> Value {
-    let changes = values.as_object().expect("an object").iter().map(|(key, value)| {
-        if value.is_null() {
-            return json!({"key": key, "operation": "Delete"});
-        }
-        json!({"key": key, "value": value})
-    });
-    json!({"changes": changes.collect::<Value>()})
 }
 
 pub(super) fn undoable(values: Value) -> Value {
@@ -274,11 +272,6 @@ pub(super) fn frozen() -> Value {
 
 pub(super) fn unfrozen() -> Value {
     json!({"freeze": null})
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "callers pass literals")]
-pub(super) fn schema(schema: Value) -> Value {
-    json!({"schema": {"inline": schema.to_string()}})
 }
 
 pub(super) fn encrypted(key: &str) -> Value {

@@ -120,10 +120,8 @@ async fn exact_undo_restores_violation_after_warning() {
     let open = tree.open(&tree.parent, undoable(json!({"tls": "1.3"}))).await;
     assert_eq!(warnings(&open), ["UndoViolatesSchema"]);
     let request = tree.approve_by(&open, &["pat"]).await;
-    assert_violates(
-        &tree.submit(&tree.parent, json!({"reverts": request["id"]})).await,
-        "const",
-    );
+    let rejected = tree.submit(&tree.parent, json!({"reverts": request["id"]})).await;
+    assert_violates(&rejected, "const");
     tree.undo(&request).await.assert_status(200);
     assert_eq!(tree.effective(&tree.parent, "tls").await, "1.0");
 }

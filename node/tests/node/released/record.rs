@@ -15,7 +15,6 @@ use serde_json::{Value, json};
 
 use super::{CLUSTER_ID, idempotent_write, post_as, released_node, run, version_two};
 use crate::cluster::{Cluster, Settings};
-use crate::http::HttpRequest;
 use crate::metrics::scrape;
 use crate::recovery::{back_up, file_url, send_request, start};
 use crate::workflow::{APPS, expect_request, publish};
@@ -59,9 +58,8 @@ async fn write_values(cluster: &Cluster) {
             b"vault://payments/stripe#key",
         ),
     ] {
-        let url = format!("http://{}/api/v1/config/open/{key}", cluster.http_address(0));
-        let request = HttpRequest::new(Method::PUT, url, Some(&cluster.reader_key)).body(media_type, bytes);
-        assert_eq!(request.send().await.expect("an answer").status, 200);
+        let request = cluster.api(0).request(Method::PUT, &format!("/config/open/{key}"));
+        request.body(media_type, bytes).await.assert_status(200);
     }
     send(cluster, Method::DELETE, "/config/open/deleted", None).await;
     let rollback = json!({"toVersion": 1});
@@ -86,14 +84,11 @@ async fn write_stamped_requests(cluster: &Cluster) {
     let roles = [(Role::Editor, "user:ada"), (Role::Publisher, "user:bob")];
     let workflow = Some(confman_core::namespace::Workflow::REVIEWED);
     let declaration = cluster.stamper.declare(APPS, "/apps", &roles, workflow);
-    node_client
-        .declare_namespace(&declaration)
-        .await
-        .expect("root declares");
+    let declared = node_client.declare_namespace(&declaration).await;
+    declared.expect("root declares");
     let submit = async |id: &str, key: &str| {
-        let submitted = node_client
-            .submit(&cluster.stamper.submit(id, "ada", APPS, key, "1"))
-            .await;
+        let submission = cluster.stamper.submit(id, "ada", APPS, key, "1");
+        let submitted = node_client.submit(&submission).await;
         expect_request(submitted.expect("ada submits").outcome)
     };
     submit("superseded", "colour").await;
@@ -112,12 +107,8 @@ async fn write_http_requests(cluster: &Cluster, people: &DevUsers) -> String {
     send(cluster, Method::PUT, "/schemas/open", Some(schema)).await;
     let governance = json!({"workflow": {}, "schema": {"stored": {"path": "/open", "revision": 1}}});
     create(cluster, "/vault", json!({"governance": governance})).await;
-    create(
-        cluster,
-        "/manual",
-        json!({"governance": {"workflow": {"publish": "manual"}}}),
-    )
-    .await;
+    let manual = json!({"governance": {"workflow": {"publish": "manual"}}});
+    create(cluster, "/manual", manual).await;
 
     let (ada, bob) = (people.token("ada"), people.token("bob"));
     let submit = async |namespace: &str, key: &str, value: &str| {
@@ -132,13 +123,8 @@ async fn write_http_requests(cluster: &Cluster, people: &DevUsers) -> String {
     ] {
         let request = submit(namespace, key, value).await;
         let path = format!("/publish-requests/{}/{action}", request["id"].as_str().expect("an id"));
-        post_as(
-            cluster,
-            token,
-            &path,
-            &json!({"digest": request["digest"], "comment": "ok"}),
-        )
-        .await;
+        let decision = json!({"digest": request["digest"], "comment": "ok"});
+        post_as(cluster, token, &path, &decision).await;
     }
     let loosened = json!({"workflow": {"requireApproval": false}});
     let pending = send_request(cluster, Method::PUT, "/namespaces/manual:workflow", Some(&loosened)).await;
@@ -160,7 +146,7 @@ async fn issue_keys(cluster: &Cluster) -> String {
 
 async fn read_everything(cluster: &Cluster) -> BTreeMap<String, Value> {
     let listed = async |path: &str, member: &str| {
-        let items = send_request(cluster, Method::GET, path, None).await.item_fields(member);
+        let items = cluster.api(0).get(path).await.item_fields(member);
         let names = items.iter().map(|name| name.as_str().expect("a name").to_owned());
         names.collect::<Vec<_>>()
     };
@@ -225,11 +211,7 @@ async fn record_released_data() {
     body.root_admins.push(Principal::api_key("reader"));
     body.root_admins.extend(DevUsers::principals());
     body.identity = people.identity();
-    let node_client = cluster.operator_client(0);
-    eventually("the cluster is bootstrapped", async || {
-        node_client.initialise(&body).await
-    })
-    .await;
+    cluster.bootstrap(&body).await;
     cluster.wait_ready(0).await;
     assert_eq!(cluster.status(0).await.expect("a status").version, release.version);
 
@@ -238,15 +220,12 @@ async fn record_released_data() {
     write_stamped_requests(&cluster).await;
     write("open-request", &write_http_requests(&cluster, &people).await);
     if release.cluster_version >= 2 {
-        write(
-            version_two::REQUESTS_FILE,
-            &version_two::record(&cluster, &people).await.to_string(),
-        );
+        let requests = version_two::record(&cluster, &people).await;
+        write(version_two::REQUESTS_FILE, &requests.to_string());
     }
     write("responses.json", &json!(read_everything(&cluster).await).to_string());
-    let url = format!("http://{}/api/v1/audit", cluster.http_address(0));
-    let export = HttpRequest::new(Method::GET, url, Some(&cluster.reader_key)).header("accept", "application/x-ndjson");
-    write("audit.jsonl", &export.send().await.expect("an export").text);
+    let export = cluster.api(0).get("/audit").header("accept", "application/x-ndjson");
+    write("audit.jsonl", &export.await.text);
 
     // The state has not been flushed yet, so opening this copy replays the whole log.
     cluster.kill(0);

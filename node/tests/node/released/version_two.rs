@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::Recording;
 use super::record::{create, send};
+use crate::bodies::request_path;
 use crate::cluster::Cluster;
 use crate::http::{ApiClient, HttpResponse};
 use crate::recovery::value;
@@ -35,7 +36,7 @@ impl Team {
     }
 
     async fn approve(&self, request: &Value) -> Value {
-        let approved = decide(&self.bob, request, "approve").await;
+        let approved = self.bob.decide(request, "approve").await;
         approved.assert_status(200);
         approved.json()
     }
@@ -55,15 +56,6 @@ impl Team {
     }
 }
 
-fn request_path(request: &Value) -> String {
-    format!("/publish-requests/{}", request["id"].as_str().expect("an ID"))
-}
-
-async fn decide(by: &ApiClient, request: &Value, action: &str) -> HttpResponse {
-    let body = json!({"digest": request["digest"]});
-    by.post(&format!("{}/{action}", request_path(request)), body).await
-}
-
 /// Creates the version 2 data and returns its requests, keyed by purpose.
 pub(super) async fn record(cluster: &Cluster, people: &DevUsers) -> Value {
     // An undo window lasts at most a week. Log time never goes back, so a window opened in the future stays open in
@@ -81,7 +73,7 @@ pub(super) async fn record(cluster: &Cluster, people: &DevUsers) -> Value {
     let changes = json!([{"key": "host", "value": "db-2"}, {"key": "pool", "value": 8}, {"key": "legacy", "operation": "Delete"}]);
     let undoable = json!({"namespace": "/shop", "changes": changes, "undoWindow": "7d", "autoUndo": true});
     let undone = team.submit_and_approve(undoable.clone()).await;
-    decide(&team.ada, &undone, "undo").await.assert_status(200);
+    team.ada.decide(&undone, "undo").await.assert_status(200);
     let undoable = team.submit_and_approve(undoable).await;
     let scheduled = json!({"namespace": "/shop", "key": "port", "value": 6432, "publishAt": FAR_FUTURE});
     let scheduled = team.submit_and_approve(scheduled).await;
@@ -91,9 +83,8 @@ pub(super) async fn record(cluster: &Cluster, people: &DevUsers) -> Value {
     create(cluster, "/sale", json!({"governance": {"workflow": {}}})).await;
     let freeze = json!({"freeze": {"until": FAR_FUTURE, "reason": "Black Friday"}});
     team.ada.put("/namespaces/sale:freeze", freeze).await.assert_status(200);
-    let frozen = team
-        .submit_and_approve(json!({"namespace": "/sale", "key": "discount", "value": 20}))
-        .await;
+    let discount = json!({"namespace": "/sale", "key": "discount", "value": 20});
+    let frozen = team.submit_and_approve(discount).await;
 
     let requests = [
         ("undone", undone),
@@ -138,10 +129,8 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     let requests: Value = serde_json::from_str(&recording.read(REQUESTS_FILE)).expect("JSON");
     let team = Team::new(cluster, &recording.people());
 
-    decide(&team.bob, &requests["undone"], "undo").await.assert_status(409);
-    decide(&team.ada, &requests["undoable"], "undo")
-        .await
-        .assert_status(200);
+    team.bob.decide(&requests["undone"], "undo").await.assert_status(409);
+    team.ada.decide(&requests["undoable"], "undo").await.assert_status(200);
     assert_eq!(team.approve(&requests["pending"]).await["state"], "Published");
 
     let frozen = &requests["frozen"];
@@ -159,11 +148,8 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     assert_eq!(scheduled["review"]["waiting"]["reason"], "Scheduled");
 
     // After an upgrade, the parent does not need its child's review, and the existing violation blocks no writes.
-    cluster
-        .api(0)
-        .put("/config/env/colour", "blue")
-        .await
-        .assert_status(200);
+    let written = cluster.api(0).put("/config/env/colour", "blue").await;
+    written.assert_status(200);
 
     for (key, expected) in [
         ("shop/host", Some(json!("db-1"))),
@@ -186,9 +172,7 @@ pub(super) async fn protect_after_upgrade(recording: &Recording, cluster: &Clust
     assert_eq!(written.json()["warnings"][0]["code"], "UnprotectedDescendant");
 
     let workflow = json!({"workflow": {"protectInherited": true}});
-    team.ada
-        .put("/namespaces/env/prod:workflow", workflow)
-        .await
-        .assert_status(200);
+    let protected = team.ada.put("/namespaces/env/prod:workflow", workflow).await;
+    protected.assert_status(200);
     api.put("/config/env/replicas", json!(6)).await.assert_status(409);
 }

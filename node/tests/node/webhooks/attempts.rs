@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_core::ids::NamespacePath;
 use confman_core::webhook::{DeliveryResult, FailureCause, WebhookHeaders, WebhookUrl};
 use confman_node::egress::EgressProxy;
 use confman_node::tasks::webhooks::address::AddressRules;
@@ -44,6 +43,10 @@ fn sender(resolver: DnsResolver, rules: AddressRules, roots: &RootCertStore) -> 
     Sender::new(resolver, rules, roots.clone()).expect("the settings of TLS are valid")
 }
 
+fn loopback_sender(roots: &RootCertStore) -> Sender {
+    sender(resolve_to("127.0.0.1"), allow_loopback(), roots)
+}
+
 fn url(receiver: &Receiver) -> WebhookUrl {
     WebhookUrl::parse(&format!("https://{HOST_NAME}:{}/in?a=b", receiver.address.port())).expect("it is valid")
 }
@@ -54,11 +57,8 @@ async fn send(sender: &Sender, url: &WebhookUrl) -> DeliveryResult {
 
 /// Sends a signed message, appending `more` to the target's secret file.
 async fn send_with(more: &str, sender: &Sender, url: &WebhookUrl) -> DeliveryResult {
-    let secrets = WebhookSecrets::parse(&format!(
-        "namespace: {}\n{NEW_KEY}\n{OLD_KEY}\n{more}",
-        NamespacePath::root()
-    ));
-    let secrets = secrets.expect("the secret is valid");
+    let text = format!("namespace: /\n{NEW_KEY}\n{OLD_KEY}\n{more}");
+    let secrets = WebhookSecrets::parse(&text).expect("the secret is valid");
     let message = Message {
         url,
         headers: &WebhookHeaders::default(),
@@ -74,8 +74,7 @@ async fn send_with(more: &str, sender: &Sender, url: &WebhookUrl) -> DeliveryRes
 
 async fn attempt_result(behaviour: Behaviour) -> DeliveryResult {
     let receiver = Receiver::tls(behaviour).await;
-    let sender =
-        sender(resolve_to("127.0.0.1"), allow_loopback(), &receiver.roots).with_timeout(Duration::from_secs(5));
+    let sender = loopback_sender(&receiver.roots).with_timeout(Duration::from_secs(5));
     send(&sender, &url(&receiver)).await
 }
 
@@ -99,6 +98,10 @@ fn rerun_in_empty_netns(name: &str) -> bool {
     true
 }
 
+const fn delivered(status: u16) -> DeliveryResult {
+    DeliveryResult::Delivered { status }
+}
+
 fn failed(cause: FailureCause) -> DeliveryResult {
     DeliveryResult::Failed { cause }
 }
@@ -110,9 +113,9 @@ const fn refused(status: u16, retry_after_s: Option<u32>) -> DeliveryResult {
 #[tokio::test]
 async fn attempt_sends_one_signed_post_over_tls() {
     let receiver = Receiver::tls(Behaviour::status(200, "")).await;
-    let sender = sender(resolve_to("127.0.0.1"), allow_loopback(), &receiver.roots);
+    let sender = loopback_sender(&receiver.roots);
     let url = url(&receiver);
-    assert_eq!(send(&sender, &url).await, DeliveryResult::Delivered { status: 200 });
+    assert_eq!(send(&sender, &url).await, delivered(200));
     let requests = receiver.requests();
     assert_eq!((requests.len(), receiver.connections()), (1, 1));
     let request = &requests[0];
@@ -131,15 +134,10 @@ async fn attempt_sends_one_signed_post_over_tls() {
 
 #[tokio::test]
 async fn non_2xx_response_is_rejection_with_status() {
-    assert_eq!(
-        attempt_result(Behaviour::status(204, "")).await,
-        DeliveryResult::Delivered { status: 204 }
-    );
+    assert_eq!(attempt_result(Behaviour::status(204, "")).await, delivered(204));
     for status in [400, 404, 410, 500, 503] {
-        assert_eq!(
-            attempt_result(Behaviour::status(status, "")).await,
-            refused(status, None)
-        );
+        let result = attempt_result(Behaviour::status(status, "")).await;
+        assert_eq!(result, refused(status, None));
     }
     let limited = attempt_result(Behaviour::status(429, "retry-after: 120\r\n")).await;
     assert_eq!(limited, refused(429, Some(120)));
@@ -150,10 +148,8 @@ async fn redirect_is_rejection_and_not_followed() {
     let elsewhere = Receiver::plain(Behaviour::status(200, "")).await;
     for status in [301, 302, 303, 307, 308] {
         let lines = format!("location: http://{}/in\r\n", elsewhere.address);
-        assert_eq!(
-            attempt_result(Behaviour::status(status, &lines)).await,
-            refused(status, None)
-        );
+        let result = attempt_result(Behaviour::status(status, &lines)).await;
+        assert_eq!(result, refused(status, None));
     }
     assert_eq!(elsewhere.connections(), 0);
 }
@@ -161,8 +157,7 @@ async fn redirect_is_rejection_and_not_followed() {
 #[tokio::test]
 async fn hung_receiver_times_out() {
     let receiver = Receiver::tls(Behaviour::Hang).await;
-    let sender =
-        sender(resolve_to("127.0.0.1"), allow_loopback(), &receiver.roots).with_timeout(Duration::from_secs(1));
+    let sender = loopback_sender(&receiver.roots).with_timeout(Duration::from_secs(1));
     let started = Instant::now();
     assert_eq!(send(&sender, &url(&receiver)).await, failed(FailureCause::TimedOut));
     assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
@@ -178,21 +173,15 @@ async fn truncated_response_head_is_failure() {
         Behaviour::Bytes("SSH-2.0-OpenSSH_9.6\r\n".to_owned()),
     ] {
         let shown = format!("{behaviour:?}");
-        assert_eq!(
-            attempt_result(behaviour).await,
-            failed(FailureCause::AnswerBroken),
-            "{shown}"
-        );
+        let result = attempt_result(behaviour).await;
+        assert_eq!(result, failed(FailureCause::AnswerBroken), "{shown}");
     }
 }
 
 #[tokio::test]
 async fn truncated_response_body_uses_status() {
     let cut = |status: u16| Behaviour::Bytes(format!("HTTP/1.1 {status} Said\r\ncontent-length: 1000\r\n\r\nhalf"));
-    assert_eq!(
-        attempt_result(cut(200)).await,
-        DeliveryResult::Delivered { status: 200 }
-    );
+    assert_eq!(attempt_result(cut(200)).await, delivered(200));
     assert_eq!(attempt_result(cut(500)).await, refused(500, None));
 }
 
@@ -202,7 +191,7 @@ async fn endless_response_is_cut_off() {
     assert_eq!(attempt_result(header).await, failed(FailureCause::AnswerBroken));
     let body = Behaviour::Endless("HTTP/1.1 200 OK\r\n\r\n".to_owned(), "and more ".repeat(1000));
     let started = Instant::now();
-    assert_eq!(attempt_result(body).await, DeliveryResult::Delivered { status: 200 });
+    assert_eq!(attempt_result(body).await, delivered(200));
     assert!(started.elapsed() < Duration::from_secs(4), "{:?}", started.elapsed());
 }
 
@@ -240,7 +229,7 @@ async fn plain_http_is_allowed_only_in_dev_mode() {
     assert_eq!(send(&closed, &url).await, failed(FailureCause::AddressForbidden));
     assert_eq!(receiver.connections(), 0);
     let open = sender(DnsResolver::system(), allow_loopback(), &receiver.roots);
-    assert_eq!(send(&open, &url).await, DeliveryResult::Delivered { status: 200 });
+    assert_eq!(send(&open, &url).await, delivered(200));
 }
 
 #[tokio::test]
@@ -260,10 +249,10 @@ async fn netns_allowed_private_network_is_dialled() {
 #[tokio::test]
 async fn certificate_with_wrong_name_or_issuer_is_rejected() {
     let receiver = Receiver::tls(Behaviour::status(200, "")).await;
-    let stranger = sender(resolve_to("127.0.0.1"), allow_loopback(), &RootCertStore::empty());
+    let stranger = loopback_sender(&RootCertStore::empty());
     assert_eq!(send(&stranger, &url(&receiver)).await, failed(FailureCause::TlsFailed));
     let other = WebhookUrl::parse(&format!("https://localhost:{}/in", receiver.address.port())).expect("it is valid");
-    let sender = sender(resolve_to("127.0.0.1"), allow_loopback(), &receiver.roots);
+    let sender = loopback_sender(&receiver.roots);
     assert_eq!(send(&sender, &other).await, failed(FailureCause::TlsFailed));
     assert!(receiver.requests().is_empty());
 }
@@ -273,10 +262,10 @@ async fn ca_in_secret_file_replaces_default_roots() {
     let receiver = Receiver::tls(Behaviour::status(200, "")).await;
     let other = Receiver::tls(Behaviour::status(200, "")).await;
     let ca = |receiver: &Receiver| format!("ca: {}", STANDARD.encode(&receiver.certificate));
-    let untrusting = sender(resolve_to("127.0.0.1"), allow_loopback(), &RootCertStore::empty());
+    let untrusting = loopback_sender(&RootCertStore::empty());
     let sent = send_with(&ca(&receiver), &untrusting, &url(&receiver)).await;
-    assert_eq!(sent, DeliveryResult::Delivered { status: 200 });
-    let trusting = sender(resolve_to("127.0.0.1"), allow_loopback(), &receiver.roots);
+    assert_eq!(sent, delivered(200));
+    let trusting = loopback_sender(&receiver.roots);
     let sent = send_with(&ca(&other), &trusting, &url(&receiver)).await;
     assert_eq!(sent, failed(FailureCause::TlsFailed));
 }
@@ -288,7 +277,7 @@ async fn unresolved_name_and_closed_port_have_distinct_causes() {
     drop(receiver);
     let nameless = sender(DnsResolver::Fixed(BTreeMap::new()), allow_loopback(), &roots);
     assert_eq!(send(&nameless, &gone).await, failed(FailureCause::NameUnresolved));
-    let sender = sender(resolve_to("127.0.0.1"), allow_loopback(), &roots);
+    let sender = loopback_sender(&roots);
     assert_eq!(send(&sender, &gone).await, failed(FailureCause::ConnectFailed));
 }
 
@@ -298,10 +287,7 @@ async fn next_address_is_tried_when_first_fails() {
     // Nothing listens on 127.0.0.9.
     let resolver = resolve_to_all(&["127.0.0.9", "127.0.0.1"]);
     let sender = sender(resolver, allow_loopback(), &receiver.roots);
-    assert_eq!(
-        send(&sender, &url(&receiver)).await,
-        DeliveryResult::Delivered { status: 200 }
-    );
+    assert_eq!(send(&sender, &url(&receiver)).await, delivered(200));
 }
 
 #[tokio::test]
@@ -324,16 +310,12 @@ async fn token_is_substituted_in_url_and_headers() {
     let result = sender(DnsResolver::system(), allow_loopback(), &receiver.roots)
         .send(message)
         .await;
-    assert_eq!(result, DeliveryResult::Delivered { status: 200 });
+    assert_eq!(result, delivered(200));
     let request = &receiver.requests()[0];
     assert_eq!(request.line, "POST /services/T0/B0/abc?x=1 HTTP/1.1");
     assert_eq!(request.header("authorization"), "Bearer T0/B0/abc");
     assert_eq!(request.header("x-team"), "payments");
-    assert_eq!(
-        request.header("webhook-signature"),
-        "",
-        "nothing to sign with, no signature"
-    );
+    assert_eq!(request.header("webhook-signature"), "", "no key, no signature");
 }
 
 #[tokio::test]
@@ -352,7 +334,7 @@ async fn proxy_serves_listed_hosts_without_bypassing_address_rules() {
     assert_eq!((proxy.requests().len(), receiver.connections()), (0, 0));
 
     let listed = ("CONFMAN_EGRESS_PROXY_WEBHOOK_HOSTS", HOST_NAME);
-    assert_eq!(send_through(&[listed]).await, DeliveryResult::Delivered { status: 200 });
+    assert_eq!(send_through(&[listed]).await, delivered(200));
     assert_eq!(proxy.requests(), [format!("CONNECT {} HTTP/1.1", url.authority())]);
     assert_eq!(receiver.requests()[0].header("proxy-authorization"), "");
     let unauthenticated = send_through(&[listed, ("CONFMAN_EGRESS_PROXY_PASSWORD", "wrong")]).await;

@@ -7,7 +7,7 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, PutNamespace};
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, TargetHealth};
-use confman_launcher::wait::eventually;
+use confman_launcher::wait::{ensure, eventually};
 use confman_node::node::Node;
 use confman_node::tasks::webhooks::Options;
 use confman_node::tasks::webhooks::address::AddressRules;
@@ -78,11 +78,8 @@ async fn wait_first_request(receiver: &Receiver) -> ReceivedRequest {
 
 fn pending_deliveries(node: &Node) -> Vec<Delivery> {
     let mut found = Vec::new();
-    let read = node
-        .app()
-        .reader
-        .state()
-        .read(|view| view.deliveries(|delivery| found.push(delivery)));
+    let state = node.app().reader.state();
+    let read = state.read(|view| view.deliveries(|delivery| found.push(delivery)));
     read.expect("the state can be read");
     found
 }
@@ -106,10 +103,8 @@ async fn wait_finished(node: &Node, target: &str) -> TargetHealth {
 async fn publish_sends_one_signed_delivery_despite_hung_target() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let node = start(dir.path()).await;
-    let (healthy, hung) = (
-        Receiver::plain(Behaviour::status(200, "")).await,
-        Receiver::plain(Behaviour::Hang).await,
-    );
+    let healthy = Receiver::plain(Behaviour::status(200, "")).await;
+    let hung = Receiver::plain(Behaviour::Hang).await;
     set_webhooks(&node, json!([target("hangs", &hung), target("well", &healthy)])).await;
     publish(&node, "canary-of-the-value").await;
 
@@ -120,19 +115,17 @@ async fn publish_sends_one_signed_delivery_despite_hung_target() {
     let body: Value = serde_json::from_slice(&received.body).expect("the body is JSON");
     assert_eq!(body["type"], "confman.config.published");
     let data = &body["data"];
-    assert_eq!(
-        (&data["namespace"], &data["key"], &data["version"]),
-        (&json!("/teams"), &json!("motto"), &json!(1))
-    );
+    assert_eq!(data["namespace"], "/teams");
+    assert_eq!(data["key"], "motto");
+    assert_eq!(data["version"], 1);
     assert_eq!(data["actor"], "key:dev");
     let text = String::from_utf8(received.body.clone()).expect("UTF-8");
     assert!(!text.contains("canary-of-the-value"), "{text}");
 
     publish(&node, "another").await;
     eventually("the second webhook", async || {
-        (healthy.requests().len() == 2)
-            .then_some(())
-            .ok_or(healthy.requests().len())
+        let count = healthy.requests().len();
+        ensure(count == 2, count)
     })
     .await;
     assert_eq!(hung.requests().len(), 1, "one attempt at a time");
@@ -156,11 +149,8 @@ async fn delivery_includes_effective_values_unless_target_opts_out() {
         with("opted-out", &opted_out, "values", json!(false)),
     ];
     let schema = json!({"properties": {"password": {"x-confman-encrypted": true}}}).to_string();
-    put_settings(
-        &node,
-        json!({"governance": {"schema": {"inline": schema}}, "webhooks": targets}),
-    )
-    .await;
+    let settings = json!({"governance": {"schema": {"inline": schema}}, "webhooks": targets});
+    put_settings(&node, settings).await;
     api(&node).put("/config/timeout", json!(30)).await.assert_status(200);
     let changes = json!([{"key": "timeout", "value": 3}, {"key": "password", "text": "canary"}]);
     let request = json!({"namespace": "/teams", "changes": changes});
@@ -172,10 +162,8 @@ async fn delivery_includes_effective_values_unless_target_opts_out() {
     assert_eq!(body(&generic).await["data"]["changes"], json!(lines));
     assert_eq!(body(&slack).await["blocks"][2]["text"]["text"], lines.join("\n"));
     let without = body(&opted_out).await;
-    assert_eq!(
-        (&without["data"]["keys"], without["data"].get("changes")),
-        (&json!(2), None)
-    );
+    assert_eq!(without["data"]["keys"], 2);
+    assert_eq!(without["data"].get("changes"), None);
     node.stop().await;
 }
 

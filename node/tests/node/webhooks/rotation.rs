@@ -47,7 +47,7 @@ async fn overdue_value_is_flagged_and_notified_once() {
     put_settings(&node, json!({"governance": governance, "webhooks": webhooks})).await;
 
     scan_after_days(&node, 29).await;
-    assert_eq!(due_header(&node).await, "", "it is young");
+    assert_eq!(due_header(&node).await, "", "not due yet");
     scan_after_days(&node, 31).await;
     let since = due_header(&node).await;
     assert!(Timestamp::parse(&since).is_ok_and(|since| since > now()), "{since}");
@@ -63,25 +63,22 @@ async fn overdue_value_is_flagged_and_notified_once() {
     assert_eq!(node.app().rotation.due_since(&version), None, "a new version ends it");
 
     let event = eventually("the webhook", async || {
-        rotation_events(&receiver)
-            .into_iter()
-            .next()
-            .ok_or_else(|| receiver.requests())
+        let first = rotation_events(&receiver).into_iter().next();
+        first.ok_or_else(|| receiver.requests())
     });
     let data = event.await["data"].clone();
-    assert_eq!(
-        (&data["namespace"], &data["key"], &data["version"]),
-        (&json!("/teams"), &json!("motto"), &json!(1))
-    );
+    assert_eq!(data["namespace"], "/teams");
+    assert_eq!(data["key"], "motto");
+    assert_eq!(data["version"], 1);
     assert_eq!(data["actor"], "user:system:confman-node");
 
     scan_after_days(&node, 32).await;
     assert_eq!(due_header(&node).await, since, "still since then");
-    assert_eq!(rotation_events(&receiver).len(), 1, "told once");
+    assert_eq!(rotation_events(&receiver).len(), 1, "notified once");
 
     let due_keys = || node.app().rotation.due_keys(&teams()).expect("the state can be read");
     assert_eq!(due_keys(), [version.key]);
     publish(&node, "new").await;
-    assert_eq!(due_keys(), [], "the operator hears of it before the next look");
+    assert_eq!(due_keys(), [], "cleared before the next scan");
     node.stop().await;
 }

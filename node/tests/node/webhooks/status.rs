@@ -64,11 +64,8 @@ async fn target_becomes_healthy_and_settings_round_trip() {
     );
 
     let shown = read(&node).await;
-    assert!(
-        !shown.text.contains(SIGNING_KEY) && !shown.text.contains("hidden-answer"),
-        "{}",
-        shown.text
-    );
+    shown.assert_omits(SIGNING_KEY);
+    shown.assert_omits("hidden-answer");
     let back = api(&node)
         .request(Method::PUT, WEBHOOKS)
         .header("if-match", shown.header("etag"))

@@ -87,12 +87,8 @@ impl Generator {
             Ok(command) => command,
             Err(rejection) => return self.record_rejection(action, &rejection),
         };
-        assert_eq!(
-            check_proposal(&self.state, &command),
-            Ok(()),
-            "seed {}: {action:?}",
-            self.seed
-        );
+        let encrypted = check_proposal(&self.state, &command);
+        assert_eq!(encrypted, Ok(()), "seed {}: {action:?}", self.seed);
         let validated_in = Rc::clone(&self.state);
         if self.can_interrupt && self.chance(15) {
             writeln!(self.log, "{:>5}s validated early: {action:?}", self.now).expect("a string grows");
@@ -139,18 +135,10 @@ impl Generator {
     }
 
     fn record_rejection(&mut self, action: &Action, rejection: &Rejection) -> Option<Outcome> {
-        writeln!(
-            self.log,
-            "{:>5}s {} => refused: {rejection}",
-            self.now,
-            describe(action)
-        )
-        .expect("a string grows");
-        self.oracle.count(format!(
-            "{} is refused: {}",
-            variant_name(action),
-            variant_name(rejection)
-        ));
+        let (now, step) = (self.now, describe(action));
+        writeln!(self.log, "{now:>5}s {step} => refused: {rejection}").expect("a string grows");
+        let (action, rejection) = (variant_name(action), variant_name(rejection));
+        self.oracle.count(format!("{action} is refused: {rejection}"));
         None
     }
 

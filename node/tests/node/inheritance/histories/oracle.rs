@@ -199,11 +199,8 @@ impl Oracle {
                     Edit::FromDraft => (*key, Some(self.drafts[&(namespace, *key)])),
                     Edit::ToVersion(version) => (*key, self.versions[&(namespace, *key, *version)]),
                 });
-                Some((
-                    namespace,
-                    submission.by,
-                    RequestContent::Values(submission.clone(), values.collect()),
-                ))
+                let content = RequestContent::Values(submission.clone(), values.collect());
+                Some((namespace, submission.by, content))
             }
             Action::RollBack(namespace, key, version) => self.request_for_action(&Action::Submit(Submission {
                 by: DEFAULT_ACTOR,
@@ -405,11 +402,9 @@ fn check_reviewed_result(
                         expected.value(source, difference.key)
                     }
                     Some(None) => {
-                        cases.extend(
-                            difference
-                                .after
-                                .map(|_| "deletion reveals an inherited value".to_owned()),
-                        );
+                        if difference.after.is_some() {
+                            cases.insert("deletion reveals an inherited value".to_owned());
+                        }
                         earlier.inherited_value(namespace, difference.key)
                     }
                 }

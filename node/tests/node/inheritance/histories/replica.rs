@@ -160,19 +160,15 @@ impl Replica {
     }
 
     pub(super) fn content_revision(&self, path: Path) -> u64 {
-        let revision = self
-            .store
-            .reader
-            .read(|view| view.content_revision(&namespace_path(path)));
+        let namespace = namespace_path(path);
+        let revision = self.store.reader.read(|view| view.content_revision(&namespace));
         revision.expect("the state can be read")
     }
 
     fn command(&self, action: &Action) -> Value {
         let key_command = |path: Path, key: Key, fields: Value| {
-            merged(
-                json!({"actor": actor(DEFAULT_ACTOR), "namespace": path, "key": key}),
-                fields,
-            )
+            let target = json!({"actor": actor(DEFAULT_ACTOR), "namespace": path, "key": key});
+            merged(target, fields)
         };
         let write = |path: Path, key: Key, value: Option<i64>| {
             let fields = value.map(|value| json!({"value": config_value(value)}));

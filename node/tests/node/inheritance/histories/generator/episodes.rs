@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::super::action::{
     Action, Basis, EDITOR, Edit, LOCAL_ADMIN, MACHINE, PUBLISHERS, ROOT_ADMINS, Submission, subject,
 };
-use super::super::model::{KEYS, Key, PATHS, Path, State, is_within};
+use super::super::model::{Entry, KEYS, Key, PATHS, Path, State, is_within};
 use super::super::oracle::{RequestContent, request_id};
 use super::super::violations::violates;
 use super::{Generator, MINUTE};
@@ -150,14 +150,8 @@ impl Generator {
         for key in KEYS {
             if key == self.key || self.chance(20) {
                 let is_deletion = self.state.entry(path, key).value.is_some() && self.chance(45);
-                edits.push((
-                    key,
-                    if is_deletion {
-                        Edit::Delete
-                    } else {
-                        Edit::Put(self.random_value())
-                    },
-                ));
+                let value = (!is_deletion).then(|| self.random_value());
+                edits.push((key, value.map_or(Edit::Delete, Edit::Put)));
             }
         }
         if let Some(id) = self.submit(path, edits)
@@ -224,10 +218,7 @@ impl Generator {
         for key in KEYS {
             let (before, after) = (published.before.entry(path, key), published.after.entry(path, key));
             if before.version != after.version {
-                edits.push((
-                    key,
-                    before.value.map_or(Edit::Delete, |_| Edit::ToVersion(before.version)),
-                ));
+                edits.push((key, edit_back_to(before)));
                 versions.push((key, after.version));
             }
         }
@@ -247,12 +238,7 @@ impl Generator {
         let differing = KEYS.map(|key| (key, past.entry(path, key))).into_iter();
         let edits = differing
             .filter(|(key, entry)| entry.value != self.state.entry(path, key).value)
-            .map(|(key, entry)| {
-                (
-                    key,
-                    entry.value.map_or(Edit::Delete, |_| Edit::ToVersion(entry.version)),
-                )
-            });
+            .map(|(key, entry)| (key, edit_back_to(entry)));
         let values = KEYS.map(|key| (key, past.entry(path, key).value));
         let basis = Basis::Restore(values.to_vec(), self.replica.content_revision(path));
         self.submit_computed(path, edits.collect(), basis);
@@ -314,10 +300,8 @@ impl Generator {
         let Some(leaf) = leaf.copied().filter(|leaf| *leaf != "/") else {
             return;
         };
-        self.govern(
-            leaf,
-            json!({"inherit": true, "workflow": null, "schema": null, "freeze": null}),
-        );
+        let defaults = json!({"inherit": true, "workflow": null, "schema": null, "freeze": null});
+        self.govern(leaf, defaults);
         let live = KEYS
             .into_iter()
             .filter(|key| self.state.entry(leaf, key).value.is_some());
@@ -374,6 +358,10 @@ impl Generator {
     fn random_value(&mut self) -> i64 {
         self.random.random_range(0..6)
     }
+}
+
+fn edit_back_to(entry: Entry) -> Edit {
+    entry.value.map_or(Edit::Delete, |_| Edit::ToVersion(entry.version))
 }
 
 fn team_roles() -> Value {
