@@ -136,6 +136,24 @@ impl<'a> DemoContext<'a> {
         self.kubectl.run(self.console, None, arguments)
     }
 
+    fn run_as(&self, user: &str, arguments: &[&str]) -> anyhow::Result<String> {
+        self.kubectl.run(self.console, Some(user), arguments)
+    }
+
+    /// Runs `kubectl confman approve` in a terminal, confirms its prompt, and returns the output.
+    fn approve_as(&self, user: &str, target: &str) -> anyhow::Result<String> {
+        let line = self.kubectl.format_command(Some(user), &["confman", "approve", target]);
+        self.kubectl.run_confirming_prompts(self.console, &line)
+    }
+
+    fn apply(&self, manifest: &str) -> anyhow::Result<()> {
+        self.kubectl.run_hiding_output(self.console, &["apply", "-f", manifest])
+    }
+
+    fn patch_cluster(&self, patch: &str) -> anyhow::Result<String> {
+        self.run_as_admin(&["patch", "confmancluster", CLUSTER, "--type=merge", "-p", patch])
+    }
+
     fn wait_for<T>(
         &self,
         kind: &str,

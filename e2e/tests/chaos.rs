@@ -11,27 +11,20 @@ fn run_chaos(arguments: &[&str]) {
     let _guard = RUN_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     let output = Command::new(env!("CARGO_BIN_EXE_chaos")).args(arguments).output();
     let output = output.expect("the program can be started");
-    let (stdout, stderr) = (
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr),
-    );
+    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     assert!(output.status.success(), "{stdout}\n{stderr}");
 }
 
 #[test]
 fn guarantees_survive_kills_pauses_and_partitions() {
-    run_chaos(&[
-        "--kinds",
-        "kill-leader,kill-all,pause-leader,cut-leader-off,cut-follower-off,mute-leader,bridge,reset-leader",
-    ]);
+    let kinds = "kill-leader,kill-all,pause-leader,cut-leader-off,cut-follower-off,mute-leader,bridge,reset-leader";
+    run_chaos(&["--kinds", kinds]);
 }
 
 #[test]
 fn guarantees_survive_disk_and_link_faults() {
-    run_chaos(&[
-        "--kinds",
-        "slow-link,slow-sync,failed-sync,full-disk,no-byte-left,lost-volume,handover,clock-step",
-    ]);
+    let kinds = "slow-link,slow-sync,failed-sync,full-disk,no-byte-left,lost-volume,handover,clock-step";
+    run_chaos(&["--kinds", kinds]);
 }
 
 #[test]
@@ -41,11 +34,6 @@ fn acknowledged_writes_survive_power_cuts() {
 
 #[test]
 fn guarantees_survive_concurrent_faults_on_five_nodes() {
-    run_chaos(&[
-        "--nodes",
-        "5",
-        "--pairs",
-        "--kinds",
-        "kill-leader,deaf-leader,slow-link",
-    ]);
+    let kinds = "kill-leader,deaf-leader,slow-link";
+    run_chaos(&["--nodes", "5", "--pairs", "--kinds", kinds]);
 }

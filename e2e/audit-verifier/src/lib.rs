@@ -66,10 +66,8 @@ pub fn verify(mut input: impl BufRead, anchor: Option<&Anchor>) -> io::Result<Re
     let mut line = Vec::new();
     loop {
         line.clear();
-        input
-            .by_ref()
-            .take(MAX_LINE_BYTES as u64 + 1)
-            .read_until(b'\n', &mut line)?;
+        let mut limited = input.by_ref().take(MAX_LINE_BYTES as u64 + 1);
+        limited.read_until(b'\n', &mut line)?;
         if line.is_empty() {
             break;
         }
@@ -88,7 +86,6 @@ struct Verifier {
     line_number: u64,
     chain: Chain,
     rules: Rules,
-    has_seen_end: bool,
     report: Report,
 }
 
@@ -103,7 +100,7 @@ impl Verifier {
     }
 
     fn check_line(&mut self, bytes: &[u8], anchor: Option<&Anchor>) {
-        if self.has_seen_end {
+        if self.report.has_end {
             self.add_objection("comes behind the end");
             return;
         }
@@ -130,7 +127,6 @@ impl Verifier {
                 }
             }
             Ok(Line::End { count, hidden, hash }) => {
-                self.has_seen_end = true;
                 self.report.has_end = true;
                 if let Some(id) = self.rules.unfinished_request() {
                     self.add_objection(format!("ends after only a part of change set {id}"));

@@ -63,10 +63,8 @@ impl Rules {
 
     /// The request ID of a change set or undo that is only partly applied after the events so far.
     pub(super) fn unfinished_request(&self) -> Option<&str> {
-        self.set
-            .as_ref()
-            .map(|set| set.request_id.as_str())
-            .or(self.undos.unfinished_request())
+        let set_id = self.set.as_ref().map(|set| set.request_id.as_str());
+        set_id.or(self.undos.unfinished_request())
     }
 
     /// Returns the rules that `event` breaks.
@@ -185,8 +183,7 @@ impl Rules {
 
     fn on_undone(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
         let is_known = self.undos.on_restored(event, workflow, violations);
-        // A namespace's export shows all of its events, but a filter may hide the publication or other keys of the
-        // undo.
+        // A namespace's export has all its events, but a filter may hide the publication or other keys of the undo.
         if self.filtered {
             self.undos.on_hidden_event();
             self.unchecked += u64::from(!is_known);

@@ -60,24 +60,17 @@ impl UndoTracker {
 
     pub(super) fn unfinished_request(&self) -> Option<&str> {
         let (id, _) = self.in_progress.as_ref()?;
-        self.published
-            .get(id)
-            .filter(|left| !left.keys.is_empty())
-            .map(|_| id.as_str())
+        let published = self.published.get(id)?;
+        (!published.keys.is_empty()).then_some(id.as_str())
     }
 
     /// Must run before the other rules see the event.
     pub(super) fn check_complete(&mut self, event: &Event, violations: &mut Vec<String>) {
-        let continues = Self::is_undo(event)
-            && self
-                .in_progress
-                .as_ref()
-                .is_some_and(|(_, index)| *index == event.position.index);
-        if !continues {
-            violations.extend(
-                self.unfinished_request()
-                    .map(|id| format!("follows only a part of the undo of request {id}")),
-            );
+        let in_same_entry = matches!(self.in_progress, Some((_, index)) if index == event.position.index);
+        if !(Self::is_undo(event) && in_same_entry) {
+            if let Some(id) = self.unfinished_request() {
+                violations.push(format!("follows only a part of the undo of request {id}"));
+            }
             self.in_progress = None;
         }
     }

@@ -159,10 +159,8 @@ impl MemoryUsage {
 }
 
 pub fn find_memory_usage(command: &str, group: &str) -> anyhow::Result<Vec<MemoryUsage>> {
-    Ok(find_pids(command, group)?
-        .into_iter()
-        .map(MemoryUsage::for_pid)
-        .collect())
+    let pids = find_pids(command, group)?;
+    Ok(pids.into_iter().map(MemoryUsage::for_pid).collect())
 }
 
 /// The IDs of the processes whose command line starts with `command` and whose cgroup path contains `group`.
@@ -191,19 +189,16 @@ fn read_cpu_time(process: &str) -> Duration {
     let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
     // Fields after the parenthesised name (proc(5)): utime is the 12th of them, stime the 13th, in ticks of 10 ms.
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
-    let ticks = after_name
-        .split_whitespace()
-        .skip(11)
-        .take(2)
-        .filter_map(|field| field.parse::<u64>().ok());
+    let times = after_name.split_whitespace().skip(11).take(2);
+    let ticks = times.filter_map(|field| field.parse::<u64>().ok());
     Duration::from_millis(ticks.sum::<u64>() * 10)
 }
 
 /// Finds a workspace binary next to the current executable, or one directory up if that is a test.
 pub fn workspace_binary(name: &str) -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe().context("find this program")?;
-    let candidates = own.ancestors().skip(1).take(2).map(|dir| dir.join(name));
-    let found = candidates.into_iter().find(|path| path.is_file());
+    let mut candidates = own.ancestors().skip(1).take(2).map(|dir| dir.join(name));
+    let found = candidates.find(|path| path.is_file());
     found.with_context(|| format!("{name} is not built: run `make build`"))
 }
 

@@ -75,14 +75,12 @@ impl ActiveBackgroundFault {
         random: &mut Random,
     ) -> anyhow::Result<Option<Self>> {
         let is_enabled = |fault: &BackgroundFault| tally.kinds().any(|enabled| enabled == fault.kind());
-        let fault = BackgroundFault::ALL
-            .into_iter()
-            .filter(|fault| fault.is_compatible_with(kind));
-        let fault: Vec<BackgroundFault> = fault.filter(is_enabled).collect();
-        if fault.is_empty() || random.chance(50) {
+        let enabled = BackgroundFault::ALL.into_iter().filter(is_enabled);
+        let candidates: Vec<_> = enabled.filter(|fault| fault.is_compatible_with(kind)).collect();
+        if candidates.is_empty() || random.chance(50) {
             return Ok(None);
         }
-        let fault = fault[random.index(fault.len())];
+        let fault = candidates[random.index(candidates.len())];
         let node = random.index(cluster.node_indices().len());
         let mut tracer = None;
         match fault {

@@ -117,17 +117,11 @@ impl Client {
     async fn run_operation(&mut self, mut node: usize) -> Operation {
         let sequence = self.sequence.fetch_add(1, Ordering::Relaxed);
         let (action, key, condition) = self.choose_action(sequence);
-        // Clients with the long timeout send no idempotency key, which shows that the nodes themselves never repeat a
-        // write.
+        // Clients with the long timeout send no idempotency key, to show that nodes themselves never repeat a write.
         let may_retry = action.is_write() && self.number.is_multiple_of(REQUEST_TIMEOUTS.len());
         let idempotency_key = may_retry.then(|| format!("write-{sequence}"));
-        let request = requests::format_request(
-            &action,
-            &key,
-            condition.as_ref(),
-            idempotency_key.as_deref(),
-            &self.api_key,
-        );
+        let (if_match, write_id) = (condition.as_ref(), idempotency_key.as_deref());
+        let request = requests::format_request(&action, &key, if_match, write_id, &self.api_key);
         let mut incarnation = self.starts[node].load(Ordering::SeqCst);
         let invoked = self.recorder.now();
         let mut result = self.send(node, &request, &action).await;

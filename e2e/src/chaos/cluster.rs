@@ -90,9 +90,8 @@ impl Cluster {
             cluster.start_node(node)?;
         }
         let client = cluster.fixture.operator_client(&addresses, Duration::from_secs(15))?;
-        let initialise = cluster
-            .fixture
-            .bootstrap_request(&addresses, &cluster.token_issuer.identity()?)?;
+        let identity = cluster.token_issuer.identity()?;
+        let initialise = cluster.fixture.bootstrap_request(&addresses, &identity)?;
         bootstrap(&client, &initialise, || cluster.expect_running()).await?;
         cluster.wait_ready().await?;
         Ok(cluster)
@@ -225,11 +224,9 @@ impl Cluster {
 /// libfaketime comes from the Debian package `faketime`.
 fn find_faketime_library() -> anyhow::Result<PathBuf> {
     let entries = std::fs::read_dir("/usr/lib").context("list /usr/lib")?;
-    let libraries = entries.filter_map(|entry| Some(entry.ok()?.path().join("faketime/libfaketimeMT.so.1")));
-    let mut libraries = libraries.filter(|library| library.exists());
-    libraries
-        .next()
-        .context("libfaketimeMT.so.1 is not below /usr/lib: install the Debian package libfaketime")
+    let mut libraries = entries.filter_map(|entry| Some(entry.ok()?.path().join("faketime/libfaketimeMT.so.1")));
+    let library = libraries.find(|library| library.exists());
+    library.context("libfaketimeMT.so.1 is not below /usr/lib: install the Debian package libfaketime")
 }
 
 /// Polls `check` until it succeeds; after `WAIT_TIMEOUT`, fails with its last error.

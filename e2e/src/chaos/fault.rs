@@ -92,11 +92,8 @@ impl FaultTally {
 impl fmt::Display for FaultTally {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (kind, FaultCount { done, effective }) in &self.0 {
-            writeln!(
-                formatter,
-                "  {:<18} {done:>4} done, {effective:>4} with effect",
-                format!("{kind:?}")
-            )?;
+            let name = format!("{kind:?}");
+            writeln!(formatter, "  {name:<18} {done:>4} done, {effective:>4} with effect")?;
         }
         Ok(())
     }

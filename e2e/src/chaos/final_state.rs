@@ -51,15 +51,14 @@ async fn fetch_audit_export(address: &str, api_key: &str) -> anyhow::Result<Vec<
 /// Verifies the audit export; returns the versions that it records and any violations.
 fn verify_audit_export(lines: &[String]) -> anyhow::Result<(Digests, Vec<Violation>)> {
     let report = confman_audit_verifier::verify(lines.concat().as_bytes(), None).context("verify the export")?;
-    let problems = report
-        .objections
-        .iter()
-        .map(|objection| format!("line {}: {}", objection.line, objection.what));
-    let truncated = (!report.has_end).then(|| "the export has no end".to_owned());
-    let problems = problems
-        .chain(truncated)
-        .map(|message| Violation::new(ViolationKind::AuditBroken, message));
-    let mut violations: Vec<_> = problems.collect();
+    let mut violations = Vec::new();
+    for objection in &report.objections {
+        let evidence = format!("line {}: {}", objection.line, objection.what);
+        violations.push(Violation::new(ViolationKind::AuditBroken, evidence));
+    }
+    if !report.has_end {
+        violations.push(Violation::new(ViolationKind::AuditBroken, "the export has no end"));
+    }
     let mut found = Digests::new();
     let latest = jiff::Timestamp::now() + MAX_CLOCK_SKEW;
     for line in lines {
@@ -72,10 +71,8 @@ fn verify_audit_export(lines: &[String]) -> anyhow::Result<(Digests, Vec<Violati
         if event["resource"]["namespace"] != "/" {
             continue;
         }
-        let (Some(key), Some(version)) = (
-            event["resource"]["key"].as_str(),
-            event["change"]["newVersion"].as_u64(),
-        ) else {
+        let key = event["resource"]["key"].as_str();
+        let (Some(key), Some(version)) = (key, event["change"]["newVersion"].as_u64()) else {
             continue;
         };
         let index = event["position"]["index"].as_u64().context("an event has an index")?;
@@ -94,14 +91,11 @@ fn check_published(lines: &[String], published: &BTreeSet<String>) -> anyhow::Re
     let mut effects: BTreeMap<String, usize> = BTreeMap::new();
     for line in lines {
         let event: Value = serde_json::from_str(line).context("an event is JSON")?;
-        if let ("config.published", Some(id)) = (
-            event["action"].as_str().unwrap_or_default(),
-            event["workflow"]["requestId"].as_str(),
-        ) {
+        if event["action"] == "config.published"
+            && let Some(id) = event["workflow"]["requestId"].as_str()
+        {
             // The verifier has checked that the other keys of a change set follow its first.
-            let is_first = event["workflow"]["setPosition"]
-                .as_u64()
-                .is_none_or(|position| position == 1);
+            let is_first = event["workflow"]["setPosition"].as_u64().unwrap_or(1) == 1;
             *effects.entry(id.to_owned()).or_default() += usize::from(is_first);
         }
     }
@@ -120,9 +114,8 @@ fn check_published(lines: &[String], published: &BTreeSet<String>) -> anyhow::Re
 
 /// Checks that stored versions and audit events correspond one to one.
 fn compare(audited: &Digests, stored: &Digests) -> Vec<Violation> {
-    let all = audited
-        .keys()
-        .chain(stored.keys().filter(|at| !audited.contains_key(*at)));
+    let unaudited = stored.keys().filter(|at| !audited.contains_key(*at));
+    let all = audited.keys().chain(unaudited);
     let mismatches = all.filter(|at| audited.get(*at) != stored.get(*at));
     let describe = |at: &(String, u64)| format!("{at:?}: audited {:?}, there is {:?}", audited.get(at), stored.get(at));
     mismatches

@@ -27,13 +27,8 @@ pub struct LiveVersion {
 pub enum Outcome {
     /// The write created `version` at log index `index`.
     Written { version: u64, index: u64 },
-    /// The read returned `live` as of log index `index`.
-    Seen {
-        /// `None` if the key does not exist.
-        live: Option<LiveVersion>,
-        /// The response's `Confman-Index` header.
-        index: u64,
-    },
+    /// The read returned `live` (`None` if the key does not exist) as of `index`, its `Confman-Index` header.
+    Seen { live: Option<LiveVersion>, index: u64 },
     /// The write's expected version is not the live one.
     Mismatch,
     /// The key to delete does not exist.
@@ -137,11 +132,7 @@ impl Recorder {
     }
 
     pub fn count(&self, predicate: impl Fn(&Operation) -> bool) -> usize {
-        self.lock()
-            .iter()
-            .rev()
-            .filter(|operation| predicate(operation))
-            .count()
+        self.lock().iter().filter(|operation| predicate(operation)).count()
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Vec<Operation>> {

@@ -69,10 +69,8 @@ impl FaultInjector<'_> {
         }
         self.tally.record(kind, is_effective);
         let effect = if is_effective { "with effect" } else { "without effect" };
-        (self.say)(&format!(
-            "{kind:?}{background} {effect}, {:.1} s",
-            started.elapsed().as_secs_f64()
-        ));
+        let seconds = started.elapsed().as_secs_f64();
+        (self.say)(&format!("{kind:?}{background} {effect}, {seconds:.1} s"));
         self.cluster.expect_running()
     }
 
@@ -104,16 +102,14 @@ impl FaultInjector<'_> {
             }
             FaultKind::CutLeaderOff => {
                 let (inside, outside) = self.minority_with(leader, &followers);
-                self.partition(&links_between(&inside, &outside), PartitionMode::Drop, new_term)
-                    .await
+                self.separate(&inside, &outside, new_term).await
             }
             FaultKind::CutFollowerOff => {
                 let rest: Vec<_> = followers.iter().copied().filter(|node| *node != follower).collect();
                 let (inside, mut outside) = self.minority_with(follower, &rest);
                 outside.push(leader);
                 let evidence = Evidence::Disruption(inside.clone(), since);
-                self.partition(&links_between(&inside, &outside), PartitionMode::Drop, evidence)
-                    .await
+                self.separate(&inside, &outside, evidence).await
             }
             FaultKind::MuteLeader => self.partition(&from_leader, PartitionMode::Drop, new_term).await,
             FaultKind::DeafLeader => self.partition(&to_leader, PartitionMode::Drop, new_term).await,
@@ -122,8 +118,7 @@ impl FaultInjector<'_> {
                 let (one, other) = rest.split_at(rest.len() / 2);
                 let one: Vec<_> = one.iter().copied().chain([leader]).collect();
                 let evidence = Evidence::Disruption(other.to_vec(), since);
-                self.partition(&links_between(&one, other), PartitionMode::Drop, evidence)
-                    .await
+                self.separate(&one, other, evidence).await
             }
             FaultKind::ResetLeader => {
                 let evidence = Evidence::Disruption(self.cluster.node_indices().collect(), since);
@@ -234,6 +229,11 @@ impl FaultInjector<'_> {
         Ok(is_observed && lost > 0)
     }
 
+    async fn separate(&mut self, one: &[usize], other: &[usize], evidence: Evidence) -> anyhow::Result<bool> {
+        let links = links_between(one, other);
+        self.partition(&links, PartitionMode::Drop, evidence).await
+    }
+
     async fn slow_link(&mut self, node: usize) -> anyhow::Result<bool> {
         Network::slow_down(node)?;
         tokio::time::sleep(Duration::from_secs(1)).await;
@@ -259,10 +259,8 @@ impl FaultInjector<'_> {
         let injected = tracer.injection_count()?;
         let has_exited = injected > 0 && self.exits_within(node, EXIT_TIMEOUT).await?;
         if injected > 0 && !has_exited {
-            let evidence = format!(
-                "node {node} ran on for {} s after a sync had failed",
-                EXIT_TIMEOUT.as_secs()
-            );
+            let seconds = EXIT_TIMEOUT.as_secs();
+            let evidence = format!("node {node} ran on for {seconds} s after a sync had failed");
             self.violations
                 .push(Violation::new(ViolationKind::SurvivedFailedSync, evidence));
         }
@@ -360,10 +358,8 @@ impl FaultInjector<'_> {
             tokio::time::sleep(Duration::from_secs(2)).await;
             self.prolong_fault().await;
         }
-        Ok(requests::clock_offset(&self.cluster.http_addresses()[node])
-            .await?
-            .abs()
-            >= MIN_CLOCK_STEP_SECS / 2)
+        let offset = requests::clock_offset(&self.cluster.http_addresses()[node]).await?;
+        Ok(offset.abs() >= MIN_CLOCK_STEP_SECS / 2)
     }
 
     fn clear_faults(&self) -> anyhow::Result<()> {

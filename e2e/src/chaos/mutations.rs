@@ -62,10 +62,8 @@ pub async fn run_all_mutations(_: &Path, seed: u64) -> anyhow::Result<()> {
     let mut script = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/mutations"));
     script.arg("run").args(MUTATIONS.map(|mutation| mutation.name));
     let status = script.env("SEED", seed.to_string()).status().await;
-    anyhow::ensure!(
-        status.context("run the mutations")?.success(),
-        "a mutation was not caught"
-    );
+    let status = status.context("run the mutations")?;
+    anyhow::ensure!(status.success(), "a mutation was not caught");
     Ok(())
 }
 

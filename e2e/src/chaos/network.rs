@@ -72,7 +72,7 @@ impl Network {
                 let _ = writeln!(rules, "ip saddr {} {verdict}", node_ip(*from));
             }
             rules.push_str("}\n}\n");
-            run_command(&mut Self::wrap_command(*to, Command::new("nft").arg(rules)))?;
+            run_in(*to, "nft", &[&rules])?;
         }
         Ok(())
     }
@@ -81,10 +81,7 @@ impl Network {
     pub fn lost_packets(&self) -> anyhow::Result<u64> {
         let mut packets = 0;
         for node in 0..self.nodes {
-            let rules = run_command(&mut Self::wrap_command(
-                node,
-                Command::new("nft").args(["list", "ruleset"]),
-            ))?;
+            let rules = run_in(node, "nft", &["list", "ruleset"])?;
             let mut words = rules.split_whitespace();
             while let Some(word) = words.next() {
                 if word == "packets" {
@@ -97,20 +94,14 @@ impl Network {
 
     /// Limits the outbound traffic of `node` to 256 kbit/s.
     pub fn slow_down(node: usize) -> anyhow::Result<()> {
+        let replace = ["qdisc", "replace", "dev", "eth0"];
         let discipline = ["root", "tbf", "rate", "256kbit", "burst", "4kb", "latency", "400ms"];
-        run_command(&mut Self::wrap_command(
-            node,
-            Command::new("tc")
-                .args(["qdisc", "replace", "dev", "eth0"])
-                .args(discipline),
-        ))?;
-        Ok(())
+        run_in(node, "tc", &[&replace[..], &discipline[..]].concat()).map(drop)
     }
 
     /// Number of packets that the rate limit of `node` has delayed.
     pub fn delayed_packets(node: usize) -> anyhow::Result<u64> {
-        let show = ["-s", "qdisc", "show", "dev", "eth0"];
-        let stats = run_command(&mut Self::wrap_command(node, Command::new("tc").args(show)))?;
+        let stats = run_in(node, "tc", &["-s", "qdisc", "show", "dev", "eth0"])?;
         let mut words = stats.split_whitespace();
         let overlimits = words.find(|word| *word == "overlimits").and_then(|_| words.next());
         Ok(overlimits.and_then(|count| count.parse().ok()).unwrap_or(0))
@@ -119,18 +110,17 @@ impl Network {
     /// Removes all partitions and rate limits.
     pub fn heal(&self) -> anyhow::Result<()> {
         for node in 0..self.nodes {
-            run_command(&mut Self::wrap_command(
-                node,
-                Command::new("nft").args(["flush", "ruleset"]),
-            ))?;
+            run_in(node, "nft", &["flush", "ruleset"])?;
             // Fails harmlessly if the node has no rate limit.
-            let _ = run_command(&mut Self::wrap_command(
-                node,
-                Command::new("tc").args(["qdisc", "del", "dev", "eth0", "root"]),
-            ));
+            let _ = run_in(node, "tc", &["qdisc", "del", "dev", "eth0", "root"]);
         }
         Ok(())
     }
+}
+
+/// Runs `program` in the network namespace of `node`, and returns its stdout.
+fn run_in(node: usize, program: &str, arguments: &[&str]) -> anyhow::Result<String> {
+    run_command(&mut Network::wrap_command(node, Command::new(program).args(arguments)))
 }
 
 pub fn node_ip(node: usize) -> String {

@@ -65,19 +65,16 @@ async fn read_replica(address: &str, api_key: &str, index: u64) -> anyhow::Resul
 }
 
 fn compare(replicas: &[Replica]) -> Vec<Violation> {
+    let mut violations = Vec::new();
     let first = replicas.first();
-    let others = replicas.iter().enumerate().skip(1);
-    let differ = others.filter(|(_, replica)| Some(*replica) != first);
-    differ
-        .map(|(node, replica)| {
-            let evidence = format!(
-                "node 0 ends at {:?}, node {node} at {:?}",
-                first.map(|first| &first.head),
-                replica.head
-            );
-            Violation::new(ViolationKind::ReplicasDiffer, evidence)
-        })
-        .collect()
+    for (node, replica) in replicas.iter().enumerate().skip(1) {
+        if Some(replica) != first {
+            let head = first.map(|first| &first.head);
+            let evidence = format!("node 0 ends at {head:?}, node {node} at {:?}", replica.head);
+            violations.push(Violation::new(ViolationKind::ReplicasDiffer, evidence));
+        }
+    }
+    violations
 }
 
 #[cfg(test)]
@@ -91,10 +88,8 @@ mod tests {
             pages: vec![value.to_owned()],
         };
         assert_eq!(compare(&[replica("h", "a"), replica("h", "a")]), []);
-        assert_eq!(
-            compare(&[replica("h", "a"), replica("h", "a"), replica("i", "a")]).len(),
-            1
-        );
+        let last_differs = [replica("h", "a"), replica("h", "a"), replica("i", "a")];
+        assert_eq!(compare(&last_differs).len(), 1);
         assert_eq!(compare(&[replica("h", "a"), replica("h", "b")]).len(), 1);
     }
 }

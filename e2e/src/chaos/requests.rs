@@ -46,17 +46,13 @@ pub async fn send(
         let index = open.header("confman-index").and_then(|text| text.parse().ok());
         anyhow::Ok((status, body, index))
     };
-    match tokio::time::timeout(timeout, exchange).await {
-        Ok(Ok((status, body, index))) => classify_response(action, status, &body, index),
-        Ok(Err(error)) => {
-            *connection = None;
-            (Outcome::Unknown(format!("{error:#}")), None)
-        }
-        Err(_) => {
-            *connection = None;
-            (Outcome::Unknown("no answer in time".to_owned()), None)
-        }
-    }
+    let reason = match tokio::time::timeout(timeout, exchange).await {
+        Ok(Ok((status, body, index))) => return classify_response(action, status, &body, index),
+        Ok(Err(error)) => format!("{error:#}"),
+        Err(_) => "no answer in time".to_owned(),
+    };
+    *connection = None;
+    (Outcome::Unknown(reason), None)
 }
 
 /// `known` sets `If-Match`; `name` is the idempotency key of a retryable write.
@@ -87,8 +83,7 @@ pub fn format_request(
 /// Combines the unknown outcome of a write's `first` attempt with that of its `retry` with the same idempotency key.
 pub fn merge_retry_result(first: RequestResult, retry: RequestResult) -> RequestResult {
     match &retry.0 {
-        // Either the original response, or the expected version can never be live again, so neither attempt has an
-        // effect.
+        // The original response, or the expected version can never be live again, so neither attempt has an effect.
         Outcome::Written { .. } | Outcome::Mismatch => retry,
         // The node remembers the first attempt but treats the retry as a different request; the oracle will see that
         // the write happened.
@@ -172,8 +167,7 @@ pub async fn clock_offset(address: &str) -> anyhow::Result<i64> {
     response.context("no answer in time")?
 }
 
-/// Opens a streaming `GET` of `path` on the node at `address`; the body is a sequence of lines until the connection
-/// closes.
+/// Opens a streaming `GET`; the body is a sequence of lines until the connection closes.
 pub async fn open_stream(address: &str, api_key: &str, path: &str, headers: &str) -> anyhow::Result<Connection> {
     let mut connection = Connection::open(address).await?;
     // HTTP/1.0 avoids chunked encoding, so the body can be read line by line.

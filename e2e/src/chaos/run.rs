@@ -112,12 +112,8 @@ async fn run_and_check(plan: &Plan, data: &Path, logs: &Path) -> anyhow::Result<
         final_state::read(&cluster.http_addresses()[leader], cluster.api_key(), &published).await?;
     violations.extend(new_violations);
     let mut check_result = check_history(&operations, &final_state);
-    let newest = final_state
-        .values()
-        .flatten()
-        .map(|change| change.index)
-        .max()
-        .unwrap_or(0);
+    let changes = final_state.values().flatten();
+    let newest = changes.map(|change| change.index).max().unwrap_or(0);
     let events = watchers.wait_for_index(newest).await;
     violations.extend(events.iter().flat_map(|events| watchers::check(events, &final_state)));
     violations.extend(check_restarts(&mut cluster).await?);
@@ -179,13 +175,8 @@ async fn check_restarts(cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>>
         let (after, new_violations) = replicas::read(cluster).await?;
         violations.extend(new_violations);
         if after != before {
-            let audit_head =
-                |replicas: &[replicas::Replica]| format!("{:?}", replicas.first().map(|replica| &replica.head));
-            let evidence = format!(
-                "before it ended at {}, after it at {}",
-                audit_head(&before),
-                audit_head(&after)
-            );
+            let [old, new] = [&before, &after].map(|replicas| replicas.first().map(|replica| &replica.head));
+            let evidence = format!("before it ended at {old:?}, after it at {new:?}");
             violations.push(Violation::new(ViolationKind::RestartChangedState, evidence));
         }
     }
@@ -203,11 +194,8 @@ impl Report {
             "without effect, so that nothing is known: {ineffective:?}"
         );
         let CheckResult { ordered, undecided, .. } = self.check_result;
-        anyhow::ensure!(
-            ordered > undecided,
-            "{undecided} of {} histories are undecided",
-            ordered + undecided
-        );
+        let total = ordered + undecided;
+        anyhow::ensure!(ordered > undecided, "{undecided} of {total} histories are undecided");
         anyhow::ensure!(self.watch_resumes > 0, "no watch went on after a break");
         anyhow::ensure!(self.published > 0, "nothing was published that people had approved");
         let (repeated, answered) = self.retry_counts();
@@ -240,10 +228,8 @@ impl Report {
     /// Returns the number of retried writes, and how many of those then got a definite response.
     fn retry_counts(&self) -> (usize, usize) {
         let repeated = || self.operations.iter().filter(|operation| operation.repeats > 0);
-        (
-            repeated().count(),
-            repeated().filter(|operation| !operation.is_unknown()).count(),
-        )
+        let answered = repeated().filter(|operation| !operation.is_unknown());
+        (repeated().count(), answered.count())
     }
 
     fn outcome_counts(&self) -> [(&'static str, usize); 5] {
@@ -251,13 +237,11 @@ impl Report {
             let outcomes = self.operations.iter().map(|operation| &operation.outcome);
             outcomes.filter(|outcome| predicate(outcome)).count()
         };
+        let unexpected = count(|outcome| matches!(outcome, Outcome::Mismatch | Outcome::Absent));
         [
             ("written", count(|outcome| matches!(outcome, Outcome::Written { .. }))),
             ("seen", count(|outcome| matches!(outcome, Outcome::Seen { .. }))),
-            (
-                "not as expected",
-                count(|outcome| matches!(outcome, Outcome::Mismatch | Outcome::Absent)),
-            ),
+            ("not as expected", unexpected),
             ("refused", count(|outcome| matches!(outcome, Outcome::Refused(_)))),
             ("unknown", count(|outcome| matches!(outcome, Outcome::Unknown(_)))),
         ]
@@ -269,19 +253,12 @@ impl fmt::Display for Report {
         writeln!(formatter, "seed {}, {:.0} s", self.seed, self.elapsed.as_secs_f64())?;
         writeln!(formatter, "{} faults:\n{}", self.tally.total_injections(), self.tally)?;
         let outcomes = self.outcome_counts().map(|(what, count)| format!("{count} {what}"));
-        writeln!(
-            formatter,
-            "{} operations: {}",
-            self.operations.len(),
-            outcomes.join(", ")
-        )?;
+        let total = self.operations.len();
+        writeln!(formatter, "{total} operations: {}", outcomes.join(", "))?;
         let reasons = self.failure_reasons();
         let reasons = reasons.iter().map(|(reason, count)| format!("{count} {reason}"));
-        writeln!(
-            formatter,
-            "refused or unknown: {}",
-            reasons.collect::<Vec<_>>().join(", ")
-        )?;
+        let reasons = reasons.collect::<Vec<_>>().join(", ");
+        writeln!(formatter, "refused or unknown: {reasons}")?;
         let (repeated, answered) = self.retry_counts();
         writeln!(
             formatter,

@@ -100,9 +100,7 @@ fn check_prerequisites() -> anyhow::Result<()> {
 
 /// Runs `program` to completion and returns its stdout; on failure the error includes its stderr.
 pub(crate) fn run<'a>(program: &str, arguments: impl IntoIterator<Item = &'a str>) -> anyhow::Result<String> {
-    let mut command = Command::new(program);
-    command.args(arguments);
-    run_command(&mut command)
+    run_command(Command::new(program).args(arguments))
 }
 
 pub(crate) fn run_command(command: &mut Command) -> anyhow::Result<String> {

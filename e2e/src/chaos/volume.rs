@@ -35,16 +35,9 @@ impl Volume {
         let image = File::create(&volume.image).context("create the image")?;
         image.set_len(VOLUME_BYTES).context("size the image")?;
         std::fs::create_dir_all(&volume.mount_point).context("create the mount point")?;
-        let mut format = Command::new("mkfs.ext4");
-        format.args([
-            "-q",
-            "-F",
-            "-m",
-            "0",
-            "-E",
-            "nodiscard,lazy_itable_init=1,lazy_journal_init=1",
-        ]);
-        run_command(format.arg(&volume.image))?;
+        let extended = "nodiscard,lazy_itable_init=1,lazy_journal_init=1";
+        let options = ["-q", "-F", "-m", "0", "-E", extended];
+        run_command(Command::new("mkfs.ext4").args(options).arg(&volume.image))?;
         volume.mount()?;
         Ok(volume)
     }
@@ -63,17 +56,11 @@ impl Volume {
     pub fn fill(&self) -> anyhow::Result<()> {
         let mounted = self.mount_point.display().to_string();
         let free = run("df", ["--output=avail", "-B1", &mounted])?;
-        let free: u64 = free
-            .lines()
-            .nth(1)
-            .and_then(|line| line.trim().parse().ok())
-            .context("df says nothing")?;
+        let free: Option<u64> = free.lines().nth(1).and_then(|line| line.trim().parse().ok());
+        let length = free.context("df says nothing")?.saturating_sub(FREE_BYTES_WHEN_FULL);
         let mut fallocate = Command::new("fallocate");
-        fallocate
-            .arg("-l")
-            .arg(free.saturating_sub(FREE_BYTES_WHEN_FULL).to_string());
-        run_command(fallocate.arg(self.mount_point.join("ballast")))?;
-        Ok(())
+        fallocate.arg("-l").arg(length.to_string());
+        run_command(fallocate.arg(self.mount_point.join("ballast"))).map(drop)
     }
 
     pub fn fill_completely(&self) -> anyhow::Result<()> {

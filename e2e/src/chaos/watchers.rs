@@ -15,8 +15,7 @@ pub use crate::compat::chaos_watchers::*;
 
 /// A stream that is silent for longer is dead: heartbeats come every 15 s.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
-/// Upper bound of the random part of a connection's lifetime. It is short, because resuming is the behaviour under
-/// test.
+/// Upper bound of the random part of a connection's lifetime; short, because resuming is the behaviour under test.
 const MAX_CONNECTION_MS: u64 = 5_000;
 
 #[derive(Clone, Debug, Default)]
@@ -49,7 +48,7 @@ struct Watcher {
 impl Watchers {
     /// Starts one watcher per node of `cluster`; a watcher moves to the next node when its connection fails.
     pub async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
-        let (mut events, mut tasks) = (Vec::new(), JoinSet::new());
+        let (mut received, mut tasks) = (Vec::new(), JoinSet::new());
         for node in cluster.node_indices() {
             let watcher = Watcher {
                 node,
@@ -58,11 +57,11 @@ impl Watchers {
                 random: random.fork(1_000 + node),
                 received: Arc::default(),
             };
-            events.push(Arc::clone(&watcher.received));
+            received.push(Arc::clone(&watcher.received));
             tasks.spawn(watcher.run());
         }
         let watchers = Self {
-            received: events,
+            received,
             _tasks: tasks,
         };
         super::cluster::eventually("every watch is ready", async || {
@@ -159,11 +158,8 @@ impl ReceivedEvents {
 }
 
 pub fn check(events: &ReceivedEvents, final_state: &FinalState) -> Vec<Violation> {
-    let complaints = events
-        .complaints
-        .iter()
-        .map(|complaint| Violation::new(ViolationKind::WatchBroken, complaint));
-    let mut violations: Vec<_> = complaints.collect();
+    let violation = |complaint: &String| Violation::new(ViolationKind::WatchBroken, complaint);
+    let mut violations: Vec<_> = events.complaints.iter().map(violation).collect();
     let since = events.since.unwrap_or(u64::MAX);
     let mut expected: Vec<_> = final_state
         .iter()
@@ -233,11 +229,8 @@ mod tests {
             &[(3, "a", 1), (5, "b", 1)],
         ];
         for changes in bad {
-            assert_eq!(
-                check(&received_events(0, changes), &sample_state()).len(),
-                1,
-                "{changes:?}"
-            );
+            let violations = check(&received_events(0, changes), &sample_state());
+            assert_eq!(violations.len(), 1, "{changes:?}");
         }
     }
 

@@ -40,11 +40,8 @@ impl Console {
 
     pub fn step(&self, number: usize, total: usize, title: &str) {
         let elapsed = format_duration(self.started.elapsed());
-        print_line(&format!(
-            "\n{} {}  ({elapsed})",
-            self.paint("1;36", &format!("[{number}/{total}]")),
-            self.paint("1", title)
-        ));
+        let counter = self.paint("1;36", &format!("[{number}/{total}]"));
+        print_line(&format!("\n{counter} {}  ({elapsed})", self.paint("1", title)));
     }
 
     /// Prints one sentence on why the step matters.
@@ -75,11 +72,8 @@ impl Console {
     }
 
     pub fn done(&self, text: &str, elapsed: Duration) {
-        print_line(&format!(
-            "  {} {text}  ({})",
-            self.paint("1;32", "ok"),
-            format_duration(elapsed)
-        ));
+        let elapsed = format_duration(elapsed);
+        print_line(&format!("  {} {text}  ({elapsed})", self.paint("1;32", "ok")));
     }
 
     pub fn failed(&self, text: &str) {
@@ -125,10 +119,8 @@ impl Console {
                 let truncated: String = waiting.chars().take(MAX_PROGRESS_WIDTH).collect();
                 print_flushed(&format!("  {} {truncated}", SPINNER[frame % SPINNER.len()]));
             } else if last_progress.elapsed() >= PROGRESS_INTERVAL {
-                print_line(&format!(
-                    "    waiting for {what}: {status} ({})",
-                    format_duration(elapsed)
-                ));
+                let waited = format_duration(elapsed);
+                print_line(&format!("    waiting for {what}: {status} ({waited})"));
                 last_progress = Instant::now();
             }
             std::thread::sleep(POLL_INTERVAL);
@@ -153,6 +145,16 @@ pub enum PollResult<T> {
     Found(T),
     /// The condition is not met yet; holds the current status for display.
     NotYet(String),
+}
+
+impl PollResult<()> {
+    pub(crate) fn found_if(is_met: bool, status: impl Into<String>) -> Self {
+        if is_met {
+            Self::Found(())
+        } else {
+            Self::NotYet(status.into())
+        }
+    }
 }
 
 impl<T> PollResult<T> {
@@ -201,11 +203,7 @@ mod tests {
         let mut polls = 0;
         let found = plain_console().wait_for("three", Duration::from_mins(1), || {
             polls += 1;
-            Ok(if polls < 3 {
-                PollResult::NotYet(format!("{polls}"))
-            } else {
-                PollResult::Found(polls)
-            })
+            Ok(PollResult::found_if(polls >= 3, "too few polls").map(|()| polls))
         })?;
         assert_eq!(found, 3);
         Ok(())

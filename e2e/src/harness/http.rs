@@ -9,9 +9,8 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::{TcpSocket, TcpStream};
 
 pub async fn connect(address: &str) -> anyhow::Result<TcpStream> {
-    let stream = TcpStream::connect(address)
-        .await
-        .with_context(|| format!("connect to {address}"))?;
+    let stream = TcpStream::connect(address).await;
+    let stream = stream.with_context(|| format!("connect to {address}"))?;
     stream.set_nodelay(true).context("switch Nagle's algorithm off")?;
     Ok(stream)
 }
@@ -37,9 +36,8 @@ impl Connection {
             .with_context(|| format!("bind {source}"))?;
         socket.set_nodelay(true).context("switch Nagle's algorithm off")?;
         let stream = socket.connect(address.parse()?).await;
-        Ok(Self::from_stream(
-            stream.with_context(|| format!("connect to {address}"))?,
-        ))
+        let stream = stream.with_context(|| format!("connect to {address}"))?;
+        Ok(Self::from_stream(stream))
     }
 
     fn from_stream(stream: TcpStream) -> Self {
@@ -52,10 +50,8 @@ impl Connection {
 
     pub async fn send(&mut self, request: &[u8]) -> anyhow::Result<(u16, &[u8])> {
         let status = self.send_for_status(request).await?;
-        anyhow::ensure!(
-            self.header("transfer-encoding").is_none(),
-            "a chunked answer was not expected"
-        );
+        let is_chunked = self.header("transfer-encoding").is_some();
+        anyhow::ensure!(!is_chunked, "a chunked answer was not expected");
         let length = self.header("content-length").map_or(Ok(0), str::parse);
         self.body.resize(length.context("content-length is no number")?, 0);
         self.stream.read_exact(&mut self.body).await.context("read the body")?;

@@ -88,10 +88,8 @@ fn push_instructions(image: Image) -> String {
 /// Converts a Kubernetes username to a role subject. A prefix before a slash means a realm, so names with a slash get
 /// an explicit one.
 pub fn role_subject(username: &str) -> String {
-    match username
-        .strip_prefix("system:serviceaccount:")
-        .and_then(|account| account.split_once(':'))
-    {
+    let account = username.strip_prefix("system:serviceaccount:");
+    match account.and_then(|account| account.split_once(':')) {
         Some((namespace, name)) => format!("serviceaccount:{namespace}/{name}"),
         None if username.contains('/') => format!("user:kubernetes/{username}"),
         None => format!("user:{username}"),
@@ -139,10 +137,8 @@ mod tests {
             .expect_err("two are missing")
             .to_string();
         assert!(error.contains("export CONFMAN_OPERATOR_IMAGE="), "{error}");
-        assert!(
-            error.contains("e2e/kube/image program $CONFMAN_READER_IMAGE"),
-            "{error}"
-        );
+        let build = "e2e/kube/image program $CONFMAN_READER_IMAGE";
+        assert!(error.contains(build), "{error}");
         assert!(!error.contains("CONFMAN_NODE_IMAGE"), "{error}");
     }
 
@@ -150,20 +146,15 @@ mod tests {
     fn copy_replaces_images_and_installing_user() -> anyhow::Result<()> {
         let dir = tempfile::tempdir()?;
         let mut replacements = pushed_image_replacements(|name| Some(format!("here/{name}:1")))?;
-        replacements.push((
-            "user:admin".to_owned(),
-            role_subject("system:serviceaccount:ci:deployer"),
-        ));
+        let installer = role_subject("system:serviceaccount:ci:deployer");
+        replacements.push(("user:admin".to_owned(), installer));
         let samples = copy_manifest("manifests/samples/", dir.path(), &replacements)?;
         let nodes = fs::read_to_string(Path::new(&samples).join("nodes.yaml"))?;
         assert!(nodes.contains("image: here/CONFMAN_NODE_IMAGE:1"), "{nodes}");
         assert!(nodes.contains("- serviceaccount:ci/deployer"), "{nodes}");
         for file in ["manifests/install.yaml", "e2e/src/story/reader.yaml"] {
             let copied = fs::read_to_string(copy_manifest(file, dir.path(), &replacements)?)?;
-            assert!(
-                !copied.contains("localhost/"),
-                "{file} names an image that no registry has"
-            );
+            assert!(!copied.contains("localhost/"), "{file} names a local image");
         }
         Ok(())
     }

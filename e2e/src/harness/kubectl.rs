@@ -195,11 +195,8 @@ impl Kubectl {
     fn arguments_for_user(&self, user: Option<&str>, arguments: &[&str]) -> Vec<String> {
         let mut words: Vec<_> = arguments.iter().map(|&argument| argument.to_owned()).collect();
         if let Some(user) = user {
-            let position = if arguments.first() == Some(&PLUGIN) {
-                words.len()
-            } else {
-                0
-            };
+            let is_plugin = arguments.first() == Some(&PLUGIN);
+            let position = if is_plugin { words.len() } else { 0 };
             let flag = match self.identity {
                 Identity::Context => "--context",
                 Identity::Impersonation => "--as",
@@ -264,23 +261,14 @@ mod tests {
 
     #[test]
     fn typed_commands_are_quoted_and_name_user() {
-        let patch = r#"[{"op":"add"}]"#;
-        assert_eq!(
-            kubectl(Identity::Context).format_command(Some("bob"), &["patch", "cpr", "x", "-p", patch]),
-            r#"kubectl --context=bob patch cpr x -p '[{"op":"add"}]'"#
-        );
-        assert_eq!(
-            kubectl(Identity::Impersonation).format_command(Some("bob"), &["get", "cpr"]),
-            "kubectl --as=bob get cpr"
-        );
-        assert_eq!(
-            kubectl(Identity::Context).format_command(None, &["get", "cpr"]),
-            "kubectl get cpr"
-        );
-        assert_eq!(
-            kubectl(Identity::Context).format_command(Some("bob"), &["confman", "review"]),
-            "kubectl confman review --context=bob"
-        );
+        let (context, impersonation) = (kubectl(Identity::Context), kubectl(Identity::Impersonation));
+        let patch = context.format_command(Some("bob"), &["patch", "cpr", "x", "-p", r#"[{"op":"add"}]"#]);
+        assert_eq!(patch, r#"kubectl --context=bob patch cpr x -p '[{"op":"add"}]'"#);
+        let get = impersonation.format_command(Some("bob"), &["get", "cpr"]);
+        assert_eq!(get, "kubectl --as=bob get cpr");
+        assert_eq!(context.format_command(None, &["get", "cpr"]), "kubectl get cpr");
+        let review = context.format_command(Some("bob"), &["confman", "review"]);
+        assert_eq!(review, "kubectl confman review --context=bob");
     }
 
     #[test]
@@ -289,11 +277,9 @@ mod tests {
             json!({"metadata": {"generation": 2}, "status": {"observedGeneration": observed,
                 "conditions": [{"type": "Ready", "status": "True", "reason": "AllReady", "message": "3 of 3"}]}})
         };
-        assert!(matches!(check_condition(&object(2), "Ready"), PollResult::Found(())));
-        assert!(matches!(check_condition(&object(1), "Ready"), PollResult::NotYet(_)));
-        assert!(matches!(
-            check_condition(&object(2), "Available"),
-            PollResult::NotYet(_)
-        ));
+        let is_true = |observed, kind: &str| matches!(check_condition(&object(observed), kind), PollResult::Found(()));
+        assert!(is_true(2, "Ready"));
+        assert!(!is_true(1, "Ready"));
+        assert!(!is_true(2, "Available"));
     }
 }

@@ -87,10 +87,8 @@ impl Kubernetes {
             Origin::Current => kubernetes.claim(console)?,
         }
         let version = kubernetes.kubectl.run_silently(&["version"])?;
-        let server = version
-            .lines()
-            .find(|line| line.starts_with("Server Version"))
-            .unwrap_or_default();
+        let server = version.lines().find(|line| line.starts_with("Server Version"));
+        let server = server.unwrap_or_default();
         console.done(&format!("Kubernetes is up: {server}"), started.elapsed());
         Ok(kubernetes)
     }
@@ -143,16 +141,10 @@ impl Kubernetes {
 
     /// Builds the image `reference` from a binary and loads it into the cluster.
     pub fn load_image(&self, console: &Console, reference: &str, binary: &Path) -> anyhow::Result<()> {
-        let archive = tempfile::Builder::new()
-            .suffix(".tar")
-            .tempfile()
-            .context("make room for an image")?;
-        let archive = archive.path().display().to_string();
-        run(
-            console,
-            "e2e/kube/image",
-            &["program", reference, &binary.display().to_string(), &archive],
-        )?;
+        let file = tempfile::Builder::new().suffix(".tar").tempfile();
+        let file = file.context("make room for an image")?;
+        let (binary, archive) = (binary.display().to_string(), file.path().display().to_string());
+        run(console, "e2e/kube/image", &["program", reference, &binary, &archive])?;
         match self.origin {
             Origin::Local => run(console, "e2e/kube/cluster", &["load", "--name", &self.name, &archive]),
             Origin::Kind => run(
@@ -179,8 +171,7 @@ impl Kubernetes {
                     return Ok(());
                 };
                 anyhow::ensure!(owner == self.name, "{}", already_installed_message(&owner));
-                // Delete the samples' namespace while the operator still runs: its pods go first, then what they depend
-                // on.
+                // The samples' namespace goes while the operator still runs: its pods first, then what they depend on.
                 for what in [["namespace", NAMESPACE], ["-f", INSTALL_MANIFEST]] {
                     let delete = ["delete", what[0], what[1], "--ignore-not-found"];
                     self.kubectl.run(console, None, &delete)?;
@@ -223,19 +214,10 @@ impl Kubernetes {
             Some(owner) => anyhow::bail!(already_installed_message(&owner)),
             None => {}
         }
-        let get_crd = [
-            "get",
-            "crd",
-            "confmanclusters.confman.io",
-            "--ignore-not-found",
-            "-o",
-            "name",
-        ];
-        anyhow::ensure!(
-            self.kubectl.run_silently(&get_crd)?.is_empty(),
-            "{}",
-            already_installed_message("")
-        );
+        let crd = "confmanclusters.confman.io";
+        let get_crd = ["get", "crd", crd, "--ignore-not-found", "-o", "name"];
+        let found = self.kubectl.run_silently(&get_crd)?;
+        anyhow::ensure!(found.is_empty(), "{}", already_installed_message(""));
         let label = format!("{OWNER_LABEL}={}", self.name);
         self.kubectl
             .run(console, None, &["create", "namespace", SYSTEM_NAMESPACE])?;
@@ -245,9 +227,8 @@ impl Kubernetes {
 
     /// Returns the demo run that installed Confman: `""` if it was installed otherwise, `None` if it is not installed.
     fn owner(&self) -> anyhow::Result<Option<String>> {
-        let printed =
-            self.kubectl
-                .run_silently(&["get", "namespace", SYSTEM_NAMESPACE, "--ignore-not-found", "-o", "json"])?;
+        let get = ["get", "namespace", SYSTEM_NAMESPACE, "--ignore-not-found", "-o", "json"];
+        let printed = self.kubectl.run_silently(&get)?;
         if printed.trim().is_empty() {
             return Ok(None);
         }
@@ -296,14 +277,10 @@ fn local_cluster_dir(name: &str) -> anyhow::Result<PathBuf> {
 }
 
 fn kind_clusters() -> anyhow::Result<Vec<String>> {
-    let output = Command::new("kind")
-        .args(["get", "clusters"])
-        .output()
-        .context("run kind")?;
-    Ok(String::from_utf8_lossy(&output.stdout)
-        .lines()
-        .map(str::to_owned)
-        .collect())
+    let output = Command::new("kind").args(["get", "clusters"]).output();
+    let output = output.context("run kind")?;
+    let printed = String::from_utf8_lossy(&output.stdout);
+    Ok(printed.lines().map(str::to_owned).collect())
 }
 
 /// Runs a repository script or a system binary. Its output is shown as progress, and included in the error on failure.
@@ -315,8 +292,7 @@ fn run(console: &Console, program: &str, arguments: &[&str]) -> anyhow::Result<(
     command
         .args(arguments)
         .current_dir(repository_root())
-        .stdin(Stdio::null());
-    command
+        .stdin(Stdio::null())
         .stdout(writer.try_clone().context("share the pipe")?)
         .stderr(writer);
     let mut child = command.spawn().with_context(|| format!("run {program}"))?;

@@ -97,8 +97,7 @@ impl LocalNodes {
         &self.nodes
     }
 
-    /// Stops the nodes with SIGTERM, as Kubernetes does. An instrumented binary writes its profile only on a clean
-    /// exit.
+    /// Stops the nodes with SIGTERM, like Kubernetes. An instrumented binary writes its profile only on a clean exit.
     pub fn stop(mut self) -> anyhow::Result<()> {
         self.nodes.iter().try_for_each(|node| node.signal("TERM"))?;
         for node in &mut self.nodes {
@@ -184,11 +183,8 @@ pub(crate) async fn bootstrap(
         if status.is_ok_and(|status| status.members.iter().any(|member| member.role == MemberRole::Leader)) {
             return Ok(());
         }
-        anyhow::ensure!(
-            Instant::now() < deadline,
-            "no leader within {} s",
-            START_TIMEOUT.as_secs()
-        );
+        let seconds = START_TIMEOUT.as_secs();
+        anyhow::ensure!(Instant::now() < deadline, "no leader within {seconds} s");
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

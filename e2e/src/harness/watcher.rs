@@ -65,10 +65,8 @@ impl Watcher {
     /// The newest version of an object, or `null` if it does not exist.
     pub(crate) fn get(&self, kind: &'static str, name: &str) -> Arc<Value> {
         let objects = lock(&self.objects);
-        objects
-            .get(&(kind, name.to_owned()))
-            .and_then(current)
-            .unwrap_or_default()
+        let history = objects.get(&(kind, name.to_owned()));
+        history.and_then(current).unwrap_or_default()
     }
 
     /// The existing objects of a kind that have the label `key=value`.

@@ -36,10 +36,8 @@ impl ServiceAccount {
         let jwks = json!({"keys": [{"kty": "RSA", "kid": "k", "use": "sig", "alg": "RS256", "n": n, "e": e}]});
         nodes.trust_service_accounts(ISSUER, &jwks.to_string())?;
         let account = Self(key);
-        let (request, deadline) = (
-            get_request("/api/v1/whoami", &account.token(0)?, "accept: */*"),
-            Instant::now() + Duration::from_mins(1),
-        );
+        let request = get_request("/api/v1/whoami", &account.token(0)?, "accept: */*");
+        let deadline = Instant::now() + Duration::from_mins(1);
         for address in &nodes.http {
             let mut connection = Connection::open(address).await?;
             while connection.send(request.as_bytes()).await?.0 != 200 {
@@ -59,12 +57,8 @@ impl ServiceAccount {
         let [header, claims] =
             [json!({"alg": "RS256", "kid": "k"}), claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
         let (message, mut signature) = (format!("{header}.{claims}"), vec![0; self.0.public().modulus_len()]);
-        let signed = self.0.sign(
-            &RSA_PKCS1_SHA256,
-            &SystemRandom::new(),
-            message.as_bytes(),
-            &mut signature,
-        );
+        let (key, random) = (&self.0, SystemRandom::new());
+        let signed = key.sign(&RSA_PKCS1_SHA256, &random, message.as_bytes(), &mut signature);
         signed.map_err(|_| anyhow!("sign a token"))?;
         Ok(format!("{message}.{}", URL_SAFE_NO_PAD.encode(signature)))
     }
@@ -105,17 +99,10 @@ pub(super) async fn fill(nodes: &LocalNodes, root: &str, keys: u64) -> anyhow::R
         for _ in 0..16 {
             writers.push(open_writer(nodes, namespace, keys).await?);
         }
-        let written = drive(
-            Plan::fixed_count(16, keys / 3, Duration::from_mins(2)),
-            writers,
-            level * keys / 3,
-        )
-        .await?;
-        anyhow::ensure!(
-            written.operations == keys / 3,
-            "fill {namespace}: {:?}",
-            written.first_failure
-        );
+        let plan = Plan::fixed_count(16, keys / 3, Duration::from_mins(2));
+        let written = drive(plan, writers, level * keys / 3).await?;
+        let failure = written.first_failure;
+        anyhow::ensure!(written.operations == keys / 3, "fill {namespace}: {failure:?}");
     }
     Ok(format!("{root}/team/app"))
 }

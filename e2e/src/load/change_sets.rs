@@ -82,10 +82,8 @@ async fn publish(cluster: &LocalNodes, issuer: &TokenIssuer, keys: u32, round: u
     let opened: PublishResponse = send_expecting(&mut connection, &submission, 201).await?;
     let path = format!("/api/v1/publish-requests/{}/approve", opened.id);
     let approval = post(&path, &reviewer, &json!({ "digest": opened.digest }));
-    let path = format!(
-        "/api/v1/config{REVIEWED_NAMESPACE}/{}?consistency=linearizable",
-        key(keys)
-    );
+    let last_key = key(keys);
+    let path = format!("/api/v1/config{REVIEWED_NAMESPACE}/{last_key}?consistency=linearizable");
 
     let started = Instant::now();
     let (status, response) = connection.send(approval.as_bytes()).await?;

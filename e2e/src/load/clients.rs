@@ -31,12 +31,8 @@ pub(super) async fn fill(load: &LoadOptions, writes: u64, target: &Target<'_>) -
     let first = target.http.first().context("no node")?;
     namespaces::create(first, target.api_key).await?;
     let work = load.work(Operation::Put);
-    let fillers = open_clients(
-        target,
-        FILL_CLIENTS.min(MAX_FILL_BYTES_IN_FLIGHT / work.value_bytes),
-        work,
-    )
-    .await?;
+    let clients = FILL_CLIENTS.min(MAX_FILL_BYTES_IN_FLIGHT / work.value_bytes);
+    let fillers = open_clients(target, clients, work).await?;
     let filled = drive(fill_plan(writes), fillers, 0).await.context("fill Confman")?;
     let why = filled.first_failure.as_deref().unwrap_or("the time is over");
     anyhow::ensure!(
@@ -87,11 +83,8 @@ pub(super) async fn open_http2_clients(
         };
         client_nodes.into_iter().map(connection).collect()
     };
-    Ok(assign_nodes(clients, nodes)
-        .into_iter()
-        .enumerate()
-        .map(client)
-        .collect())
+    let assigned = assign_nodes(clients, nodes);
+    Ok(assigned.into_iter().enumerate().map(client).collect())
 }
 
 pub(super) async fn open_publishers(

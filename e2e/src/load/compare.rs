@@ -145,12 +145,7 @@ impl Findings {
                 }
             }
         }
-        let peak_kib = max_memory_kib(target.processes, |memory| memory.peak_kib);
-        self.report.record_memory(Memory {
-            system: report::CONFMAN,
-            idle_kib,
-            loaded_kib: peak_kib,
-        });
+        self.record_memory(report::CONFMAN, idle_kib, target.processes);
         Ok(())
     }
 
@@ -164,11 +159,8 @@ impl Findings {
                 let connection = |node| cluster.client(client / nodes * nodes + node, load.work(operation));
                 client_nodes.into_iter().map(connection).collect()
             };
-            assign_nodes(clients, nodes)
-                .into_iter()
-                .enumerate()
-                .map(connect)
-                .collect()
+            let assigned = assign_nodes(clients, nodes);
+            assigned.into_iter().enumerate().map(connect).collect()
         };
         let fillers = open(FILL_CLIENTS, Operation::Put);
         drive(fill_plan(load.keys), fillers, 0).await.context("fill etcd")?;
@@ -181,13 +173,16 @@ impl Findings {
                 self.run(report::ETCD, name, load.plan(clients), opened).await?;
             }
         }
-        let peak_kib = max_memory_kib(cluster.processes(), |memory| memory.peak_kib);
-        self.report.record_memory(Memory {
-            system: report::ETCD,
-            idle_kib,
-            loaded_kib: peak_kib,
-        });
+        self.record_memory(report::ETCD, idle_kib, cluster.processes());
         Ok(())
+    }
+
+    fn record_memory(&mut self, system: &'static str, idle_kib: u64, processes: &[Process]) {
+        self.report.record_memory(Memory {
+            system,
+            idle_kib,
+            loaded_kib: max_memory_kib(processes, |memory| memory.peak_kib),
+        });
     }
 
     async fn measure_bare(&mut self, load: &LoadOptions, dir: &Path) -> anyhow::Result<()> {

@@ -51,7 +51,6 @@ pub struct Measurement {
 
 impl Measurement {
     pub fn per_second(&self) -> f64 {
-        // Counts here are far below 2^52, where a double is exact.
         #[expect(clippy::cast_precision_loss, reason = "operations are bounded far below 2^52")]
         let operations = self.operations as f64;
         operations / self.elapsed.as_secs_f64()

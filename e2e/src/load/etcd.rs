@@ -52,18 +52,10 @@ impl LocalEtcd {
                 .args(["--name", &format!("e{index}")])
                 .arg("--data-dir")
                 .arg(dir.join(format!("data-{index}")))
-                .args([
-                    "--listen-client-urls",
-                    client_url,
-                    "--advertise-client-urls",
-                    client_url,
-                ])
-                .args([
-                    "--listen-peer-urls",
-                    peer_url,
-                    "--initial-advertise-peer-urls",
-                    peer_url,
-                ])
+                .args(["--listen-client-urls", client_url])
+                .args(["--advertise-client-urls", client_url])
+                .args(["--listen-peer-urls", peer_url])
+                .args(["--initial-advertise-peer-urls", peer_url])
                 .args(["--initial-cluster", &peers.join(","), "--initial-cluster-state", "new"])
                 .args(["--log-level", "error"]);
             processes.push(Process::start(&format!("etcd-{index}"), &mut command, dir)?);
@@ -80,8 +72,7 @@ impl LocalEtcd {
 
     async fn wait_until_writable(&mut self) -> anyhow::Result<()> {
         let deadline = Instant::now() + START_TIMEOUT;
-        let clients: Vec<_> = (0..self.processes.len()).collect();
-        for index in clients {
+        for index in 0..self.processes.len() {
             let mut client = self.client(index, FIRST_WRITE);
             while let Err(error) = client.call(0).await {
                 self.processes.iter_mut().try_for_each(Process::expect_running)?;
@@ -150,18 +141,12 @@ impl Client for EtcdClient {
         };
         let codec = ProstCodec::<RangeRequest, RangeResponse>::default();
         let path = PathAndQuery::from_static("/etcdserverpb.KV/Range");
-        let response = self
-            .grpc
-            .unary(
-                tonic::Request::new(RangeRequest {
-                    key,
-                    range_end,
-                    serializable,
-                }),
-                path,
-                codec,
-            )
-            .await?;
+        let request = RangeRequest {
+            key,
+            range_end,
+            serializable,
+        };
+        let response = self.grpc.unary(tonic::Request::new(request), path, codec).await?;
         anyhow::ensure!(u64::try_from(response.get_ref().count) == Ok(count), "etcd lacks a key");
         Ok(())
     }

@@ -120,20 +120,14 @@ pub struct GrowthReport {
 
 /// Each size runs on a new cluster.
 pub async fn measure(growth: &GrowthOptions, dir: &Path, progress: fn(&str)) -> anyhow::Result<GrowthReport> {
-    let nodes = growth.nodes.iter().map(|nodes| Size {
-        nodes: *nodes,
+    let nodes = growth.nodes.iter().map(|&nodes| Size { nodes, ..BASELINE });
+    let values = growth.value_bytes.iter().map(|&value_bytes| Size {
+        value_bytes,
         ..BASELINE
     });
-    let values = growth.value_bytes.iter().map(|value_bytes| Size {
-        value_bytes: *value_bytes,
-        ..BASELINE
-    });
-    let keys = growth.keys.iter().map(|keys| Size {
-        keys: *keys,
-        ..BASELINE
-    });
-    let versions = growth.versions.iter().map(|versions| Size {
-        versions: *versions,
+    let keys = growth.keys.iter().map(|&keys| Size { keys, ..BASELINE });
+    let versions = growth.versions.iter().map(|&versions| Size {
+        versions,
         // Every node stores the whole history anyway, and a single node fills in half the time.
         nodes: 1,
         ..BASELINE
@@ -289,22 +283,14 @@ impl GrowthReport {
                 "readyAfterSeconds": point.restart.as_secs_f64(),
             })
         };
-        let points: Vec<_> = self
-            .series
-            .iter()
-            .flat_map(|series| &series.points)
-            .map(point)
-            .collect();
+        let points = self.series.iter().flat_map(|series| &series.points);
+        let points: Vec<_> = points.map(point).collect();
         report::write(dir, "growth", &self.to_markdown(), &json!({ "points": points }))?;
         for series in &self.series {
             let axis: Vec<_> = series.points.iter().map(|point| (series.label)(&point.size)).collect();
-            let lines = [
-                (
-                    "writes/s",
-                    series.points.iter().map(|point| point.rates.writes).collect(),
-                ),
-                ("reads/s", series.points.iter().map(|point| point.rates.reads).collect()),
-            ];
+            let writes = series.points.iter().map(|point| point.rates.writes).collect();
+            let reads = series.points.iter().map(|point| point.rates.reads).collect();
+            let lines: [plot::Line; 2] = [("writes/s", writes), ("reads/s", reads)];
             let path = dir.join(format!("growth-{}.svg", series.name));
             std::fs::write(&path, plot::chart(series.title, &axis, &lines))
                 .with_context(|| format!("write {}", path.display()))?;

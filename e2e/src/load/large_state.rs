@@ -14,7 +14,7 @@ use super::drive::{Client, Measurement, Plan, drive};
 use super::http::{ConfmanClient, Operation, RequestGenerator};
 pub use crate::compat::load_large_state::*;
 use crate::harness::http::Connection;
-use crate::harness::nodes::{LocalNodes, Options};
+use crate::harness::nodes::{LocalNodes, Options, check_ready};
 
 const VALUE_BYTES: usize = 256 << 10;
 const WRITERS: usize = 8;
@@ -62,11 +62,8 @@ pub async fn measure(
     let before = status(&nodes, 0).await?;
     let (leader, follower) = find_leader_and_follower(&nodes, &before).await?;
     let state_bytes = state_bytes(&before);
-    progress(&format!(
-        "{} MiB of state after {:.0} s",
-        state_bytes >> 20,
-        started.elapsed().as_secs_f64()
-    ));
+    let seconds = started.elapsed().as_secs_f64();
+    progress(&format!("{} MiB of state after {seconds:.0} s", state_bytes >> 20));
     let others = nodes.http.iter().enumerate().filter(|(node, _)| *node != follower);
     let survivors: Vec<String> = others.map(|(_, address)| address.clone()).collect();
     let api_key = nodes.api_key.clone();
@@ -96,11 +93,8 @@ impl LargeStateReport {
     pub fn check_goals(&self) -> anyhow::Result<()> {
         let slowest = self.snapshots.iter().max().context("no snapshot was taken")?;
         anyhow::ensure!(*slowest <= MAX_SNAPSHOT_TIME, "a snapshot took {slowest:.2?}");
-        anyhow::ensure!(
-            self.join_time <= MAX_JOIN_TIME,
-            "the new member took {:.1?}",
-            self.join_time
-        );
+        let join_time = self.join_time;
+        anyhow::ensure!(join_time <= MAX_JOIN_TIME, "the new member took {join_time:.1?}");
         anyhow::ensure!(self.elections == 0, "{} elections", self.elections);
         let failed = self.writes_during_snapshots.failures + self.writes_during_join.failures;
         anyhow::ensure!(failed == 0, "{failed} writes failed");
@@ -112,6 +106,7 @@ impl fmt::Display for LargeStateReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let writes = |measured: &Measurement| {
             let at = |quantile| Duration::from_micros(measured.latency_us.value_at_quantile(quantile));
+            let failure = measured.first_failure.as_ref();
             format!(
                 "{:.0} of {} writes/s meanwhile, p50 {:.1?}, p99 {:.1?}, longest {:.1?}, {} failed{}",
                 measured.per_second(),
@@ -120,25 +115,14 @@ impl fmt::Display for LargeStateReport {
                 at(0.99),
                 at(1.0),
                 measured.failures,
-                measured
-                    .first_failure
-                    .as_ref()
-                    .map_or_else(String::new, |text| format!(" ({text})"))
+                failure.map_or_else(String::new, |text| format!(" ({text})"))
             )
         };
         writeln!(formatter, "{} MiB of state on each of 3 nodes", self.state_bytes >> 20)?;
-        writeln!(
-            formatter,
-            "snapshots:  {:.2?}; {}",
-            self.snapshots,
-            writes(&self.writes_during_snapshots)
-        )?;
-        writeln!(
-            formatter,
-            "new member: {:.1?}; {}",
-            self.join_time,
-            writes(&self.writes_during_join)
-        )?;
+        let during_snapshots = writes(&self.writes_during_snapshots);
+        writeln!(formatter, "snapshots:  {:.2?}; {during_snapshots}", self.snapshots)?;
+        let during_join = writes(&self.writes_during_join);
+        writeln!(formatter, "new member: {:.1?}; {during_join}", self.join_time)?;
         writeln!(formatter, "elections:  {}", self.elections)
     }
 }
@@ -266,10 +250,7 @@ async fn replace_member(nodes: &mut LocalNodes, leader: usize, node: usize) -> a
             let is_voter = matches!(member.role, MemberRole::Leader | MemberRole::Follower);
             is_voter && member.node_id != before && member.report.is_some()
         });
-        if now.members.len() == 3
-            && voters.count() == 3
-            && crate::harness::nodes::check_ready(&nodes.http[node]).await.is_ok()
-        {
+        if now.members.len() == 3 && voters.count() == 3 && check_ready(&nodes.http[node]).await.is_ok() {
             return Ok(started.elapsed());
         }
         anyhow::ensure!(started.elapsed() < WAIT_TIMEOUT, "the new member is not there: {now:?}");

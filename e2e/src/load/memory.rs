@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 
+use super::compare::max_memory_kib;
 use super::drive::{Plan, drive};
 use super::http::{ConfmanClient, Operation, RequestGenerator};
 use super::{Workload, application};
@@ -76,15 +77,12 @@ pub async fn measure(dir: &Path, nodes: usize, limit_mib: Option<u64>) -> anyhow
     let mut cluster = LocalNodes::start(&options).await?;
     application::fill(&cluster, "/shop", 3).await?;
     let calls = |namespace, operation, keys| {
-        RequestGenerator::new(
-            &cluster.api_key,
-            namespace,
-            Workload {
-                operation,
-                keys,
-                value_bytes: 1 << 20,
-            },
-        )
+        let work = Workload {
+            operation,
+            keys,
+            value_bytes: 1 << 20,
+        };
+        RequestGenerator::new(&cluster.api_key, namespace, work)
     };
     let mut writers = Vec::new();
     for address in cluster.http.iter().cycle().take(WRITERS) {
@@ -99,19 +97,10 @@ pub async fn measure(dir: &Path, nodes: usize, limit_mib: Option<u64>) -> anyhow
     let (written, read) = tokio::join!(drive(PLAN, writers, 0), drive(reading, vec![reader], 0));
     cluster.expect_running()?;
     let (written, read) = (written?, read?);
-    let peak = cluster
-        .processes()
-        .iter()
-        .map(|node| node.memory().peak_kib)
-        .max()
-        .unwrap_or(0)
-        >> 10;
+    let peak = max_memory_kib(cluster.processes(), |memory| memory.peak_kib) >> 10;
     let limit = limit_mib.map(|mib| format!(", {mib} MiB cgroup")).unwrap_or_default();
-    let first = written
-        .first_failure
-        .as_ref()
-        .map(|why| format!(" (first: {why})"))
-        .unwrap_or_default();
+    let failure = written.first_failure.as_ref();
+    let first = failure.map(|why| format!(" (first: {why})")).unwrap_or_default();
     Ok(format!(
         "| {WRITERS} writers of 1 MiB, cluster of {nodes}{limit} | {:.0} writes/s, {} refused{first}; reads: p99 {} ms, {} failed | {peak} MiB |\n",
         written.per_second(),

@@ -48,17 +48,10 @@ pub struct LoadOptions {
 
 impl fmt::Display for LoadOptions {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self {
-            seconds,
-            rounds,
-            value_bytes,
-            keys,
-            nodes,
-            ..
-        } = self;
         write!(
             formatter,
-            "{nodes} nodes, {keys} keys, values of {value_bytes} bytes; {rounds} rounds of {seconds} s for each line."
+            "{} nodes, {} keys, values of {} bytes; {} rounds of {} s for each line.",
+            self.nodes, self.keys, self.value_bytes, self.rounds, self.seconds
         )
     }
 }

@@ -34,12 +34,7 @@ pub struct PaginationReport {
 
 impl fmt::Display for PaginationReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self {
-            keys,
-            pages,
-            first,
-            last,
-        } = self;
+        let (keys, pages, first, last) = (self.keys, self.pages, self.first, self.last);
         let ratio = last.as_secs_f64() / first.as_secs_f64();
         writeln!(formatter, "{keys} keys on {pages} pages, walked {WALKS} times")?;
         writeln!(
@@ -94,18 +89,14 @@ async fn fill(address: &str, api_key: &str, keys: u64) -> anyhow::Result<()> {
         clients.push(ConfmanClient::open(address, RequestGenerator::new(api_key, "/", work)).await?);
     }
     let filled = drive(Plan::fixed_count(WRITERS, keys, FILL_TIMEOUT), clients, 0).await?;
-    let first = filled.first_failure.unwrap_or_default();
-    anyhow::ensure!(
-        filled.operations == keys,
-        "only {} of {keys} keys: {first}",
-        filled.operations
-    );
+    let (written, first) = (filled.operations, filled.first_failure.unwrap_or_default());
+    anyhow::ensure!(written == keys, "only {written} of {keys} keys: {first}");
     Ok(())
 }
 
 /// Fetches all pages and returns the latency of each; fails unless they hold `keys` keys in total.
 async fn walk(connection: &mut Connection, api_key: &str, keys: u64, limit: usize) -> anyhow::Result<Vec<Duration>> {
-    let (mut times, mut items) = (Vec::new(), 0);
+    let (mut times, mut items) = (Vec::new(), 0_usize);
     let mut query = format!("?limit={limit}");
     loop {
         let request = format!("GET /api/v1/config{query} HTTP/1.1\r\nhost: confman\r\nx-api-key: {api_key}\r\n\r\n");
@@ -120,10 +111,7 @@ async fn walk(connection: &mut Connection, api_key: &str, keys: u64, limit: usiz
         };
         query = format!("?limit={limit}&cursor={cursor}");
     }
-    anyhow::ensure!(
-        u64::try_from(items).ok() == Some(keys),
-        "the pages hold {items} keys, not {keys}"
-    );
+    anyhow::ensure!(items as u64 == keys, "the pages hold {items} keys, not {keys}");
     Ok(times)
 }
 

@@ -10,6 +10,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::application::{self, ACCEPT_DOTENV, ServiceAccount, VALUE_BYTES, get_request};
+use super::compare::max_memory_kib;
 use super::drive::Client as _;
 use super::http::ensure_success;
 pub use crate::compat::load_pods::*;
@@ -19,8 +20,7 @@ use crate::harness::nodes::{LocalNodes, Options};
 const KEYS: u64 = 300;
 const RESPONSE_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Starts a cluster with the application's values; returns it, the URL path of the effective view, and one token per
-/// pod.
+/// Starts a cluster with the application's values; returns it, the effective view's URL path, and a token per pod.
 async fn prepare(dir: &Path, nodes: usize, pods: usize) -> anyhow::Result<(LocalNodes, String, Vec<String>)> {
     let nodes = LocalNodes::start(&Options::new(dir, nodes)?).await?;
     let account = ServiceAccount::trusted_by(&nodes).await?;
@@ -45,25 +45,13 @@ async fn summarise_pods(
         .context("some pods got no answer")?;
     let last = results.iter().flatten().map(|(at, _)| *at).max().unwrap_or(started);
     let errors: Vec<_> = results.iter().filter_map(|pod| pod.as_ref().err()).collect();
-    let first = errors
-        .first()
-        .map(|error| format!(" (first: {error:#})"))
-        .unwrap_or_default();
-    Ok(format!(
-        "{:.2} s, {} errors{first}",
-        last.duration_since(started).as_secs_f64(),
-        errors.len()
-    ))
+    let first = errors.first().map(|error| format!(" (first: {error:#})"));
+    let (first, seconds) = (first.unwrap_or_default(), last.duration_since(started).as_secs_f64());
+    Ok(format!("{seconds:.2} s, {} errors{first}", errors.len()))
 }
 
 fn peak_mib(nodes: &LocalNodes) -> u64 {
-    nodes
-        .processes()
-        .iter()
-        .map(|node| node.memory().peak_kib)
-        .max()
-        .unwrap_or(0)
-        >> 10
+    max_memory_kib(nodes.processes(), |memory| memory.peak_kib) >> 10
 }
 
 /// Has `count` pods read their view from `nodes` nodes at once, without retries, and keep their connections open.
@@ -76,10 +64,8 @@ pub async fn measure_startup(dir: &Path, nodes: usize, count: usize) -> anyhow::
     };
     let (before, started, mut pods) = (term().await?, Instant::now(), JoinSet::new());
     for (pod, token) in tokens.iter().enumerate() {
-        let (address, request) = (
-            cluster.http[pod % nodes].clone(),
-            get_request(&view, token, ACCEPT_DOTENV),
-        );
+        let address = cluster.http[pod % nodes].clone();
+        let request = get_request(&view, token, ACCEPT_DOTENV);
         pods.spawn(async move {
             let mut connection = connect(pod, &address).await?;
             let (status, body) = connection.send(request.as_bytes()).await?;
@@ -102,9 +88,8 @@ pub async fn measure_long_polls(dir: &Path, count: usize) -> anyhow::Result<Stri
     let mut pods = JoinSet::new();
     for (pod, token) in tokens.iter().enumerate() {
         let mut connection = connect(pod, &cluster.http[0]).await?;
-        let (status, body) = connection
-            .send(get_request(&view, token, ACCEPT_DOTENV).as_bytes())
-            .await?;
+        let request = get_request(&view, token, ACCEPT_DOTENV);
+        let (status, body) = connection.send(request.as_bytes()).await?;
         ensure_success(status, body)?;
         let index = connection.header("confman-index").context("the view has no index")?;
         let poll = get_request(&format!("{view}?wait=60s&index={index}"), token, ACCEPT_DOTENV);

@@ -92,17 +92,12 @@ impl Report {
     pub fn to_markdown(&self) -> String {
         let ratio = |ratio: Option<f64>, unit| ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}{unit}"));
         let cells = |row: &Row| {
-            let Row {
-                system,
-                operation,
-                clients,
-                measured,
-            } = row;
+            let measured = &row.measured;
             let driver = 100.0 * measured.driver_processor.as_secs_f64() / measured.elapsed.as_secs_f64();
             vec![
-                (*operation).to_owned(),
-                clients.to_string(),
-                (*system).to_owned(),
+                row.operation.to_owned(),
+                row.clients.to_string(),
+                row.system.to_owned(),
                 format!("{:.0}", measured.per_second()),
                 format!("{:.2}", latency_ms(measured, 0.50)),
                 format!("{:.2}", latency_ms(measured, 0.99)),
@@ -133,13 +128,8 @@ impl Report {
                 "\nFirst failure of {system}, {operation}, {clients} clients: {failure}"
             );
         }
-        for Memory {
-            system,
-            idle_kib,
-            loaded_kib,
-        } in self.memory.values()
-        {
-            let (idle, loaded) = (idle_kib / 1024, loaded_kib / 1024);
+        for (system, memory) in &self.memory {
+            let (idle, loaded) = (memory.idle_kib / 1024, memory.loaded_kib / 1024);
             let _ = writeln!(
                 text,
                 "\nMemory of the largest process of {system}: {idle} MiB idle, {loaded} MiB at most."

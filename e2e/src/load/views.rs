@@ -51,37 +51,24 @@ async fn response_size(address: &str, request: &str) -> anyhow::Result<usize> {
 pub async fn measure(dir: &Path) -> anyhow::Result<String> {
     let nodes = LocalNodes::start(&Options::new(dir, 1)?).await?;
     let token = ServiceAccount::trusted_by(&nodes).await?.token(0)?;
-    let (app, large) = (
-        application::fill(&nodes, "/shop", KEYS).await?,
-        application::fill(&nodes, "/large", KEYS * 10).await?,
-    );
+    let app = application::fill(&nodes, "/shop", KEYS).await?;
+    let large = application::fill(&nodes, "/large", KEYS * 10).await?;
     let many: Vec<_> = (0..1_000).map(|number| format!("{app}/{number}")).collect();
     application::create_namespaces(&nodes, &many).await?;
     let view = |path: &str, headers| get_request(&format!("/api/v1/effective{path}"), &token, headers);
     let whole = format!("{app}?limit=1000");
     let (node, json) = (nodes.http[0].as_str(), view(&whole, ACCEPT_JSON));
     let (bare, _server) = bare::start(response_size(node, &json).await?, dir).await?;
-    let one_key = get_request(
-        &format!("/api/v1/config/shop/{}", super::key(0, KEYS)),
-        &token,
-        "accept: text/plain",
-    );
+    let key_path = format!("/api/v1/config/shop/{}", super::key(0, KEYS));
+    let one_key = get_request(&key_path, &token, "accept: text/plain");
+    let many_views = many.iter().map(|path| view(path, ACCEPT_DOTENV));
+    let (large_view, gzip) = (view(&large, ACCEPT_DOTENV), view(&whole, "accept-encoding: gzip"));
     // Name, server, requests, and the index of the row to compare with.
     let rows: [(&str, &str, Arc<[String]>, usize); 7] = [
         ("One key", node, [one_key].into(), 0),
         ("View as dotenv", node, [view(&app, ACCEPT_DOTENV)].into(), 0),
-        (
-            "1,000 different views as dotenv",
-            node,
-            many.iter().map(|path| view(path, ACCEPT_DOTENV)).collect(),
-            0,
-        ),
-        (
-            "View of 3,000 keys as dotenv",
-            node,
-            [view(&large, ACCEPT_DOTENV)].into(),
-            0,
-        ),
+        ("1,000 different views as dotenv", node, many_views.collect(), 0),
+        ("View of 3,000 keys as dotenv", node, [large_view].into(), 0),
         (
             "Bare axum sending as many bytes as JSON",
             &bare,
@@ -89,12 +76,7 @@ pub async fn measure(dir: &Path) -> anyhow::Result<String> {
             4,
         ),
         ("View as JSON", node, [json].into(), 4),
-        (
-            "View as JSON with gzip",
-            node,
-            [view(&whole, "accept-encoding: gzip")].into(),
-            4,
-        ),
+        ("View as JSON with gzip", node, [gzip].into(), 4),
     ];
     let etcd = LocalEtcd::start(&etcd::default_binary(), &dir.join("etcd"), 1).await?;
     let work = |operation| Workload {
@@ -102,12 +84,8 @@ pub async fn measure(dir: &Path) -> anyhow::Result<String> {
         keys: KEYS,
         value_bytes: VALUE_BYTES,
     };
-    drive(
-        Plan::fixed_count(1, KEYS, Duration::from_mins(1)),
-        vec![etcd.client(0, work(Operation::Put))],
-        0,
-    )
-    .await?;
+    let fill = Plan::fixed_count(1, KEYS, Duration::from_mins(1));
+    drive(fill, vec![etcd.client(0, work(Operation::Put))], 0).await?;
 
     let (mut rates, mut etcd_rate) = ([0.0; 7], 0.0);
     for _ in 0..ROUNDS {
@@ -128,12 +106,8 @@ pub async fn measure(dir: &Path) -> anyhow::Result<String> {
                 rates[index] / etcd_rate
             ),
         };
-        writeln!(
-            table,
-            "| {name} | {} | {:.0} | {ratio} |",
-            response_size(address, &requests[0]).await?,
-            rates[index]
-        )?;
+        let bytes = response_size(address, &requests[0]).await?;
+        writeln!(table, "| {name} | {bytes} | {:.0} | {ratio} |", rates[index])?;
     }
     writeln!(
         table,

@@ -45,13 +45,8 @@ impl fmt::Display for WatchReport {
             formatter,
             "memory: {before} KiB before, {after} KiB with them: {grown} KiB, {each} bytes each"
         )?;
-        for (number, took) in self.reached_all.iter().enumerate() {
-            writeln!(
-                formatter,
-                "write {}: reached all after {} ms",
-                number + 1,
-                took.as_millis()
-            )?;
+        for (number, took) in (1..).zip(&self.reached_all) {
+            writeln!(formatter, "write {number}: reached all after {} ms", took.as_millis())?;
         }
         Ok(())
     }
@@ -117,12 +112,8 @@ async fn wait_for_all_watches(
         anyhow::Ok(())
     };
     let waited = timeout(WATCH_TIMEOUT, all).await;
-    waited.with_context(|| {
-        format!(
-            "{missing} of {count} watches heard nothing for {} s",
-            WATCH_TIMEOUT.as_secs()
-        )
-    })??;
+    let seconds = WATCH_TIMEOUT.as_secs();
+    waited.with_context(|| format!("{missing} of {count} watches heard nothing for {seconds} s"))??;
     Ok(last)
 }
 

@@ -13,10 +13,10 @@ pub(super) fn publish(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     if demo.runs_first_release() {
         return Ok("skipped: release 0.1.0 has no ConfigSet".to_owned());
     }
-    let (console, kubectl) = (demo.console, &demo.kubectl);
     // A `ConfigSet` from an earlier run may have drifted, and applying it unchanged would create no request.
-    kubectl.run_silently(&["delete", KIND, NAME, "--ignore-not-found"])?;
-    kubectl.run(console, Some(REQUESTER), &["apply", "-f", MANIFEST])?;
+    demo.kubectl
+        .run_silently(&["delete", KIND, NAME, "--ignore-not-found"])?;
+    demo.run_as(REQUESTER, &["apply", "-f", MANIFEST])?;
     let request = demo.wait_for(KIND, NAME, |set| {
         Ok(if condition(set, "Approved").is_some() {
             PollResult::Found(Some(text_at(set, "/status/request").to_owned()))
@@ -26,8 +26,7 @@ pub(super) fn publish(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
         })
     })?;
     if let Some(request) = request {
-        let line = kubectl.format_command(Some(APPROVER), &["confman", "approve", &request]);
-        kubectl.run_confirming_prompts(console, &line)?;
+        demo.approve_as(APPROVER, &request)?;
         demo.await_condition(KIND, NAME, "Ready")?;
     }
     demo.run_as_admin(&["get", KIND, NAME])?;

@@ -14,9 +14,7 @@ use crate::harness::kubectl::text_at;
 pub fn reconfigure_during_reads(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let before = reader_stats(demo)?;
     let old = pod_uids(demo, 3)?;
-    let settings = r#"{"spec": {"limits": {"loginFailures": 20}}}"#;
-    let patch = ["patch", "confmancluster", CLUSTER, "--type=merge", "-p", settings];
-    demo.run_as_admin(&patch)?;
+    demo.patch_cluster(r#"{"spec": {"limits": {"loginFailures": 20}}}"#)?;
     await_members(demo, 3)?;
     let new = pod_uids(demo, 3)?;
     let is_replaced = old.iter().zip(&new).all(|(old, new)| old != new);
@@ -28,10 +26,8 @@ pub fn reconfigure_during_reads(demo: &DemoContext<'_>) -> anyhow::Result<String
         demo.run_as_admin(&["scale", "confmancluster", CLUSTER, &replicas])?;
         await_members(demo, count)?;
     }
-    anyhow::ensure!(
-        pod_uids(demo, 3)? == new,
-        "a pod was replaced because others came and went"
-    );
+    let scaled = pod_uids(demo, 3)?;
+    anyhow::ensure!(scaled == new, "a pod was replaced because others came and went");
     let reads = reader_stats(demo)?.successful_reads_since(before)?;
     Ok(format!(
         "replaced every pod, scaled to five nodes and back to three; all {reads} reads succeeded, {replaced} of them while pods \

@@ -13,16 +13,9 @@ pub(super) const OTHER_ADMIN: &str = "platform";
 /// If the change does not wait for approval, or cannot be approved.
 pub fn loosen_governance(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let newcomer = r#"[{"op": "add", "path": "/spec/roles/editor/-", "value": "user:erin"}]"#;
-    let patch = [
-        "patch",
-        "confignamespace",
-        CONFIG_NAMESPACE,
-        "--type=json",
-        "-p",
-        newcomer,
-    ];
-    demo.run_as_admin(&patch)?;
-    demo.await_condition("confignamespace", CONFIG_NAMESPACE, "GovernancePending")?;
+    let kind = "confignamespace";
+    demo.run_as_admin(&["patch", kind, CONFIG_NAMESPACE, "--type=json", "-p", newcomer])?;
+    demo.await_condition(kind, CONFIG_NAMESPACE, "GovernancePending")?;
     approve_namespace(demo, CONFIG_NAMESPACE)?;
     Ok(format!("{OTHER_ADMIN} approved the new editor"))
 }
@@ -44,9 +37,7 @@ pub(super) fn await_new_namespace(demo: &DemoContext<'_>, name: &str) -> anyhow:
 }
 
 fn approve_namespace(demo: &DemoContext<'_>, name: &str) -> anyhow::Result<()> {
-    let approve = ["confman", "approve", &format!("namespace/{name}")];
-    let line = demo.kubectl.format_command(Some(OTHER_ADMIN), &approve);
-    let printed = demo.kubectl.run_confirming_prompts(demo.console, &line)?;
+    let printed = demo.approve_as(OTHER_ADMIN, &format!("namespace/{name}"))?;
     anyhow::ensure!(printed.contains("its spec is applied"), "{printed}");
     Ok(())
 }

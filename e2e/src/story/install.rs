@@ -55,8 +55,7 @@ pub(super) fn node_image(demo: &DemoContext<'_>) -> anyhow::Result<String> {
 /// Installs or upgrades both charts, and runs `helm test`.
 pub(super) fn install_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let (console, helm) = (demo.console, Helm::for_kubectl(&demo.kubectl));
-    demo.kubectl
-        .run_hiding_output(console, &["apply", "-f", "manifests/namespace.yaml"])?;
+    demo.apply("manifests/namespace.yaml")?;
     let operator = image_repository_and_tag(&demo.replacements, "localhost/confman-operator")?;
     let set = format!("image.repository={},image.tag={}", operator.0, operator.1);
     let set = if demo.runs_first_release() {
@@ -70,18 +69,8 @@ pub(super) fn install_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<Str
     };
     let crds = ["upgrade", "--install", "confman-crds", crds, "-n", SYSTEM_NAMESPACE];
     helm.run_hiding_output(console, &crds)?;
-    let confman = [
-        "upgrade",
-        "--install",
-        "confman",
-        confman,
-        "-n",
-        SYSTEM_NAMESPACE,
-        "--wait",
-        "--set",
-        &set,
-    ];
-    helm.run_hiding_output(console, &confman)?;
+    let confman = ["upgrade", "--install", "confman", confman, "-n", SYSTEM_NAMESPACE];
+    helm.run_hiding_output(console, &[&confman[..], &["--wait", "--set", set.as_str()]].concat())?;
     helm.run_hiding_output(console, &["test", "confman", "-n", SYSTEM_NAMESPACE])?;
     Ok("helm test passed: admission and the operator work".to_owned())
 }
@@ -95,25 +84,21 @@ fn image_repository_and_tag<'a>(replacements: &'a [Replacement], name: &str) -> 
 
 /// Creates the reader's API key, applies the samples, and waits until the cluster and all its namespaces are ready.
 pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    let namespace = ["apply", "-f", "manifests/samples/namespace.yaml"];
-    demo.kubectl.run_hiding_output(demo.console, &namespace)?;
+    demo.apply("manifests/samples/namespace.yaml")?;
     create_api_key(demo)?;
     if demo.runs_first_release() {
         let key = reader_api_key(demo)?;
         demo.kubectl.variables.push(("CONFMAN_API_KEY", key));
     }
     let samples = demo.prepare_manifest(SAMPLES)?;
-    let (console, kubectl) = (demo.console, &demo.kubectl);
     // The admission Service may become reachable slightly later than its pods.
-    console.wait_for("admission", STEP_TIMEOUT, || {
-        let applied = kubectl.run_hiding_output(console, &["apply", "-f", &samples]);
-        match applied {
+    demo.console
+        .wait_for("admission", STEP_TIMEOUT, || match demo.apply(&samples) {
             Err(error) if error.to_string().contains("failed calling webhook") => {
                 Ok(PollResult::NotYet(error.to_string()))
             }
             other => other.map(PollResult::Found),
-        }
-    })?;
+        })?;
     await_ready(demo)?;
     demo.leader = await_leader(demo, None)?;
     demo.run_as_admin(&["confman", "status"])?;

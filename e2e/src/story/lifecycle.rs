@@ -86,7 +86,7 @@ fn kill_leader(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 fn drain(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let before = reader_stats(demo)?;
     let (console, kubectl) = (demo.console, &demo.kubectl);
-    let pod = kubectl.get(NAMESPACE, "pod", "demo-0")?.context("it is there")?;
+    let pod = kubectl.get(NAMESPACE, "pod", "demo-0")?.context("no such pod")?;
     let kubernetes_node = text_at(&pod, "/spec/nodeName");
     // There is only one Kubernetes node, so each drain selects one of its pods.
     let [first, second] =
@@ -107,11 +107,8 @@ fn drain(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 
 fn lose_volume(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let leader = await_leader(demo, None)?;
-    let names = (0..3).map(|ordinal| format!("{CLUSTER}-{ordinal}"));
-    let follower = names
-        .into_iter()
-        .find(|name| *name != leader)
-        .context("there is no follower")?;
+    let mut names = (0..3).map(|ordinal| format!("{CLUSTER}-{ordinal}"));
+    let follower = names.find(|name| *name != leader).context("there is no follower")?;
     let before = member_id(demo, &follower)?;
     let claim = format!("data-{follower}");
     demo.run_as_admin(&["delete", "persistentvolumeclaim", &claim, "--wait=false"])?;
@@ -135,19 +132,11 @@ fn upgrade_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
     demo.released.take().context("the story was not played on a release")?;
     load_images(demo)?;
     install_operator(demo)?;
-    demo.kubectl.wait_for(
-        demo.console,
-        (SYSTEM_NAMESPACE, "lease", "confman-operator"),
-        STEP_TIMEOUT,
-        |lease| {
-            let holder = text_at(lease, "/spec/holderIdentity");
-            Ok(if old.contains(holder) {
-                PollResult::NotYet("no new operator leads".to_owned())
-            } else {
-                PollResult::Found(())
-            })
-        },
-    )?;
+    let lease = (SYSTEM_NAMESPACE, "lease", "confman-operator");
+    demo.kubectl.wait_for(demo.console, lease, STEP_TIMEOUT, |lease| {
+        let is_new = !old.contains(text_at(lease, "/spec/holderIdentity"));
+        Ok(PollResult::found_if(is_new, "no new operator leads"))
+    })?;
     await_members(demo, 3)
 }
 
@@ -162,10 +151,8 @@ fn upgrade_operator_during_rollout(demo: &mut DemoContext<'_>) -> anyhow::Result
     demo.run_as_admin(&["rollout", "resume", "deployment", CHECKOUT])?;
     await_all_stages(demo, "publishrequest", &request)?;
     await_all_stages(demo, "configset", CHECKOUT)?;
-    anyhow::ensure!(
-        demo.run_as_admin(&canary_generation)? == before,
-        "the canary was restarted again"
-    );
+    let after = demo.run_as_admin(&canary_generation)?;
+    anyhow::ensure!(after == before, "the canary was restarted again");
     Ok(())
 }
 
@@ -187,20 +174,14 @@ fn upgrade(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     } else {
         upgrade_operator_during_rollout(demo)?;
     }
-    anyhow::ensure!(
-        pod_uids(demo, 3)? == old,
-        "a node restarted because the operator was upgraded"
-    );
+    let kept = pod_uids(demo, 3)?;
+    anyhow::ensure!(kept == old, "a node restarted because the operator was upgraded");
     let next = node_image(demo)?;
-    let image = format!(r#"{{"spec": {{"image": "{next}"}}}}"#);
-    let patch = ["patch", "confmancluster", CLUSTER, "--type=merge", "-p", &image];
-    demo.run_as_admin(&patch)?;
+    demo.patch_cluster(&format!(r#"{{"spec": {{"image": "{next}"}}}}"#))?;
     await_members(demo, 3)?;
     let new = pod_uids(demo, 3)?;
-    anyhow::ensure!(
-        old.iter().zip(&new).all(|(old, new)| old != new),
-        "a pod was not replaced"
-    );
+    let is_replaced = old.iter().zip(&new).all(|(old, new)| old != new);
+    anyhow::ensure!(is_replaced, "a pod was not replaced");
     let reads = reader_stats(demo)?.successful_reads_since(before)?;
     Ok(format!("every node runs {next}; all {reads} reads succeeded"))
 }
@@ -208,15 +189,12 @@ fn upgrade(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 fn back_up(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.run_as_admin(&["apply", "-f", "e2e/src/story/backups.yaml"])?;
     let backup = format!(r#"{{"spec": {{"backup": {{"destination": {}}}}}}}"#, backup_location());
-    let patch = ["patch", "confmancluster", CLUSTER, "--type=merge", "-p", &backup];
-    demo.run_as_admin(&patch)?;
+    demo.patch_cluster(&backup)?;
     demo.await_condition("confmancluster", CLUSTER, "BackupSucceeded")?;
     await_members(demo, 3)?;
-    let object = demo
-        .kubectl
-        .get(NAMESPACE, "confmancluster", CLUSTER)?
-        .context("it is there")?;
-    let backup_condition = condition(&object, "BackupSucceeded").context("it has the condition")?;
+    let object = demo.kubectl.get(NAMESPACE, "confmancluster", CLUSTER)?;
+    let object = object.context("the cluster is gone")?;
+    let backup_condition = condition(&object, "BackupSucceeded").context("the condition is missing")?;
     Ok(text_at(backup_condition, "/message").to_owned())
 }
 
@@ -224,13 +202,8 @@ fn restore(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let (value, version) = demo.published.last().cloned().context("nothing was published")?;
     let everything = "configsets,publishrequests,confignamespaces,confmanclusters";
     demo.run_as_admin(&["delete", everything, "--all"])?;
-    let volumes = [
-        "delete",
-        "persistentvolumeclaims",
-        "-l",
-        "app.kubernetes.io/name=confman",
-    ];
-    demo.run_as_admin(&volumes)?;
+    let selector = "app.kubernetes.io/name=confman";
+    demo.run_as_admin(&["delete", "persistentvolumeclaims", "-l", selector])?;
     // With these Secrets, the operator would recover the previous cluster's identity.
     let secrets = ["delete", "secret", "demo-ca", "demo-courier", "--ignore-not-found"];
     demo.run_as_admin(&secrets)?;
@@ -248,22 +221,16 @@ fn restore(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let samples = demo.prepare_manifest(SAMPLES)?;
     let nodes = format!("{samples}/nodes.yaml");
     let manifest = std::fs::read_to_string(&nodes).with_context(|| format!("read {nodes}"))?;
-    let restored = format!(
-        "{}\n  restoreFrom:\n    source: {}\n",
-        manifest.trim_end(),
-        backup_location()
-    );
+    let source = backup_location();
+    let restored = format!("{}\n  restoreFrom:\n    source: {source}\n", manifest.trim_end());
     std::fs::write(&nodes, restored).with_context(|| format!("write {nodes}"))?;
-    demo.kubectl
-        .run_hiding_output(demo.console, &["apply", "-f", &samples])?;
+    demo.apply(&samples)?;
     await_ready(demo)?;
 
     await_value(demo, &value)?;
     let history = demo.run_as_admin(&["confman", "history", QUALIFIED_KEY])?;
-    anyhow::ensure!(
-        history.contains(&format!("{version} (live)")),
-        "version {version} is not live"
-    );
+    let is_live = history.contains(&format!("{version} (live)"));
+    anyhow::ensure!(is_live, "version {version} is not live");
     let verified = demo.run_as_admin(&["confman", "audit", "payments", "--verify"])?;
     anyhow::ensure!(verified.contains("is intact"), "{verified}");
     Ok(format!("the pod reads {value} again, still version {version}"))

@@ -1,7 +1,7 @@
 //! Measures the latency that users see: from an approval with `kubectl patch` to reading the new value over HTTP.
 
 use std::io::Write as _;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
@@ -66,27 +66,20 @@ async fn measure_one(demo: &DemoContext<'_>, number: usize, address: &str, api_k
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     let elapsed = started.elapsed();
-    anyhow::ensure!(
-        approval.wait().context("wait for kubectl")?.success(),
-        "kubectl patch failed"
-    );
+    let status = approval.wait().context("wait for kubectl")?;
+    anyhow::ensure!(status.success(), "kubectl patch failed");
     Ok(elapsed)
 }
 
 fn submit_quietly(demo: &DemoContext<'_>, manifest: &str) -> anyhow::Result<()> {
-    let mut command: Command = demo.kubectl.command(Some(REQUESTER), &["apply", "-f", "-"]);
-    let mut child = command
-        .stdin(Stdio::piped())
-        .stdout(Stdio::null())
-        .spawn()
-        .context("run kubectl")?;
+    let mut command = demo.kubectl.command(Some(REQUESTER), &["apply", "-f", "-"]);
+    command.stdin(Stdio::piped()).stdout(Stdio::null());
+    let mut child = command.spawn().context("run kubectl")?;
     let mut input = child.stdin.take().context("kubectl has no input")?;
     input.write_all(manifest.as_bytes()).context("write the manifest")?;
     drop(input);
-    anyhow::ensure!(
-        child.wait().context("wait for kubectl")?.success(),
-        "kubectl apply failed"
-    );
+    let status = child.wait().context("wait for kubectl")?;
+    anyhow::ensure!(status.success(), "kubectl apply failed");
     Ok(())
 }
 

@@ -17,48 +17,31 @@ const LAST_VALUE: &str = "2026-01-01";
 pub(super) fn submit(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.open = plugin::submit(demo, REQUESTER, (QUALIFIED_KEY, FIRST_VALUE), "Move to the API of 2024")?;
     let rejection = plugin::expect_approval_rejected(demo, REQUESTER, &demo.open)?;
-    anyhow::ensure!(
-        rejection.contains("their own"),
-        "refused for another reason: {rejection}"
-    );
+    let is_self_approval = rejection.contains("their own");
+    anyhow::ensure!(is_self_approval, "refused for another reason: {rejection}");
     Ok("her approval was rejected; the request still needs another reviewer".to_owned())
 }
 
 /// An editor's approval is rejected; bob approves.
 pub(super) fn approve(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     plugin::expect_approval_rejected(demo, EDITOR, &demo.open)?;
-    demo.kubectl.run(demo.console, Some(APPROVER), &["confman", "whoami"])?;
-    let waiting = ["confman", "review"];
-    let listed = demo.kubectl.run(demo.console, Some(APPROVER), &waiting)?;
-    anyhow::ensure!(
-        listed.contains(&demo.open),
-        "{} does not wait for {APPROVER}",
-        demo.open
-    );
-    let version = plugin::approve(demo, APPROVER, &demo.open)?;
+    demo.run_as(APPROVER, &["confman", "whoami"])?;
+    let (request, listed) = (&demo.open, demo.run_as(APPROVER, &["confman", "review"])?);
+    anyhow::ensure!(listed.contains(request), "{request} does not wait for {APPROVER}");
+    let version = plugin::approve(demo, APPROVER, request)?;
     demo.record_published(FIRST_VALUE, version)?;
     Ok(format!("published as version {version}"))
 }
 
 /// Rolls back to the first version, which is published as a new version.
 pub(super) fn roll_back(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    demo.kubectl
-        .run(demo.console, Some(REQUESTER), &["confman", "history", QUALIFIED_KEY])?;
+    demo.run_as(REQUESTER, &["confman", "history", QUALIFIED_KEY])?;
     let (value, version) = demo.published.first().cloned().context("nothing was published")?;
-    let to = format!("--to-version={version}");
-    let back = [
-        "confman",
-        "rollback",
-        QUALIFIED_KEY,
-        &to,
-        "--reason",
-        "The provider is not ready",
-    ];
-    let request = plugin::parse_request_name(&demo.kubectl.run(demo.console, Some(REQUESTER), &back)?)?;
+    let (to, reason) = (format!("--to-version={version}"), "The provider is not ready");
+    let rollback = ["confman", "rollback", QUALIFIED_KEY, &to, "--reason", reason];
+    let request = plugin::parse_request_name(&demo.run_as(REQUESTER, &rollback)?)?;
     let version = plugin::approve(demo, APPROVER, &request)?;
-    let live = demo
-        .kubectl
-        .run(demo.console, Some(APPROVER), &["confman", "get", QUALIFIED_KEY])?;
+    let live = demo.run_as(APPROVER, &["confman", "get", QUALIFIED_KEY])?;
     anyhow::ensure!(live.trim() == value, "{live:?} is live instead of {value:?}");
     demo.record_published(&value, version)?;
     Ok(format!("{value} is live again, as version {version}"))
@@ -66,12 +49,8 @@ pub(super) fn roll_back(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 
 /// Publishes one more change, waits until the pod reads it, and checks the key's audit trail.
 pub(super) fn audit(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    let request = plugin::submit(
-        demo,
-        REQUESTER,
-        (QUALIFIED_KEY, LAST_VALUE),
-        "Now the provider is ready",
-    )?;
+    let change = (QUALIFIED_KEY, LAST_VALUE);
+    let request = plugin::submit(demo, REQUESTER, change, "Now the provider is ready")?;
     let version = plugin::approve(demo, APPROVER, &request)?;
     demo.record_published(LAST_VALUE, version)?;
     await_value(demo, LAST_VALUE)?;

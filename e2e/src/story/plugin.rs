@@ -11,8 +11,7 @@ pub(super) fn submit(
     (key, value): (&str, &str),
     reason: &str,
 ) -> anyhow::Result<String> {
-    let arguments = ["confman", "submit", key, value, "--reason", reason];
-    let printed = demo.kubectl.run(demo.console, Some(user), &arguments)?;
+    let printed = demo.run_as(user, &["confman", "submit", key, value, "--reason", reason])?;
     parse_request_name(&printed)
 }
 
@@ -24,20 +23,14 @@ pub(super) fn parse_request_name(printed: &str) -> anyhow::Result<String> {
 
 /// Returns the published version.
 pub(super) fn approve(demo: &DemoContext<'_>, user: &str, request: &str) -> anyhow::Result<u64> {
-    let line = demo
-        .kubectl
-        .format_command(Some(user), &["confman", "approve", request]);
-    let printed = demo.kubectl.run_confirming_prompts(demo.console, &line)?;
+    let printed = demo.approve_as(user, request)?;
     let version = printed.rsplit_once("published as version ");
     let version = version.and_then(|(_, version)| version.split_whitespace().next()?.parse().ok());
     version.with_context(|| format!("{request} is not published: {printed}"))
 }
 
 pub(super) fn expect_approval_rejected(demo: &DemoContext<'_>, user: &str, request: &str) -> anyhow::Result<String> {
-    let line = demo
-        .kubectl
-        .format_command(Some(user), &["confman", "approve", request]);
-    match demo.kubectl.run_confirming_prompts(demo.console, &line) {
+    match demo.approve_as(user, request) {
         Ok(_) => anyhow::bail!("this was accepted, and must not be"),
         Err(rejection) => Ok(rejection.to_string()),
     }

@@ -17,10 +17,9 @@ pub(super) fn publish_with_kubectl(demo: &mut DemoContext<'_>) -> anyhow::Result
     let path = demo.dir.join("request.yaml").display().to_string();
     std::fs::write(&path, &manifest).with_context(|| format!("write {path}"))?;
     demo.console.output(&manifest);
-    let (console, kubectl) = (demo.console, &demo.kubectl);
-    kubectl.run(console, Some(REQUESTER), &["apply", "-f", &path])?;
+    demo.run_as(REQUESTER, &["apply", "-f", &path])?;
     let review_json = review_patch(APPROVER, &await_digest(demo, &name)?, "Checked with the provider");
-    kubectl.run(console, Some(APPROVER), &approval_arguments(&name, &review_json))?;
+    demo.run_as(APPROVER, &approval_arguments(&name, &review_json))?;
     let object = demo.wait_for(KIND, &name, check_published)?;
     demo.run_as_admin(&["get", KIND, &name])?;
     let requester = text_at(&object, "/spec/requestedBy/username");
@@ -37,15 +36,9 @@ pub(super) fn publish_with_kubectl(demo: &mut DemoContext<'_>) -> anyhow::Result
 /// If the request ended in another state.
 pub(super) fn check_published(object: &Value) -> anyhow::Result<PollResult<Value>> {
     let state = text_at(object, "/status/state");
-    anyhow::ensure!(
-        !matches!(state, "Rejected" | "Withdrawn" | "Superseded"),
-        "the request is {state}"
-    );
-    Ok(if state == "Published" {
-        PollResult::Found(object.clone())
-    } else {
-        PollResult::NotYet(format!("state {state}"))
-    })
+    let has_ended = matches!(state, "Rejected" | "Withdrawn" | "Superseded");
+    anyhow::ensure!(!has_ended, "the request is {state}");
+    Ok(PollResult::found_if(state == "Published", format!("state {state}")).map(|()| object.clone()))
 }
 
 /// Waits until the cluster has accepted the request, and returns its digest.

@@ -16,15 +16,14 @@ const MANIFEST: &str = "e2e/src/story/reader.yaml";
 pub(super) fn read_from_pod(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.kubectl
         .run_silently(&["delete", "pod", POD, "--ignore-not-found"])?;
-    demo.kubectl
-        .run_hiding_output(demo.console, &["apply", "-f", &demo.prepare_manifest(MANIFEST)?])?;
+    demo.apply(&demo.prepare_manifest(MANIFEST)?)?;
     demo.await_condition("pod", POD, "Ready")?;
     let url = format!("http://{CLUSTER}:8080/api/v1/config{PATH}/{KEY}");
     let document = get_from_pod(demo, &url)?;
     let (value, version) = demo.published.last().context("nothing was published")?;
     anyhow::ensure!(text_at(&document, "/value") == value, "the pod reads {document}");
     anyhow::ensure!(
-        document.pointer("/version").and_then(Value::as_u64) == Some(*version),
+        document["version"].as_u64() == Some(*version),
         "the pod reads {document}"
     );
     Ok(format!("the pod reads {value:?}, version {version}"))
@@ -71,11 +70,7 @@ pub(super) fn await_value(demo: &DemoContext<'_>, value: &str) -> anyhow::Result
     let seen = format!("value={value}");
     demo.console.wait_for("the reader", STEP_TIMEOUT, || {
         let log = demo.kubectl.run_silently(&["logs", POD, "--tail=1"])?;
-        Ok(if log.contains(&seen) {
-            PollResult::Found(())
-        } else {
-            PollResult::NotYet(log.trim().to_owned())
-        })
+        Ok(PollResult::found_if(log.contains(&seen), log.trim()))
     })
 }
 
@@ -100,14 +95,8 @@ mod tests {
     #[test]
     fn reader_log_line_is_parsed() {
         let stats = parse_stats("reads=120 failures=2 longest-gap-ms=350 value=2024-01-01\n");
-        assert_eq!(
-            stats,
-            Some(ReaderStats {
-                reads: 120,
-                failures: 2,
-                longest_gap_ms: 350
-            })
-        );
+        let counters = stats.map(|stats| (stats.reads, stats.failures, stats.longest_gap_ms));
+        assert_eq!(counters, Some((120, 2, 350)));
         assert_eq!(parse_stats("listening"), None);
     }
 }

@@ -61,8 +61,7 @@ pub(super) fn deploy(demo: &DemoContext<'_>) -> anyhow::Result<()> {
         replacements.push(("        bake: 5s\n".to_owned(), String::new()));
     }
     let manifest = images::copy_manifest(SERVICE_MANIFEST, &demo.dir, &replacements)?;
-    demo.kubectl
-        .run_hiding_output(demo.console, &["apply", "-f", &manifest])?;
+    demo.apply(&manifest)?;
     await_new_namespace(demo, CHECKOUT)?;
     for name in [CANARY, CHECKOUT] {
         demo.await_condition("deployment", name, "Available")?;
@@ -76,16 +75,13 @@ pub(super) fn main_stage_version(demo: &DemoContext<'_>) -> anyhow::Result<(Valu
         let object = demo.kubectl.get(NAMESPACE, kind, CHECKOUT)?;
         anyhow::Ok(object.with_context(|| format!("{kind} {CHECKOUT} is gone"))?["metadata"][field].clone())
     };
-    Ok((
-        field("deployment", "generation")?,
-        field("configmap", "resourceVersion")?,
-    ))
+    let generation = field("deployment", "generation")?;
+    Ok((generation, field("configmap", "resourceVersion")?))
 }
 
 /// Runs as ada. Returns the name of the request.
 fn apply_config_set(demo: &DemoContext<'_>, name: &str, manifest: &str) -> anyhow::Result<String> {
-    let apply = ["apply", "-f", manifest];
-    demo.kubectl.run(demo.console, Some(REQUESTER), &apply)?;
+    demo.run_as(REQUESTER, &["apply", "-f", manifest])?;
     demo.wait_for("configset", name, |set| {
         let is_current = set["status"]["observedGeneration"] == set["metadata"]["generation"];
         Ok(match text_at(set, "/status/requestState") {
@@ -100,21 +96,14 @@ pub(super) fn submit_value(demo: &DemoContext<'_>, name: &str, value: &str) -> a
         ("WORKERS: 500".to_owned(), value.to_owned()),
         ("\n  name: checkout\n".to_owned(), format!("\n  name: {name}\n")),
     ];
-    apply_config_set(
-        demo,
-        name,
-        &images::copy_manifest(VALUES_MANIFEST, &demo.dir, &replacements)?,
-    )
+    let manifest = images::copy_manifest(VALUES_MANIFEST, &demo.dir, &replacements)?;
+    apply_config_set(demo, name, &manifest)
 }
 
 /// Approves the request as bob, and returns the time just before the approval.
 pub(super) fn approve(demo: &DemoContext<'_>, request: &str) -> anyhow::Result<Instant> {
-    let (line, started) = (
-        demo.kubectl
-            .format_command(Some(APPROVER), &["confman", "approve", request]),
-        Instant::now(),
-    );
-    demo.kubectl.run_confirming_prompts(demo.console, &line)?;
+    let started = Instant::now();
+    demo.approve_as(APPROVER, request)?;
     Ok(started)
 }
 
@@ -127,11 +116,8 @@ pub(super) fn await_timely_undo(
 ) -> anyhow::Result<Duration> {
     let cause = await_undone(demo, request, workload)?;
     let elapsed = approved.elapsed();
-    anyhow::ensure!(
-        elapsed < MAX_UNDO_TIME,
-        "the undo took {}: {cause}",
-        format_duration(elapsed)
-    );
+    let took = format_duration(elapsed);
+    anyhow::ensure!(elapsed < MAX_UNDO_TIME, "the undo took {took}: {cause}");
     Ok(elapsed)
 }
 

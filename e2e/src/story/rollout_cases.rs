@@ -111,10 +111,8 @@ impl RolloutCases {
             return Ok(());
         }
         let console = demo.console;
-        console.title(&format!(
-            "{} rollout cases, {MAX_CONCURRENT_CASES} at a time",
-            self.concurrent.len()
-        ));
+        let count = self.concurrent.len();
+        console.title(&format!("{count} rollout cases, {MAX_CONCURRENT_CASES} at a time"));
         let started = Instant::now();
         case::apply(demo, None, &[manifests::operator_binding()])?;
         let prometheus = Prometheus::new(demo);
@@ -125,7 +123,7 @@ impl RolloutCases {
         let next = AtomicUsize::new(0);
         let (sender, outcomes) = mpsc::channel();
         std::thread::scope(|scope| {
-            for _ in 0..MAX_CONCURRENT_CASES.min(self.concurrent.len()) {
+            for _ in 0..MAX_CONCURRENT_CASES.min(count) {
                 scope.spawn(|| {
                     while let Some(&(name, run)) = self.concurrent.get(next.fetch_add(1, Ordering::Relaxed)) {
                         // The receiver outlives this thread.
@@ -148,7 +146,7 @@ impl RolloutCases {
             }
         }
         anyhow::ensure!(failed.is_empty(), "these cases failed: {}", failed.join(" "));
-        console.done(&format!("{} cases", self.concurrent.len()), started.elapsed());
+        console.done(&format!("{count} cases"), started.elapsed());
         Ok(())
     }
 }
@@ -161,11 +159,8 @@ mod tests {
     fn full_name_selects_one_case() -> anyhow::Result<()> {
         for (name, _) in CASES {
             let selected = RolloutCases::select(name)?;
-            assert_eq!(
-                (selected.concurrent.len(), selected.operator_kills),
-                (1, false),
-                "{name}"
-            );
+            assert_eq!(selected.concurrent.len(), 1, "{name}");
+            assert!(!selected.operator_kills, "{name}");
         }
         Ok(())
     }

@@ -187,11 +187,7 @@ fn await_first_crash(demo: &DemoContext<'_>) -> anyhow::Result<()> {
             .kubectl
             .run_silently(&["get", "pods", "-l", "track=canary", "-o", codes])?;
         let has_crashed = codes.split_whitespace().any(|code| code == "1");
-        Ok(if has_crashed {
-            PollResult::Found(())
-        } else {
-            PollResult::NotYet("it runs".to_owned())
-        })
+        Ok(PollResult::found_if(has_crashed, "it runs"))
     })
 }
 

@@ -4,16 +4,10 @@ use super::{APPROVER, DemoContext, plugin};
 
 /// Publishes a value for all teams and an override for the shop, and checks that payments inherits.
 pub(super) fn inherit(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
-    submit_and_approve(
-        demo,
-        "cleo",
-        "dan",
-        ("teams/log-level", "info"),
-        "Less noise everywhere",
-    )?;
+    let shared = ("teams/log-level", "info");
+    submit_and_approve(demo, "cleo", "dan", shared, "Less noise everywhere")?;
     submit_and_approve(demo, "bob", "ada", ("shop/log-level", "debug"), "Debug a problem")?;
-    demo.kubectl
-        .run(demo.console, Some(APPROVER), &["confman", "get", "payments"])?;
+    demo.run_as(APPROVER, &["confman", "get", "payments"])?;
     for (key, expected) in [("payments/log-level", "info"), ("shop/log-level", "debug")] {
         let seen = demo.run_as_admin(&["confman", "get", key])?;
         anyhow::ensure!(seen.trim() == expected, "{key} is {seen:?} instead of {expected:?}");
@@ -31,10 +25,7 @@ fn submit_and_approve(
 ) -> anyhow::Result<()> {
     let request = plugin::submit(demo, requester, change, reason)?;
     let object = demo.kubectl.get(super::NAMESPACE, "publishrequest", &request)?;
-    let state = object
-        .as_ref()
-        .and_then(|object| object.pointer("/status/state")?.as_str());
-    if state == Some("Published") {
+    if object.is_some_and(|object| object["status"]["state"] == "Published") {
         return Ok(());
     }
     plugin::approve(demo, approver, &request).map(drop)

@@ -30,14 +30,8 @@ fn committed_install_manifest_matches_rendered_charts() -> anyhow::Result<()> {
     let mut rendered =
         INSTALL_HEADER.to_owned() + &std::fs::read_to_string(repository_root().join(NAMESPACE_MANIFEST))?;
     for (release, chart) in [("confman-crds", CRDS_CHART), ("confman", CONFMAN_CHART)] {
-        rendered += &helm.run_silently(&[
-            "template",
-            release,
-            chart,
-            "--namespace",
-            SYSTEM_NAMESPACE,
-            "--skip-tests",
-        ])?;
+        let template = ["template", release, chart, "--namespace", SYSTEM_NAMESPACE];
+        rendered += &helm.run_silently(&[&template[..], &["--skip-tests"]].concat())?;
     }
     let path = repository_root().join(INSTALL_MANIFEST);
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
@@ -163,8 +157,8 @@ fn invalid_value_is_rejected_by_name() -> anyhow::Result<()> {
     ];
     for (value, expected) in cases {
         let result = render_chart("--set", value);
-        let message = result.err().with_context(|| format!("{value} was taken"))?.to_string();
-        anyhow::ensure!(message.contains(expected), "{value}: {message}");
+        let error = result.err().with_context(|| format!("{value} was accepted"))?;
+        anyhow::ensure!(error.to_string().contains(expected), "{value}: {error}");
     }
     Ok(())
 }
@@ -246,39 +240,23 @@ fn upgrade(console: &Console, kubectl: &Kubectl, release: Release) -> anyhow::Re
     expect_resources_to_be_stored_unchanged(kubectl, release)?;
 
     install(console, &helm, "confman", released_confman, &[])?;
-    let key = [
-        "-n",
-        SYSTEM_NAMESPACE,
-        "create",
-        "secret",
-        "generic",
-        "confman-stamp-keys",
-        "--from-literal=key-id=a",
-    ];
-    kubectl.run(console, None, &key)?;
+    let create = ["-n", SYSTEM_NAMESPACE, "create", "secret", "generic"];
+    let secret = ["confman-stamp-keys", "--from-literal=key-id=a"];
+    kubectl.run(console, None, &[&create[..], &secret[..]].concat())?;
     write_ca_bundle(console, kubectl)?;
     let released = [released_uids, uids(kubectl, &PRESERVED[2..3])?].concat();
     // With this flag Helm does not read the defaults of new values.
     install(console, &helm, "confman", CONFMAN_CHART, &["--reuse-values"])?;
-    anyhow::ensure!(
-        uids(kubectl, &PRESERVED[..3])? == released,
-        "an upgrade replaced what is to be kept"
-    );
+    let upgraded = uids(kubectl, &PRESERVED[..3])?;
+    anyhow::ensure!(upgraded == released, "an upgrade replaced what is to be kept");
     Ok(())
 }
 
 fn reconfigure_and_reinstall(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
     let helm = Helm::for_kubectl(kubectl);
     let released = uids(kubectl, &PRESERVED[..3])?;
-    let set = |value| {
-        install(
-            console,
-            &helm,
-            "confman",
-            CONFMAN_CHART,
-            &["--reuse-values", "--set", value],
-        )
-    };
+    let configure = |arguments: &[&str]| install(console, &helm, "confman", CONFMAN_CHART, arguments);
+    let set = |value: &str| configure(&["--reuse-values", "--set", value]);
     let create = "cluster.create=true,cluster.admins={ada,bob}";
     set(create)?;
     set("cluster.spec.replicas=5")?;
@@ -288,20 +266,18 @@ fn reconfigure_and_reinstall(console: &Console, kubectl: &Kubectl) -> anyhow::Re
         spec["replicas"] == 5 && spec["rootAdmins"] == json!(["user:ada", "user:bob"]),
         "{spec}"
     );
-    let before = preserved_uids(kubectl)?;
+    let before = uids(kubectl, &PRESERVED)?;
+    let ensure_preserved = |action: &str| {
+        anyhow::ensure!(
+            uids(kubectl, &PRESERVED)? == before,
+            "{action} replaced a preserved object"
+        );
+        anyhow::Ok(())
+    };
     anyhow::ensure!(before.starts_with(&released), "an upgrade replaced what is to be kept");
     set("cluster.create=false")?;
-    install(
-        console,
-        &helm,
-        "confman",
-        CONFMAN_CHART,
-        &["--values", ALL_OPTIONS_VALUES],
-    )?;
-    anyhow::ensure!(
-        preserved_uids(kubectl)? == before,
-        "an upgrade replaced what is to be kept"
-    );
+    configure(&["--values", ALL_OPTIONS_VALUES])?;
+    ensure_preserved("an upgrade")?;
     let webhooks = kubectl.get("", "mutatingwebhookconfigurations", "confman-admission")?;
     let webhooks = webhooks.context("the webhooks are there")?;
     anyhow::ensure!(
@@ -313,30 +289,17 @@ fn reconfigure_and_reinstall(console: &Console, kubectl: &Kubectl) -> anyhow::Re
     anyhow::ensure!(operator["spec"]["replicas"] == 3, "{operator}");
 
     for release in ["confman", "confman-crds"] {
-        helm.run(
-            console,
-            &["uninstall", release, "--namespace", SYSTEM_NAMESPACE, "--wait"],
-        )?;
+        let uninstall = ["uninstall", release, "--namespace", SYSTEM_NAMESPACE, "--wait"];
+        helm.run(console, &uninstall)?;
     }
-    anyhow::ensure!(
-        kubectl
-            .get(SYSTEM_NAMESPACE, "deployment", "confman-operator")?
-            .is_none(),
-        "the operator outlived its chart"
-    );
-    anyhow::ensure!(
-        preserved_uids(kubectl)? == before,
-        "uninstalling took what is to be kept"
-    );
+    let operator = kubectl.get(SYSTEM_NAMESPACE, "deployment", "confman-operator")?;
+    anyhow::ensure!(operator.is_none(), "the operator outlived its chart");
+    ensure_preserved("an uninstall")?;
     uids(kubectl, &[("confman-demo", "confmancluster", "first")])?;
 
     install(console, &helm, "confman-crds", CRDS_CHART, &[])?;
-    install(console, &helm, "confman", CONFMAN_CHART, &["--set", create])?;
-    anyhow::ensure!(
-        preserved_uids(kubectl)? == before,
-        "reinstalling replaced what is to be kept"
-    );
-    Ok(())
+    configure(&["--set", create])?;
+    ensure_preserved("a reinstall")
 }
 
 /// Installs or upgrades a chart with the documented command.
@@ -351,14 +314,8 @@ const CA: &str = "Q0E=";
 /// Writes a CA bundle into the webhook configuration, as admission would.
 fn write_ca_bundle(console: &Console, kubectl: &Kubectl) -> anyhow::Result<()> {
     let patch = json!([{"op": "add", "path": "/webhooks/0/clientConfig/caBundle", "value": CA}]).to_string();
-    let patch = [
-        "patch",
-        "mutatingwebhookconfiguration",
-        "confman-admission",
-        "--type=json",
-        "-p",
-        &patch,
-    ];
+    let kind = "mutatingwebhookconfiguration";
+    let patch = ["patch", kind, "confman-admission", "--type=json", "-p", &patch];
     kubectl.run(console, None, &patch).map(drop)
 }
 
@@ -372,10 +329,6 @@ const PRESERVED: [(&str, &str, &str); 6] = [
     ("confman", "rolebinding", "confman-cluster-host"),
     ("", "namespace", "confman"),
 ];
-
-fn preserved_uids(kubectl: &Kubectl) -> anyhow::Result<Vec<Value>> {
-    uids(kubectl, &PRESERVED)
-}
 
 /// Fails if an object is missing or terminating.
 fn uids(kubectl: &Kubectl, objects: &[(&str, &str, &str)]) -> anyhow::Result<Vec<Value>> {

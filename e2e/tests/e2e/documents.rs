@@ -73,20 +73,15 @@ fn ensure_page_is_current(name: &str, generated: &str) -> anyhow::Result<()> {
 
 #[test]
 fn committed_limits_page_matches_code() -> anyhow::Result<()> {
-    ensure_page_is_current(
-        "reference/limits.md",
-        &format!("{LIMITS_INTRODUCTION}{}", limits::table()),
-    )
+    let page = format!("{LIMITS_INTRODUCTION}{}", limits::table());
+    ensure_page_is_current("reference/limits.md", &page)
 }
 
 #[test]
 fn committed_http_api_page_matches_openapi() -> anyhow::Result<()> {
     let description: Value = serde_json::from_str(&openapi::document())?;
     let paths = description["paths"].as_object().context("a description has paths")?;
-    let mut page = format!(
-        "{HTTP_API_INTRODUCTION}{}.\n",
-        problem_links(&COMMON_PROBLEMS.map(str::to_owned))
-    );
+    let mut page = format!("{HTTP_API_INTRODUCTION}{}.\n", problem_links(&COMMON_PROBLEMS));
     let mut area = "";
     for (path, operations) in paths {
         let path_area = api_area(path);
@@ -126,14 +121,10 @@ fn write_operation(page: &mut String, operation: &Value) -> anyhow::Result<()> {
         writeln!(page, "- Body: {}", format_media_types(body))?;
     }
     let mut problems = Vec::new();
-    for (status, response) in operation["responses"].as_object().context("it is answered")? {
+    for (status, response) in operation["responses"].as_object().context("it has responses")? {
         if let Some(reference) = response["$ref"].as_str() {
             let names = reference.rsplit('/').next().unwrap_or(reference).split('.');
-            problems.extend(
-                names
-                    .map(str::to_owned)
-                    .filter(|name| !COMMON_PROBLEMS.contains(&name.as_str())),
-            );
+            problems.extend(names.filter(|name| !COMMON_PROBLEMS.contains(name)));
             continue;
         }
         let description = text(&response["description"])?;
@@ -169,7 +160,7 @@ fn format_media_types(content: &Map<String, Value>) -> String {
     shown.collect::<Vec<_>>().join(", ")
 }
 
-fn problem_links(problems: &[String]) -> String {
+fn problem_links(problems: &[&str]) -> String {
     let links = problems.iter().map(|name| format!("[`{name}`](../problems/{name}.md)"));
     links.collect::<Vec<_>>().join(", ")
 }

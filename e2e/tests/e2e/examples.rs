@@ -40,13 +40,8 @@ async fn examples_follow_changes_across_restart_and_token_rotation() -> anyhow::
     let request = json!({"namespace": "/apps", "changes": changes});
     let opened = send_expecting_success(&nodes, &bearer(AUTHOR), "POST /api/v1/publish-requests", &request).await?;
     let approve = format!("POST /api/v1/publish-requests/{}/approve", text_at(&opened, "/id"));
-    send_expecting_success(
-        &nodes,
-        &bearer(REVIEWER),
-        &approve,
-        &json!({"digest": opened["digest"]}),
-    )
-    .await?;
+    let approval = json!({"digest": opened["digest"]});
+    send_expecting_success(&nodes, &bearer(REVIEWER), &approve, &approval).await?;
 
     let token_file = dir.path().join("token");
     std::fs::write(&token_file, issuer.token("old"))?;

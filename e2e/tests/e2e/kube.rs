@@ -48,12 +48,9 @@ fn check_cluster(name: &str) -> anyhow::Result<()> {
 
     let console = Console::default();
     let kubectl = Kubernetes::new(Origin::Local, name)?.kubectl;
+    let whoami = ["auth", "whoami", "-o", "jsonpath={.status.userInfo.username}"];
     for user in USERS {
-        let username = kubectl.run(
-            &console,
-            Some(user),
-            &["auth", "whoami", "-o", "jsonpath={.status.userInfo.username}"],
-        )?;
+        let username = kubectl.run(&console, Some(user), &whoami)?;
         anyhow::ensure!(username == user, "{user} is known as {username}");
     }
     let everything = ["auth", "can-i", "*", "*", "--all-namespaces"];
@@ -70,16 +67,13 @@ fn check_cluster(name: &str) -> anyhow::Result<()> {
 
 #[test]
 fn invalid_name_or_level_is_rejected_with_reason() {
-    let cases = [
-        (["up", "--name", "../escape", "--level", "control"], "--name is"),
-        (["up", "--name", "", "--level", "control"], "--name is missing"),
-        (
-            ["up", "--name", "fine", "--level", "cloud"],
-            "it must be control or node",
-        ),
-    ];
-    for (arguments, reason) in cases {
-        let error = run_script("cluster", &arguments).expect_err("a bad argument is refused");
+    for (name, level, reason) in [
+        ("../escape", "control", "--name is"),
+        ("", "control", "--name is missing"),
+        ("fine", "cloud", "it must be control or node"),
+    ] {
+        let arguments = ["up", "--name", name, "--level", level];
+        let error = run_script("cluster", &arguments).expect_err("a bad argument is rejected");
         assert!(error.to_string().contains(reason), "{error}");
     }
 }
@@ -153,20 +147,10 @@ fn unpack_layer(outer: &BTreeSet<String>, dir: &Path) -> anyhow::Result<BTreeSet
 
 /// Returns the entry names.
 fn unpack(archive: &Path, into: &Path) -> anyhow::Result<BTreeSet<String>> {
-    let output = Command::new("tar")
-        .arg("-xvf")
-        .arg(archive)
-        .arg("-C")
-        .arg(into)
-        .output()
-        .context("run tar")?;
-    anyhow::ensure!(
-        output.status.success(),
-        "tar: {}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    Ok(String::from_utf8_lossy(&output.stdout)
-        .lines()
-        .map(str::to_owned)
-        .collect())
+    let mut tar = Command::new("tar");
+    tar.arg("-xvf").arg(archive).arg("-C").arg(into);
+    let output = tar.output().context("run tar")?;
+    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    anyhow::ensure!(output.status.success(), "tar: {stderr}");
+    Ok(stdout.lines().map(str::to_owned).collect())
 }

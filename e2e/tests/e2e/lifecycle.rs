@@ -11,13 +11,9 @@ use confman_e2e::story;
 fn cluster_survives_upgrade_failures_and_restore() -> anyhow::Result<()> {
     let released = released_binaries()?;
     let name = format!("confman-life-{}", std::process::id());
-    Kubernetes::with_temporary_cluster(
-        &Console::default(),
-        &name,
-        Origin::from_environment()?,
-        |console, kubernetes| {
-            let mut demo = story::run_demo_on_release(console, kubernetes, released)?;
-            demo.run_steps(story::LIFECYCLE_STEPS)
-        },
-    )
+    let origin = Origin::from_environment()?;
+    Kubernetes::with_temporary_cluster(&Console::default(), &name, origin, |console, kubernetes| {
+        let mut demo = story::run_demo_on_release(console, kubernetes, released)?;
+        demo.run_steps(story::LIFECYCLE_STEPS)
+    })
 }

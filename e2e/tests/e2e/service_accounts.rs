@@ -108,7 +108,7 @@ impl Cluster<'_> {
 
     async fn check_viewer_access(&self) -> anyhow::Result<()> {
         let web = self.token("web", AUDIENCE)?;
-        let expires_at = claims(&web)?["exp"].as_i64().context("a token has an end")?;
+        let expires_at = claims(&web)?["exp"].as_i64().context("a token has an expiry")?;
         for node in &self.nodes.http {
             let (status, body) = send(node, &bearer(&web), &format!("GET {GREETING}"), None).await?;
             anyhow::ensure!(status == 200 && body["value"] == "hello", "{status}: {body}");
@@ -117,10 +117,8 @@ impl Cluster<'_> {
             anyhow::ensure!(status == 200, "{status}: {body}");
             anyhow::ensure!(body["principal"] == "serviceaccount:apps/web", "{body}");
             anyhow::ensure!(body["credential"] == "bearerToken", "{body}");
-            anyhow::ensure!(
-                body["roles"] == json!([{"namespace": "/apps", "role": "viewer"}]),
-                "{body}"
-            );
+            let roles = json!([{"namespace": "/apps", "role": "viewer"}]);
+            anyhow::ensure!(body["roles"] == roles, "{body}");
             let reported_expiry: jiff::Timestamp = text_at(&body, "/expiresAt").parse().context("a time")?;
             // Clocks may be off by a minute.
             anyhow::ensure!(
@@ -207,16 +205,9 @@ impl Cluster<'_> {
 
     /// Requests a token like the one that the API server projects into a pod's volume.
     fn token(&self, account: &str, audience: &str) -> anyhow::Result<String> {
-        let printed = self.kubectl.run_silently(&[
-            "-n",
-            APPS_NAMESPACE,
-            "create",
-            "token",
-            account,
-            "--audience",
-            audience,
-            "--duration=10m",
-        ])?;
+        let create = ["-n", APPS_NAMESPACE, "create", "token", account];
+        let options = ["--audience", audience, "--duration=10m"];
+        let printed = self.kubectl.run_silently(&[&create[..], &options[..]].concat())?;
         Ok(printed.trim().to_owned())
     }
 }

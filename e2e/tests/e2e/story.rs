@@ -11,12 +11,8 @@ const LATENCY_SAMPLES: usize = 11;
 #[ignore = "starts a Kubernetes with real pods: `make e2e` or `make test`"]
 fn demo_scenario_passes_on_real_pods() -> anyhow::Result<()> {
     let name = format!("confman-e2e-{}", std::process::id());
-    Kubernetes::with_temporary_cluster(
-        &Console::default(),
-        &name,
-        Origin::from_environment()?,
-        run_demo_and_checks,
-    )
+    let origin = Origin::from_environment()?;
+    Kubernetes::with_temporary_cluster(&Console::default(), &name, origin, run_demo_and_checks)
 }
 
 fn run_demo_and_checks(console: &Console, kubernetes: &Kubernetes) -> anyhow::Result<()> {

@@ -16,16 +16,11 @@ pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
     };
     let mut findings = Vec::new();
     for (number, line) in (1..).zip(page.text.lines()) {
-        let test_column = line
-            .strip_suffix(" |")
-            .and_then(|row| row.rsplit('|').next())
-            .unwrap_or("");
+        let row = line.strip_suffix(" |").unwrap_or_default();
+        let test_column = row.rsplit('|').next().unwrap_or_default();
         for name in test_column.split('`').skip(1).step_by(2).filter(|name| !exists(name)) {
-            findings.push(Finding::new(
-                THREAT_MODEL_PAGE,
-                number,
-                format!("there is no test {name}"),
-            ));
+            let text = format!("there is no test {name}");
+            findings.push(Finding::new(THREAT_MODEL_PAGE, number, text));
         }
     }
     findings
@@ -37,10 +32,8 @@ mod tests {
 
     #[test]
     fn missing_test_is_reported_with_line() {
-        let page = TrackedFile::new(
-            THREAT_MODEL_PAGE,
-            "| Tried | Test |\n|---|---|\n| `--as` | `is_there`, `is_gone` |\n",
-        );
+        let table = "| Tried | Test |\n|---|---|\n| `--as` | `is_there`, `is_gone` |\n";
+        let page = TrackedFile::new(THREAT_MODEL_PAGE, table);
         let source = TrackedFile::new("a.rs", "async fn is_there() {}");
         let expected = [Finding::new(THREAT_MODEL_PAGE, 3, "there is no test is_gone")];
         assert_eq!(check(&[page, source]), expected);

@@ -8,26 +8,17 @@ use super::{Finding, TrackedFile, source};
 pub fn check(files: &[TrackedFile], roots: &BTreeSet<String>) -> Vec<Finding> {
     let modules = roots.iter().flat_map(|root| source::modules(files, root, true));
     let reached: BTreeSet<&str> = modules.map(|module| module.file).collect();
-    let dead = files
-        .iter()
-        .filter(|file| file.has_extension("rs") && !reached.contains(file.path.as_str()));
-    dead.map(|file| {
-        Finding::new(
-            &file.path,
-            0,
-            "nothing compiles it: declare the module or delete the file",
-        )
-    })
-    .collect()
+    let sources = files.iter().filter(|file| file.has_extension("rs"));
+    let dead = sources.filter(|file| !reached.contains(file.path.as_str()));
+    let text = "nothing compiles it: declare the module or delete the file";
+    dead.map(|file| Finding::new(&file.path, 0, text)).collect()
 }
 
 /// The root files of a crate outside the workspace: the targets that its manifest lists, and its library.
 pub fn roots_of_manifest(manifest: &TrackedFile) -> BTreeSet<String> {
     let dir = manifest.path.rsplit_once('/').map_or("", |(dir, _)| dir);
-    let paths = manifest
-        .text
-        .lines()
-        .filter_map(|line| line.strip_prefix("path = \"")?.strip_suffix('"'));
+    let lines = manifest.text.lines();
+    let paths = lines.filter_map(|line| line.strip_prefix("path = \"")?.strip_suffix('"'));
     paths
         .chain(["src/lib.rs"])
         .map(|path| format!("{dir}/{path}"))

@@ -121,11 +121,8 @@ impl Metadata {
         let mut lines = BTreeSet::new();
         for package in &self.packages {
             for dependency in &package.dependencies {
-                let kind = dependency
-                    .kind
-                    .as_deref()
-                    .map(|kind| format!(" ({kind})"))
-                    .unwrap_or_default();
+                let kind = dependency.kind.as_deref();
+                let kind = kind.map(|kind| format!(" ({kind})")).unwrap_or_default();
                 let optional = if dependency.optional { " (optional)" } else { "" };
                 lines.insert(format!("{} -> {}{kind}{optional}", package.name, dependency.name));
             }
@@ -136,28 +133,18 @@ impl Metadata {
 
 pub fn check(metadata: &Metadata) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for package in metadata
-        .packages
-        .iter()
-        .filter(|package| !is_test_support(&package.name))
-    {
+    let packages = metadata.packages.iter();
+    for package in packages.filter(|package| !is_test_support(&package.name)) {
         let Some((_, allowed)) = ALLOWED_DEPENDENCIES.iter().find(|(name, _)| *name == package.name) else {
-            findings.push(Finding::new(
-                &package.name,
-                0,
-                "has no row in e2e/tidy/src/dependencies.rs",
-            ));
+            let text = "has no row in e2e/tidy/src/dependencies.rs";
+            findings.push(Finding::new(&package.name, 0, text));
             continue;
         };
-        for dependency in package
-            .dependencies
-            .iter()
-            .filter(|dependency| dependency.path.is_some())
-        {
+        for dependency in &package.dependencies {
             let name = dependency.name.as_str();
             let is_for_tests = dependency.kind.as_deref() == Some("dev");
-            if !(allowed.contains(&name) || is_for_tests && (is_test_support(name) || ALLOWED_IN_TESTS.contains(&name)))
-            {
+            let is_allowed_in_tests = is_for_tests && (is_test_support(name) || ALLOWED_IN_TESTS.contains(&name));
+            if dependency.path.is_some() && !allowed.contains(&name) && !is_allowed_in_tests {
                 findings.push(Finding::new(&package.name, 0, format!("depends on {name}")));
             }
         }
@@ -180,39 +167,20 @@ mod tests {
 
     #[test]
     fn only_listed_dependencies_and_test_support_pass() {
-        for (name, dependency, kind, expected) in [
-            ("confman-node", "confman-store", None, None),
-            ("confman-node", "openraft", None, None),
-            ("confman-core", "confman-testing", Some("dev"), None),
-            (
-                "confman-core",
-                "confman-testing",
-                None,
-                Some("depends on confman-testing"),
-            ),
-            ("confman-core", "confman-api", None, Some("depends on confman-api")),
-            (
-                "kubectl-confman",
-                "confman-operator",
-                None,
-                Some("depends on confman-operator"),
-            ),
-            (
-                "confman-operator",
-                "confman-node",
-                Some("dev"),
-                Some("depends on confman-node"),
-            ),
-            (
-                "confman-new",
-                "serde",
-                None,
-                Some("has no row in e2e/tidy/src/dependencies.rs"),
-            ),
+        for (name, dependency, kind, is_allowed) in [
+            ("confman-node", "confman-store", None, true),
+            ("confman-node", "openraft", None, true),
+            ("confman-core", "confman-testing", Some("dev"), true),
+            ("confman-core", "confman-testing", None, false),
+            ("confman-core", "confman-api", None, false),
+            ("kubectl-confman", "confman-operator", None, false),
+            ("confman-operator", "confman-node", Some("dev"), false),
         ] {
-            let expected = Vec::from_iter(expected.map(|text| Finding::new(name, 0, text)));
-            assert_eq!(check(&metadata(name, dependency, kind)), expected);
+            let expected = (!is_allowed).then(|| Finding::new(name, 0, format!("depends on {dependency}")));
+            assert_eq!(check(&metadata(name, dependency, kind)), Vec::from_iter(expected));
         }
+        let unlisted = Finding::new("confman-new", 0, "has no row in e2e/tidy/src/dependencies.rs");
+        assert_eq!(check(&metadata("confman-new", "serde", None)), [unlisted]);
     }
 
     #[test]

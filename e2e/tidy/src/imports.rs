@@ -225,10 +225,8 @@ mod tests {
             TrackedFile::new("x/src/compat.rs", "pub use crate::b::B as Old;"),
         ];
         let roots = BTreeSet::from(["x/src/lib.rs".to_owned()]);
-        check_cycles(&files, &roots)
-            .into_iter()
-            .map(|finding| finding.text)
-            .collect()
+        let found = check_cycles(&files, &roots);
+        found.into_iter().map(|finding| finding.text).collect()
     }
 
     #[test]
@@ -302,11 +300,8 @@ mod tests {
             ("include!(concat!(env!(\"OUT_DIR\"), \"/a.rs\"));", 0),
             ("// #[path = \"a.rs\"]\nfn f() { warn!(error, path = \"/\"); }", 0),
         ] {
-            assert_eq!(
-                check_includes(&[TrackedFile::new("a.rs", text)]).len(),
-                expected,
-                "{text}"
-            );
+            let files = [TrackedFile::new("a.rs", text)];
+            assert_eq!(check_includes(&files).len(), expected, "{text}");
         }
     }
 }

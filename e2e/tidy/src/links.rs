@@ -90,18 +90,12 @@ fn resolve(page: &str, link: &str) -> Option<String> {
 
 /// The anchors of the headings, as GitHub generates them.
 fn heading_anchors(text: &str) -> BTreeSet<String> {
-    let titles = text
-        .lines()
-        .filter(|line| line.starts_with('#'))
-        .map(|line| line.trim_start_matches('#').trim());
-    titles
-        .map(|title| {
-            let letters = title
-                .chars()
-                .filter(|letter| letter.is_alphanumeric() || matches!(letter, ' ' | '-' | '_'));
-            letters.collect::<String>().to_lowercase().replace(' ', "-")
-        })
-        .collect()
+    let anchor = |heading: &str| {
+        let letters = heading.trim_start_matches('#').trim().chars();
+        let kept = letters.filter(|letter| letter.is_alphanumeric() || matches!(letter, ' ' | '-' | '_'));
+        kept.collect::<String>().to_lowercase().replace(' ', "-")
+    };
+    text.lines().filter(|line| line.starts_with('#')).map(anchor).collect()
 }
 
 fn make_targets(makefile: &str) -> BTreeSet<&str> {
@@ -115,12 +109,8 @@ fn make_targets(makefile: &str) -> BTreeSet<&str> {
 /// The `make` targets that a line mentions: in code spans, and in code blocks at the start of a command.
 fn mentioned_make_targets(line: &str, in_code: bool) -> impl Iterator<Item = &str> {
     let spans = line.split("`make ").skip(1);
-    let command = line
-        .trim_start()
-        .trim_start_matches("$ ")
-        .strip_prefix("make ")
-        .filter(|_| in_code);
-    let rests = spans.chain(command);
+    let command = line.trim_start().trim_start_matches("$ ").strip_prefix("make ");
+    let rests = spans.chain(command.filter(|_| in_code));
     rests.filter_map(|rest| {
         rest.split(|letter: char| !(letter.is_ascii_lowercase() || letter == '-' || letter.is_ascii_digit()))
             .next()
@@ -148,42 +138,16 @@ mod tests {
     }
 
     #[test]
-    fn link_to_missing_file_is_reported() {
-        assert_eq!(
-            findings("see [a](adr/0002.md)\n"),
-            ["docs/page.md:1: link adr/0002.md: no such file"]
-        );
-        assert_eq!(
-            findings("[a]: gone.md\n"),
-            ["docs/page.md:1: link gone.md: no such file"]
-        );
-    }
-
-    #[test]
-    fn link_to_missing_heading_is_reported() {
-        assert_eq!(
-            findings("# Top\n[a](#bottom)\n"),
-            ["docs/page.md:2: link #bottom: no such heading"]
-        );
-    }
-
-    #[test]
-    fn link_outside_repository_is_reported() {
-        assert_eq!(
-            findings("[a](../../x)\n"),
-            ["docs/page.md:1: link ../../x: leads out of the repository"]
-        );
-    }
-
-    #[test]
-    fn unknown_make_target_is_reported() {
-        assert_eq!(
-            findings("Run `make tset`.\n"),
-            ["docs/page.md:1: there is no `make tset`"]
-        );
-        assert_eq!(
-            findings("```\nmake bild\n```\n"),
-            ["docs/page.md:2: there is no `make bild`"]
-        );
+    fn broken_link_or_unknown_make_target_is_reported() {
+        for (text, line, problem) in [
+            ("see [a](adr/0002.md)\n", 1, "link adr/0002.md: no such file"),
+            ("[a]: gone.md\n", 1, "link gone.md: no such file"),
+            ("# Top\n[a](#bottom)\n", 2, "link #bottom: no such heading"),
+            ("[a](../../x)\n", 1, "link ../../x: leads out of the repository"),
+            ("Run `make tset`.\n", 1, "there is no `make tset`"),
+            ("```\nmake bild\n```\n", 2, "there is no `make bild`"),
+        ] {
+            assert_eq!(findings(text), [format!("docs/page.md:{line}: {problem}")]);
+        }
     }
 }

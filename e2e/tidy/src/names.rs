@@ -49,12 +49,9 @@ fn check_file(file: &TrackedFile) -> Vec<Finding> {
     if !ALLOWED_TOP_LEVEL.contains(&top) {
         report(0, "does not belong at the top of the repository");
     }
-    let stems = file.path.split('/').map(|part| part.split('.').next().unwrap_or(part));
+    let mut stems = file.path.split('/').map(|part| part.split('.').next().unwrap_or(part));
     // `common.proto` is the conventional name for shared messages.
-    if let Some(vague) = stems
-        .into_iter()
-        .find(|stem| VAGUE_NAMES.contains(stem) && !file.has_extension("proto"))
-    {
+    if let Some(vague) = stems.find(|stem| VAGUE_NAMES.contains(stem) && !file.has_extension("proto")) {
         report(0, &format!("{vague:?} says nothing: name it after its job"));
     }
     if !file.has_extension("rs") {
@@ -74,18 +71,13 @@ mod tests {
     use super::*;
 
     fn findings(path: &str, text: &str) -> Vec<String> {
-        check(&[TrackedFile::new(path, text)])
-            .iter()
-            .map(Finding::to_string)
-            .collect()
+        let files = [TrackedFile::new(path, text)];
+        check(&files).iter().map(Finding::to_string).collect()
     }
 
     #[test]
     fn conforming_file_passes() {
-        assert_eq!(
-            findings("node/src/propose.rs", "//! The one write path.\n"),
-            Vec::<String>::new()
-        );
+        assert_eq!(findings("node/src/propose.rs", "//! The one write path.\n"), [""; 0]);
     }
 
     #[test]

@@ -6,11 +6,8 @@ const SHEBANG: &str = "#!/usr/bin/env bash";
 const STRICT_MODE: &str = "set -euo pipefail";
 
 pub fn check(files: &[TrackedFile]) -> Vec<Finding> {
-    files
-        .iter()
-        .filter(|file| is_script(file))
-        .flat_map(check_script)
-        .collect()
+    let scripts = files.iter().filter(|file| is_script(file));
+    scripts.flat_map(check_script).collect()
 }
 
 pub fn is_script(file: &TrackedFile) -> bool {
@@ -45,6 +42,8 @@ fn check_script(file: &TrackedFile) -> Vec<Finding> {
 mod tests {
     use super::*;
 
+    const VALID: &str = "#!/usr/bin/env bash\n# Does it.\nset -euo pipefail\ntrue\n";
+
     fn findings(text: &str, executable: bool) -> Vec<String> {
         let mut file = TrackedFile::new("e2e/scripts/prepare", text);
         file.executable = executable;
@@ -53,20 +52,16 @@ mod tests {
 
     #[test]
     fn strict_script_passes() {
-        assert_eq!(
-            findings("#!/usr/bin/env bash\n# Does it.\nset -euo pipefail\ntrue\n", true),
-            Vec::<String>::new()
-        );
+        assert_eq!(findings(VALID, true), Vec::<String>::new());
     }
 
     #[test]
     fn each_script_violation_is_reported() {
-        let valid = "#!/usr/bin/env bash\n# Does it.\nset -euo pipefail\ntrue\n";
         let cases = [
-            (valid.replace("/usr/bin/env bash", "/bin/sh"), true),
-            (valid.replace("# Does it.\n", ""), true),
-            (valid.replace("set -euo pipefail", "set -e"), true),
-            (valid.to_owned(), false),
+            (VALID.replace("/usr/bin/env bash", "/bin/sh"), true),
+            (VALID.replace("# Does it.\n", ""), true),
+            (VALID.replace("set -euo pipefail", "set -e"), true),
+            (VALID.to_owned(), false),
         ];
         for (text, executable) in cases {
             assert_eq!(findings(&text, executable).len(), 1, "{text}");

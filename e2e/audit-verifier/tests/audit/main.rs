@@ -15,6 +15,7 @@ use confman_testing::builders::{UNREVIEWED, cluster_id, governance, path, second
 use confman_testing::world::World;
 use confman_testing::{acts, history};
 use proptest::prelude::*;
+use serde_json::Value;
 
 /// Exports the audit log of `world`; events for which `is_shown` is false become hidden stubs.
 fn export(world: &World, is_shown: impl Fn(&AuditEvent) -> bool) -> Vec<String> {
@@ -91,7 +92,7 @@ fn assert_valid(report: &Report) {
 
 fn assert_detected(altered: &TamperedExport) {
     let report = verify_lines(&altered.lines, None);
-    assert!(!report.objections.is_empty(), "{} is not seen", altered.what);
+    assert!(!report.objections.is_empty(), "{} is not detected", altered.what);
 }
 
 #[test]
@@ -147,10 +148,8 @@ fn truncation_is_detected_by_end_line_or_anchor() {
     edited[1] = edited[1].replace("cluster.initialised", "namespace.created");
     let rewritten = rechained(&edited);
     assert_valid(&verify_lines(&rewritten, None));
-    assert!(
-        !verify_lines(&rewritten, Some(&anchor)).objections.is_empty(),
-        "a chain made anew"
-    );
+    let anchored = verify_lines(&rewritten, Some(&anchor));
+    assert!(!anchored.objections.is_empty(), "the anchor exposes a rebuilt chain");
 }
 
 fn documented_blocks(language: &str) -> Vec<String> {
@@ -169,19 +168,19 @@ fn documented_example_verifies_with_documented_hashes() {
     assert_valid(&report);
     assert_eq!((report.events, report.hidden, report.judged), (6, 1, 1));
     let [canonical] = documented_blocks("json").try_into().expect("one canonical form");
-    let third: serde_json::Value = serde_json::from_str(&lines[2]).expect("an event");
+    let third: Value = serde_json::from_str(&lines[2]).expect("an event");
     assert_eq!(third["hash"], Digest::of(canonical.as_bytes()).to_string());
-    let fourth: serde_json::Value = serde_json::from_str(&lines[3]).expect("a stub");
+    let fourth: Value = serde_json::from_str(&lines[3]).expect("a stub");
     assert_eq!(fourth["hidden"]["previousHash"], third["hash"]);
 }
 
 /// Edits or drops events (`change` returns `false` to drop), then renumbers and rechains them, so that only the rules
 /// can detect the forgery.
-fn forge(lines: &[String], mut change: impl FnMut(&mut serde_json::Value) -> bool) -> Vec<String> {
+fn forge(lines: &[String], mut change: impl FnMut(&mut Value) -> bool) -> Vec<String> {
     let mut kept = Vec::new();
     let (mut index, mut seq) = (0, 0);
     for line in lines {
-        let mut event: serde_json::Value = serde_json::from_str(line).expect("a line is JSON");
+        let mut event: Value = serde_json::from_str(line).expect("a line is JSON");
         if event.get("action").is_some() {
             if !change(&mut event) {
                 continue;
@@ -198,121 +197,96 @@ fn forge(lines: &[String], mut change: impl FnMut(&mut serde_json::Value) -> boo
     rechained(&kept)
 }
 
-fn is_event(event: &serde_json::Value, action: &str, id: &str) -> bool {
+fn is_event(event: &Value, action: &str, id: &str) -> bool {
     event["action"] == action && event["workflow"]["requestId"] == id
 }
 
-/// A forgery's description, the expected objection, and the edit that an attacker who can rewrite the whole export
-/// makes.
-type Forgery = (&'static str, &'static str, fn(&mut serde_json::Value) -> bool);
+/// Overwrites a field of `event` if it has this action and request ID. Returns `true`, so that [`forge`] keeps it.
+fn set(event: &mut Value, action: &str, id: &str, path: [&str; 2], value: impl Into<Value>) -> bool {
+    if is_event(event, action, id) {
+        event[path[0]][path[1]] = value.into();
+    }
+    true
+}
+
+fn other_digest() -> String {
+    format!("sha256:{}", "5".repeat(64))
+}
+
+const APPROVED: &str = "request.approved";
+const PUBLISHED: &str = "config.published";
+
+/// A forgery's description, the expected objection, and the edit by an attacker who can rewrite the whole export.
+type Forgery = (&'static str, &'static str, fn(&mut Value) -> bool);
 
 const FORGERIES: &[Forgery] = &[
     (
         "an approval is taken out",
         "took effect with 1 approvals of 2",
-        |event| !(is_event(event, "request.approved", "r1") && event["actor"]["principal"] == "user:bob"),
+        |event| !(is_event(event, APPROVED, "r1") && event["actor"]["principal"] == "user:bob"),
     ),
     (
         "both approvals are one person's",
         "took effect with 1 approvals of 2",
-        |event| {
-            if is_event(event, "request.approved", "r1") {
-                event["actor"]["principal"] = "user:bob".into();
-            }
-            true
-        },
+        |event| set(event, APPROVED, "r1", ["actor", "principal"], "user:bob"),
     ),
     (
         "both approvals are by one login",
         "took effect with 1 approvals of 2",
-        |event| {
-            if is_event(event, "request.approved", "r1") {
-                event["actor"]["login"] = "user:deputy".into();
-            }
-            true
-        },
+        |event| set(event, APPROVED, "r1", ["actor", "login"], "user:deputy"),
     ),
     ("the requester approves", "approves what they made", |event| {
-        if is_event(event, "request.approved", "r1") {
-            event["actor"]["principal"] = "user:ada".into();
-        }
-        true
+        set(event, APPROVED, "r1", ["actor", "principal"], "user:ada")
     }),
     ("a contributor approves", "approves what they made", |event| {
-        if is_event(event, "request.approved", "r1") {
-            event["actor"]["principal"] = "user:eve".into();
-        }
-        true
+        set(event, APPROVED, "r1", ["actor", "principal"], "user:eve")
     }),
     (
         "a contributor approves by another name",
         "approves what they made",
-        |event| {
-            if is_event(event, "request.approved", "r1") {
-                event["actor"]["login"] = "user:eve".into();
-            }
-            true
-        },
+        |event| set(event, APPROVED, "r1", ["actor", "login"], "user:eve"),
     ),
     ("a robot approves", "is no person", |event| {
-        if is_event(event, "request.approved", "r5") {
-            event["actor"]["principal"] = "serviceaccount:ci/bot".into();
-        }
-        true
+        set(event, APPROVED, "r5", ["actor", "principal"], "serviceaccount:ci/bot")
     }),
     ("other content is approved", "about other content", |event| {
-        if is_event(event, "request.approved", "r5") {
-            event["workflow"]["digest"] = format!("sha256:{}", "5".repeat(64)).into();
-        }
-        true
+        set(event, APPROVED, "r5", ["workflow", "digest"], other_digest())
     }),
     ("other content is published", "not what was approved", |event| {
-        if is_event(event, "config.published", "r5") {
-            event["change"]["newDigest"] = format!("sha256:{}", "5".repeat(64)).into();
-        }
-        true
+        set(event, PUBLISHED, "r5", ["change", "newDigest"], other_digest())
     }),
     (
         "fewer approvals are asked for at the end",
         "took effect with 1 approvals of 2",
         |event| {
-            if is_event(event, "config.published", "r1") {
+            if is_event(event, PUBLISHED, "r1") {
                 event["workflow"]["requiredApprovals"] = 1.into();
             }
-            !(is_event(event, "request.approved", "r1") && event["actor"]["principal"] == "user:carol")
+            !(is_event(event, APPROVED, "r1") && event["actor"]["principal"] == "user:carol")
         },
     ),
     ("a rejected request is published", "which had ended", |event| {
-        if is_event(event, "config.published", "r5") {
-            event["workflow"]["requestId"] = "r3".into();
-        }
-        true
+        set(event, PUBLISHED, "r5", ["workflow", "requestId"], "r3")
     }),
     ("nobody asked", "which nobody submitted", |event| {
         !is_event(event, "request.submitted", "r5")
     }),
     ("it belongs to no request", "belongs to no request", |event| {
-        if is_event(event, "config.published", "r5") {
+        if is_event(event, PUBLISHED, "r5") {
             event.as_object_mut().expect("an object").remove("workflow");
         }
         true
     }),
     ("a version is left out", "after version 1", |event| {
-        if is_event(event, "config.published", "r5") {
-            event["change"]["newVersion"] = 3.into();
-        }
-        true
+        set(event, PUBLISHED, "r5", ["change", "newVersion"], 3)
     }),
     ("a version is used again", "after version 1", |event| {
-        if is_event(event, "config.published", "r5") {
-            event["change"]["newVersion"] = 1.into();
-        }
-        true
+        set(event, PUBLISHED, "r5", ["change", "newVersion"], 1)
     }),
     (
         "the first publication is taken out",
         "makes version 2 after version 0",
-        |event| !is_event(event, "config.published", "r1"),
+        |event| !is_event(event, PUBLISHED, "r1"),
     ),
     ("a machine asks for one approval", "too few", |event| {
         if event["workflow"]["requestId"] == "r5" {
@@ -331,11 +305,9 @@ fn rechained_forgery_is_detected_by_rules() {
     assert_valid(&verify_lines(&forge(&lines, |_| true), None));
     for (what, expected, change) in FORGERIES {
         let report = verify_lines(&forge(&lines, change), None);
-        let is_reported = report
-            .objections
-            .iter()
-            .any(|objection| objection.what.contains(expected));
-        assert!(is_reported, "{what}: {:?}", report.objections);
+        let objections = &report.objections;
+        let is_reported = objections.iter().any(|objection| objection.what.contains(expected));
+        assert!(is_reported, "{what}: {objections:?}");
     }
 }
 

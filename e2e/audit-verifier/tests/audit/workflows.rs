@@ -27,12 +27,10 @@ type Scenario = (&'static str, fn(&AuditEvent) -> bool);
 
 /// Scenarios that must each occur regularly; otherwise the run proves nothing about them.
 const SCENARIOS: [Scenario; 7] = [
-    ("second keys of change sets", |event| {
-        event
-            .workflow
-            .as_ref()
-            .is_some_and(|workflow| workflow.set_position == Some(2))
-    }),
+    (
+        "second keys of change sets",
+        |event| matches!(&event.workflow, Some(workflow) if workflow.set_position == Some(2)),
+    ),
     ("deletions that people agreed to", |event| {
         event.action == AuditAction::ConfigPublished && is_deletion(event)
     }),

@@ -132,10 +132,8 @@ mod tests {
 
     #[test]
     fn url_splits_into_address_and_path() -> anyhow::Result<()> {
-        assert_eq!(
-            split_url("http://demo:8080/api/v1/config/a")?,
-            ("demo:8080", "/api/v1/config/a")
-        );
+        let parts = split_url("http://demo:8080/api/v1/config/a")?;
+        assert_eq!(parts, ("demo:8080", "/api/v1/config/a"));
         assert!(split_url("https://demo/").is_err());
         assert!(split_url("http://demo").is_err());
         Ok(())

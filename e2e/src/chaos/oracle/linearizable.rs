@@ -18,11 +18,8 @@ struct State<'h> {
 /// Returns whether a valid order exists, or `None` if the search hits its step limit. Ignores stale reads and rejected
 /// operations.
 pub(super) fn is_linearizable(operations: &[&Operation]) -> Option<bool> {
-    let mut operations: Vec<_> = operations
-        .iter()
-        .copied()
-        .filter(|operation| constrains_order(operation))
-        .collect();
+    let mut operations = operations.to_vec();
+    operations.retain(|operation| constrains_order(operation));
     // Try operations with an unknown outcome last: power cuts leave many, and each one doubles the search space.
     operations.sort_by_key(|operation| operation.is_unknown());
     let required: usize = operations.iter().filter(|operation| !operation.is_unknown()).count();
@@ -31,11 +28,8 @@ pub(super) fn is_linearizable(operations: &[&Operation]) -> Option<bool> {
     let mut path: Vec<(usize, State<'_>)> = Vec::new();
     let (mut state, mut from, mut steps) = (State::default(), 0, 0);
     loop {
-        let certain = path
-            .iter()
-            .filter(|(number, _)| !operations[*number].is_unknown())
-            .count();
-        if certain == required {
+        let certain = path.iter().filter(|(number, _)| !operations[*number].is_unknown());
+        if certain.count() == required {
             return Some(true);
         }
         steps += 1;
@@ -84,13 +78,8 @@ fn next_candidate<'h>(
     };
     let certain = remaining().filter(|(_, operation)| !operation.is_unknown());
     let bound = certain.map(|(_, operation)| operation.completed).min()?;
-    let mut candidates = remaining().skip_while(|(number, _)| *number < from);
-    candidates.find_map(|(number, operation)| {
-        let after = (operation.invoked <= bound)
-            .then(|| apply(operation, state))
-            .flatten()?;
-        Some((number, after))
-    })
+    let mut candidates = remaining().filter(|(number, operation)| *number >= from && operation.invoked <= bound);
+    candidates.find_map(|(number, operation)| Some((number, apply(operation, state)?)))
 }
 
 /// Returns the state after `operation`, or `None` if its response is invalid in `state` or it is a no-op with an

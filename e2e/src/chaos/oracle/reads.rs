@@ -113,11 +113,11 @@ pub(super) fn check_index_monotonic(operations: &[Operation]) -> Vec<Violation> 
         node_reads.sort_by_key(|(operation, _)| operation.invoked);
         let mut by_end = node_reads.clone();
         by_end.sort_by_key(|(operation, _)| operation.completed);
-        let mut result = by_end.into_iter().peekable();
+        let mut completed = by_end.into_iter().peekable();
         let mut highest: Option<(&Operation, u64)> = None;
         for (operation, index) in node_reads {
             let has_completed = |other: &(&Operation, u64)| other.0.completed < operation.invoked;
-            while let Some(other) = result.next_if(has_completed) {
+            while let Some(other) = completed.next_if(has_completed) {
                 if highest.is_none_or(|(_, highest)| other.1 > highest) {
                     highest = Some(other);
                 }

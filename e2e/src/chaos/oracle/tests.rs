@@ -3,6 +3,10 @@
 use std::time::Duration;
 
 use super::super::history::{Action, LiveVersion, Operation, Outcome};
+use super::ViolationKind::{
+    DuplicatedVersion, IndexWentBack, LostWrite, NotLinearizable, OlderThanItsIndex, Phantom, ReadFromTheFuture,
+    RefusedWriteHappened, StaleRead, VersionGap, WritesReordered, WrongValue,
+};
 use super::{FinalState, StoredVersion, ViolationKind, check_history};
 
 const KEY: &str = "key";
@@ -125,7 +129,7 @@ fn concurrent_operations_may_happen_in_any_order() {
 #[test]
 fn lost_write_is_detected() {
     let operations = [put((0, 1), "a", written(1))];
-    assert_eq!(violations(&operations, &build_state(&[])), [ViolationKind::LostWrite]);
+    assert_eq!(violations(&operations, &build_state(&[])), [LostWrite]);
     let overwritten = [put((0, 1), "a", written(1)), put((2, 3), "b", unknown())];
     let evidence = check_history(&overwritten, &build_state(&[Some("b")]));
     // Another write holds that log position, so one of the two was acknowledged with the wrong version.
@@ -140,7 +144,7 @@ fn stale_linearizable_read_is_detected() {
         read((4, 5), Some((1, "a")), 10),
     ];
     let found = violations(&operations, &build_state(&[Some("a"), Some("b")]));
-    assert_eq!(found, [ViolationKind::StaleRead, ViolationKind::NotLinearizable]);
+    assert_eq!(found, [StaleRead, NotLinearizable]);
 }
 
 #[test]
@@ -152,7 +156,7 @@ fn read_older_than_earlier_read_is_detected() {
         read((6, 7), Some((1, "a")), 10),
     ];
     let found = violations(&operations, &build_state(&[Some("a"), Some("b")]));
-    assert_eq!(found, [ViolationKind::StaleRead, ViolationKind::NotLinearizable]);
+    assert_eq!(found, [StaleRead, NotLinearizable]);
 }
 
 #[test]
@@ -163,7 +167,7 @@ fn read_missing_deletion_is_detected() {
         read((4, 5), Some((1, "a")), 10),
     ];
     let found = violations(&operations, &build_state(&[Some("a"), None]));
-    assert_eq!(found, [ViolationKind::StaleRead, ViolationKind::NotLinearizable]);
+    assert_eq!(found, [StaleRead, NotLinearizable]);
 }
 
 #[test]
@@ -171,20 +175,13 @@ fn stale_read_must_not_predate_reported_index() {
     let writes = [put((0, 1), "a", written(1)), put((2, 3), "b", written(2))];
     let final_state = build_state(&[Some("a"), Some("b")]);
     let with = |read: Operation| writes.iter().cloned().chain([read]).collect::<Vec<_>>();
-    assert_eq!(
-        violations(&with(read_stale((4, 5), Some((1, "a")), 19)), &final_state),
-        []
-    );
+    let current = with(read_stale((4, 5), Some((1, "a")), 19));
+    assert_eq!(violations(&current, &final_state), []);
     // A result newer than the reported index is allowed.
-    assert_eq!(
-        violations(&with(read_stale((4, 5), Some((2, "b")), 19)), &final_state),
-        []
-    );
+    let newer = with(read_stale((4, 5), Some((2, "b")), 19));
+    assert_eq!(violations(&newer, &final_state), []);
     let misreported = with(read_stale((4, 5), Some((1, "a")), 20));
-    assert_eq!(
-        violations(&misreported, &final_state),
-        [ViolationKind::OlderThanItsIndex]
-    );
+    assert_eq!(violations(&misreported, &final_state), [OlderThanItsIndex]);
 }
 
 #[test]
@@ -195,7 +192,7 @@ fn decreasing_index_is_detected_unless_node_restarted() {
         read_stale((4, 5), Some((1, "a")), 11),
     ];
     let final_state = build_state(&[Some("a")]);
-    assert_eq!(violations(&operations, &final_state), [ViolationKind::IndexWentBack]);
+    assert_eq!(violations(&operations, &final_state), [IndexWentBack]);
     operations[2].node = (0, 2);
     assert_eq!(violations(&operations, &final_state), []);
 }
@@ -204,17 +201,14 @@ fn decreasing_index_is_detected_unless_node_restarted() {
 fn duplicated_version_is_detected() {
     let operations = [put((0, 9), "a", written(1)), put((1, 9), "b", written(1))];
     let found = violations(&operations, &build_state(&[Some("a")]));
-    assert_eq!(
-        found,
-        [ViolationKind::DuplicatedVersion, ViolationKind::NotLinearizable]
-    );
+    assert_eq!(found, [DuplicatedVersion, NotLinearizable]);
 }
 
 #[test]
 fn write_applied_twice_is_detected() {
     let operations = [put((0, 1), "a", written(1))];
     let found = violations(&operations, &build_state(&[Some("a"), Some("a")]));
-    assert_eq!(found, [ViolationKind::DuplicatedVersion]);
+    assert_eq!(found, [DuplicatedVersion]);
 }
 
 #[test]
@@ -224,38 +218,32 @@ fn version_gap_is_detected() {
     if let Some(changes) = gap.get_mut(KEY) {
         changes[1].version = 3;
     }
-    assert_eq!(violations(&operations, &gap), [ViolationKind::VersionGap]);
+    assert_eq!(violations(&operations, &gap), [VersionGap]);
 }
 
 #[test]
 fn phantom_write_is_detected() {
     let operations = [put((0, 1), "a", written(1))];
     let found = violations(&operations, &build_state(&[Some("a"), Some("from nowhere")]));
-    assert_eq!(found, [ViolationKind::Phantom]);
-    assert_eq!(
-        violations(&operations, &build_state(&[Some("a"), None])),
-        [ViolationKind::Phantom]
-    );
+    assert_eq!(found, [Phantom]);
+    assert_eq!(violations(&operations, &build_state(&[Some("a"), None])), [Phantom]);
     let mut other_key = build_state(&[Some("a")]);
     other_key.insert("other".to_owned(), Vec::new());
-    assert_eq!(violations(&operations, &other_key), [ViolationKind::Phantom]);
+    assert_eq!(violations(&operations, &other_key), [Phantom]);
 }
 
 #[test]
 fn phantom_seen_only_by_read_is_detected() {
     let operations = [put((0, 1), "a", written(1)), read((2, 3), Some((2, "x")), 20)];
     let found = violations(&operations, &build_state(&[Some("a")]));
-    assert_eq!(found, [ViolationKind::WrongValue, ViolationKind::NotLinearizable]);
+    assert_eq!(found, [WrongValue, NotLinearizable]);
 }
 
 #[test]
 fn read_from_future_is_detected() {
     let operations = [read((0, 1), Some((1, "a")), 10), put((2, 3), "a", written(1))];
     let found = violations(&operations, &build_state(&[Some("a")]));
-    assert_eq!(
-        found,
-        [ViolationKind::ReadFromTheFuture, ViolationKind::NotLinearizable]
-    );
+    assert_eq!(found, [ReadFromTheFuture, NotLinearizable]);
 }
 
 #[test]
@@ -263,7 +251,7 @@ fn rejected_write_that_applied_is_detected() {
     for outcome in [Outcome::Refused("no-leader".to_owned()), Outcome::Mismatch] {
         let operations = [operation((0, 1), Action::Put("a".to_owned(), Some(7)), outcome)];
         let found = violations(&operations, &build_state(&[Some("a")]));
-        assert_eq!(found, [ViolationKind::RefusedWriteHappened]);
+        assert_eq!(found, [RefusedWriteHappened]);
     }
 }
 
@@ -271,7 +259,7 @@ fn rejected_write_that_applied_is_detected() {
 fn reordered_writes_are_detected() {
     let operations = [put((0, 1), "a", written(2)), put((2, 3), "b", written(1))];
     let found = violations(&operations, &build_state(&[Some("b"), Some("a")]));
-    assert_eq!(found, [ViolationKind::WritesReordered, ViolationKind::NotLinearizable]);
+    assert_eq!(found, [WritesReordered, NotLinearizable]);
 }
 
 #[test]
@@ -282,25 +270,16 @@ fn conditional_write_over_wrong_version_is_detected() {
         operation((3, 4), Action::Put("c".to_owned(), Some(1)), written(3)),
     ];
     let found = violations(&operations, &build_state(&[Some("a"), Some("b"), Some("c")]));
-    assert_eq!(found, [ViolationKind::WritesReordered, ViolationKind::NotLinearizable]);
+    assert_eq!(found, [WritesReordered, NotLinearizable]);
 }
 
 #[test]
 fn unjustified_rejection_is_not_linearizable() {
-    let operations = [
-        put((0, 1), "a", written(1)),
+    for rejected in [
         operation((2, 3), Action::Put("b".to_owned(), Some(1)), Outcome::Mismatch),
-    ];
-    assert_eq!(
-        violations(&operations, &build_state(&[Some("a")])),
-        [ViolationKind::NotLinearizable]
-    );
-    let operations = [
-        put((0, 1), "a", written(1)),
         operation((2, 3), Action::Delete(None), Outcome::Absent),
-    ];
-    assert_eq!(
-        violations(&operations, &build_state(&[Some("a")])),
-        [ViolationKind::NotLinearizable]
-    );
+    ] {
+        let operations = [put((0, 1), "a", written(1)), rejected];
+        assert_eq!(violations(&operations, &build_state(&[Some("a")])), [NotLinearizable]);
+    }
 }

@@ -64,13 +64,11 @@ fn check_origins(operations: &[&Operation], changes: &[StoredVersion], violation
     let mut values: BTreeMap<&str, u64> = BTreeMap::new();
     for change in changes {
         let Some(value) = &change.value else {
-            match deletions.checked_sub(1) {
-                Some(left) => deletions = left,
-                None => violations.push(Violation::new(
-                    ViolationKind::Phantom,
-                    format!("nobody deleted {change:?}"),
-                )),
+            if deletions == 0 {
+                let evidence = format!("nobody deleted {change:?}");
+                violations.push(Violation::new(ViolationKind::Phantom, evidence));
             }
+            deletions = deletions.saturating_sub(1);
             continue;
         };
         if let Some(other) = values.insert(value, change.version) {
@@ -104,10 +102,8 @@ fn check_order(operations: &[&Operation], violations: &mut Vec<Violation>) {
     let written: Vec<_> = written.collect();
     for (version, operation) in &written {
         let earlier = written.iter().filter(|(_, other)| other.is_before(operation));
-        if let Some((_, other)) = earlier
-            .max_by_key(|(version, _)| *version)
-            .filter(|(other, _)| other >= version)
-        {
+        let newest = earlier.max_by_key(|(version, _)| *version);
+        if let Some((_, other)) = newest.filter(|(other, _)| other >= version) {
             let evidence = format!("{other}; then {operation}");
             violations.push(Violation::new(ViolationKind::WritesReordered, evidence));
         }

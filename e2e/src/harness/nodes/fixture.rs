@@ -51,24 +51,24 @@ impl ClusterFixture {
         })
     }
 
-    /// Builds the command that runs `binary` as a node at `addresses` with its data in `data`. Issues a certificate for
-    /// `host` into `tls` unless that directory exists.
+    /// Builds the command that runs `binary` as a node at `addresses` with its data in `data_dir`. Issues a certificate
+    /// for `host` into `tls_dir` unless that directory exists.
     pub(crate) fn node_command(
         &self,
         binary: &Path,
-        data: PathBuf,
-        tls: PathBuf,
+        data_dir: PathBuf,
+        tls_dir: PathBuf,
         addresses: &Addresses,
         host: &str,
     ) -> anyhow::Result<Command> {
-        if !tls.exists() {
-            self.authority.write_node_folder(&tls, host)?;
+        if !tls_dir.exists() {
+            self.authority.write_node_folder(&tls_dir, host)?;
         }
         let config = NodeConfig {
             cluster_id: &self.cluster_id,
             addresses,
-            data_dir: data,
-            tls_dir: tls,
+            data_dir,
+            tls_dir,
             api_keys_dir: self.dir.join("keys"),
             bootstrap_token_file: self.dir.join("token"),
         };

@@ -49,11 +49,8 @@ impl Case<'_> {
         let cause = self.await_reason(change, "Undone")?;
         ensure_contains("the cause", &cause, expected)?;
         let mut versions = self.watcher.history("publishrequest", &change.request);
-        let sets = self.watcher.history("configset", self.name);
-        versions.extend(
-            sets.into_iter()
-                .filter(|set| set["status"]["request"] == change.request),
-        );
+        let sets = self.watcher.history("configset", self.name).into_iter();
+        versions.extend(sets.filter(|set| set["status"]["request"] == change.request));
         match versions.iter().find(|object| is_condition_true(object, "Delivered")) {
             Some(object) => anyhow::bail!("the {} was once Delivered: {}", object["kind"], object["status"]),
             None => Ok(cause),
@@ -93,11 +90,8 @@ impl Case<'_> {
             })?;
         }
         for (kind, name) in self.objects(change) {
-            ensure_contains(
-                "kubectl get",
-                &self.kubectl(&["get", kind, name])?,
-                &["DELIVERY", reason],
-            )?;
+            let table = self.kubectl(&["get", kind, name])?;
+            ensure_contains("kubectl get", &table, &["DELIVERY", reason])?;
         }
         Ok(())
     }

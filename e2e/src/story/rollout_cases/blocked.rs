@@ -99,15 +99,11 @@ pub(super) fn missing_volume(case: &Case<'_>) -> anyhow::Result<String> {
     const SECRET: &str = "certificates";
     let create = || case.kubectl(&["create", "secret", "generic", SECRET]).map(drop);
     create()?;
+    let volumes = json!({"volumes": [{"name": "tls", "secret": {"secretName": SECRET}}]});
+    let mounts = json!({"volumeMounts": [{"name": "tls", "mountPath": "/tls"}]});
     let application = application(case)
-        .with_canary_workload(
-            POD_SPEC,
-            json!({"volumes": [{"name": "tls", "secret": {"secretName": SECRET}}]}),
-        )
-        .with_canary_workload(
-            CONTAINER,
-            json!({"volumeMounts": [{"name": "tls", "mountPath": "/tls"}]}),
-        );
+        .with_canary_workload(POD_SPEC, volumes)
+        .with_canary_workload(CONTAINER, mounts);
     case.deploy(&application)?;
     case.kubectl(&["delete", "secret", SECRET])?;
     expect_block(case, &[&format!("secret \"{SECRET}\" not found")], create)

@@ -189,16 +189,9 @@ impl<'a> Case<'a> {
     /// Approves the pending change of the `ConfigNamespace` as the second admin, and waits until it takes effect.
     pub(super) fn approve_governance(&self, object: &Value) -> anyhow::Result<()> {
         let review = publish::review_patch(OTHER_ADMIN, text_at(object, "/status/governance/digest"), "Agreed");
-        let patch = [
-            "patch",
-            "confignamespace",
-            self.name,
-            "--subresource=status",
-            "--type=json",
-            "-p",
-            &review,
-        ];
-        self.kubectl_as(OTHER_ADMIN, &patch)?;
+        let patch = ["patch", "confignamespace", self.name, "--subresource=status"];
+        let arguments = [&patch[..], &["--type=json", "-p", review.as_str()]].concat();
+        self.kubectl_as(OTHER_ADMIN, &arguments)?;
         let is_applied =
             |object: &Value| is_condition_true(object, "Ready") && !is_condition_true(object, "GovernancePending");
         self.wait_until("the approved spec", "confignamespace", self.name, is_applied)
@@ -213,21 +206,15 @@ impl<'a> Case<'a> {
 
     /// Sets `mode` in the `ConfigSet` as the editor, and returns the request once it awaits review.
     pub(super) fn submit(&self, mode: &str, auto_undo: bool) -> anyhow::Result<Arc<Value>> {
-        apply(
-            self.demo,
-            Some(EDITOR),
-            &[manifests::config_set(self.name, mode, auto_undo)],
-        )?;
+        let manifest = manifests::config_set(self.name, mode, auto_undo);
+        apply(self.demo, Some(EDITOR), &[manifest])?;
         let generation = self.generation("configset")?;
         let set = self.wait_until("a pending request", "configset", self.name, |set| {
             set["status"]["observedGeneration"] == generation && set["status"]["requestState"] == "PendingReview"
         })?;
-        self.wait_until(
-            "a digest",
-            "publishrequest",
-            text_at(&set, "/status/request"),
-            |request| request["status"]["digest"].is_string(),
-        )
+        let has_digest = |request: &Value| request["status"]["digest"].is_string();
+        let name = text_at(&set, "/status/request");
+        self.wait_until("a digest", "publishrequest", name, has_digest)
     }
 
     /// Submits `mode`, and has the publisher approve it.
@@ -256,11 +243,8 @@ impl<'a> Case<'a> {
 
     pub(super) fn http_get(&self, pod: &Value, path: &str) -> anyhow::Result<String> {
         let name = text_at(pod, "/metadata/name");
-        self.kubectl(&[
-            "get",
-            "--raw",
-            &format!("/api/v1/namespaces/{NAMESPACE}/pods/{name}:8080/proxy{path}"),
-        ])
+        let url = format!("/api/v1/namespaces/{NAMESPACE}/pods/{name}:8080/proxy{path}");
+        self.kubectl(&["get", "--raw", &url])
     }
 
     /// The objects of the case, the history of its conditions, and what the operator logged about it.
@@ -274,17 +258,11 @@ impl<'a> Case<'a> {
             ("configset", self.name),
             ("publishrequest", request),
         ] {
-            let mut history: Vec<_> = self
-                .watcher
-                .history(kind, name)
-                .iter()
-                .map(|object| describe_conditions(object))
-                .collect();
+            let versions = self.watcher.history(kind, name);
+            let mut history: Vec<_> = versions.iter().map(|object| describe_conditions(object)).collect();
             history.dedup();
-            parts.push(format!(
-                "conditions of {kind} {name}:\n{}",
-                last_lines(&history.join("\n"), 12)
-            ));
+            let recent = last_lines(&history.join("\n"), 12);
+            parts.push(format!("conditions of {kind} {name}:\n{recent}"));
         }
         for command in [
             "get pods".to_owned(),

@@ -56,26 +56,20 @@ pub(super) fn await_undo_by_check(
         .split_once("check errors is ")
         .and_then(|(_, rest)| rest.split_once(','));
     let (value, _) = value.with_context(|| format!("the cause has no value: {message}"))?;
-    anyhow::ensure!(
-        (MAX_ERROR_RATIO..=1.0).contains(&value.parse()?),
-        "{value} is no breach"
-    );
+    let ratio: f64 = value.parse()?;
+    anyhow::ensure!((MAX_ERROR_RATIO..=1.0).contains(&ratio), "{value} is no breach");
     case.ensure_audited(&[&query, &format!("check errors is {value},")])?;
 
     let breach = case
         .prometheus
         .first_result(&format!("{query} > {MAX_ERROR_RATIO}"), change.approved)?;
     let elapsed = Duration::try_from(undone.duration_since(breach.context("Prometheus recorded no breach")?))?;
-    anyhow::ensure!(
-        elapsed < MAX_UNDO_TIME,
-        "undone only {} after the first breach",
-        format_duration(elapsed)
-    );
+    let delay = format_duration(elapsed);
+    anyhow::ensure!(elapsed < MAX_UNDO_TIME, "undone only {delay} after the first breach");
     case.await_pods(workload, GOOD)?;
     await_ratio(case, workload, "<")?;
     Ok(format!(
-        "undone {} after the first breach, {since_approval} after the approval",
-        format_duration(elapsed)
+        "undone {delay} after the first breach, {since_approval} after the approval"
     ))
 }
 
@@ -122,20 +116,16 @@ pub(super) fn no_data_blocks(case: &Case<'_>) -> anyhow::Result<String> {
 /// The application fails requests before and after the change. The fix that follows must not be blocked.
 pub(super) fn failing_before_blocks(case: &Case<'_>) -> anyhow::Result<String> {
     let _prometheus = case.prometheus.lock_shared();
-    case.deploy_with(
-        &application(case, "10s").with_canary_stage(json!({"deadline": "30s"})),
-        "errors",
-    )?;
+    let failing = application(case, "10s").with_canary_stage(json!({"deadline": "30s"}));
+    case.deploy_with(&failing, "errors")?;
     await_ratio(case, &case.canary, ">")?;
     // The operator samples the minute before the change, so the breach must last for more than an instant.
     std::thread::sleep(Duration::from_secs(15));
     let (_, result) = expect_block(case, "errors still", &["check errors", "was failing before the change"])?;
     let fix = case.publish(GOOD, true)?;
     case.await_delivered(&fix, GOOD)?;
-    Ok(format!(
-        "{result}; a fix was delivered in {}",
-        fix.time_since_approval()
-    ))
+    let delivered = fix.time_since_approval();
+    Ok(format!("{result}; a fix was delivered in {delivered}"))
 }
 
 pub(super) fn unreachable_prometheus_blocks(case: &Case<'_>) -> anyhow::Result<String> {

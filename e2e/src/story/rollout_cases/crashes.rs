@@ -52,10 +52,8 @@ pub(super) fn reloader_edit(case: &Case<'_>) -> anyhow::Result<String> {
         let variable = "STAKATER_RELOADER_CANARY_CONFIGMAP=3f786850e387550fdab836ed7e6dc881de23001b";
         case.kubectl(&["set", "env", "deployment", &case.canary, variable])?;
         let request = case.watcher.get("publishrequest", &change.request);
-        anyhow::ensure!(
-            reason_and_message(&request, "Delivered").0 != "Undone",
-            "the edit came too late to test anything"
-        );
+        let (reason, _) = reason_and_message(&request, "Delivered");
+        anyhow::ensure!(reason != "Undone", "the edit came too late to test anything");
         Ok(())
     })
 }

@@ -62,12 +62,9 @@ pub(super) fn undo_without_trigger_warns(case: &Case<'_>) -> anyhow::Result<Stri
     let diff = String::from_utf8_lossy(&[diff.stdout, diff.stderr].concat()).into_owned();
 
     let request = case.submit(GOOD, true)?;
-    let warning = &request["status"]["warnings"][0];
-    anyhow::ensure!(
-        warning["code"] == CODE,
-        "the request has no such warning: {}",
-        request["status"]
-    );
+    let status = &request["status"];
+    let warning = &status["warnings"][0];
+    anyhow::ensure!(warning["code"] == CODE, "the request has no such warning: {status}");
     let message = text_at(warning, "/message");
     let review = case.kubectl_as(PUBLISHER, &["confman", "review", text_at(&request, "/metadata/name")])?;
     for (command, output) in [("diff -f", diff), ("review", review)] {

@@ -25,11 +25,8 @@ impl Application {
         let workloads = [&canary, name].map(|workload| {
             let mut deployment = deployment(name, workload);
             deployment["metadata"]["annotations"] = json!({"confman.io/rollout": name});
-            set_fields(
-                &mut deployment,
-                CONTAINER,
-                json!({"envFrom": [{"configMapRef": {"name": workload}}]}),
-            );
+            let environment = json!({"envFrom": [{"configMapRef": {"name": workload}}]});
+            set_fields(&mut deployment, CONTAINER, environment);
             deployment
         });
         Self {

@@ -31,17 +31,9 @@ impl<'a> Prometheus<'a> {
         let demo = self.demo;
         demo.kubernetes
             .load_image(demo.console, IMAGE, &prometheus::binary()?)?;
-        demo.kubectl
-            .run_hiding_output(demo.console, &["apply", "-f", MANIFEST])?;
+        demo.apply(MANIFEST)?;
         let patch = json!({"spec": {"prometheus": {"url": format!("http://prometheus.{NAMESPACE}:9090")}}});
-        demo.run_as_admin(&[
-            "patch",
-            "confmancluster",
-            CLUSTER,
-            "--type=merge",
-            "-p",
-            &patch.to_string(),
-        ])?;
+        demo.patch_cluster(&patch.to_string())?;
         demo.await_condition("confmancluster", CLUSTER, "Ready")?;
         demo.await_condition("deployment", "prometheus", "Available").map(drop)
     }
@@ -59,17 +51,15 @@ impl<'a> Prometheus<'a> {
     pub(super) fn stop(&self) -> anyhow::Result<()> {
         let kubectl = &self.demo.kubectl;
         kubectl.run_silently(&["scale", "deployment", "prometheus", "--replicas=0"])?;
-        kubectl
-            .run_silently(&["delete", "pods", "-l", "app=prometheus", "--ignore-not-found"])
-            .map(drop)
+        kubectl.run_silently(&["delete", "pods", "-l", "app=prometheus", "--ignore-not-found"])?;
+        Ok(())
     }
 
     pub(super) fn start(&self) -> anyhow::Result<()> {
         let kubectl = &self.demo.kubectl;
         kubectl.run_silently(&["scale", "deployment", "prometheus", "--replicas=1"])?;
-        kubectl
-            .run_silently(&["rollout", "status", "deployment", "prometheus", "--timeout=5m"])
-            .map(drop)
+        kubectl.run_silently(&["rollout", "status", "deployment", "prometheus", "--timeout=5m"])?;
+        Ok(())
     }
 
     /// The first second, from `since` on, at which `query` has a result.

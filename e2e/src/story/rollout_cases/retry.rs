@@ -31,11 +31,8 @@ pub(super) fn failure_without_undo(case: &Case<'_>) -> anyhow::Result<String> {
         .context("the canary has lost every pod")?;
     case.kubectl(&["delete", "pod", deleted, "--ignore-not-found"])?;
     case.await_pods(&case.canary, GOOD)?;
-    case.await_stalled(
-        &change,
-        "RolloutFailed",
-        &[&format!("pod {}-", case.canary), "crash-looping"],
-    )?;
+    let canary_pod = format!("pod {}-", case.canary);
+    case.await_stalled(&change, "RolloutFailed", &[&canary_pod, "crash-looping"])?;
     let live = case.kubectl(&["confman", "get", &format!("{}/{KEY}", case.name)])?;
     anyhow::ensure!(live.trim() == MODE, "the change was undone without autoUndo: {live}");
 
