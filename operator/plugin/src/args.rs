@@ -61,7 +61,7 @@ mod tests {
     #[test]
     fn positional_namespace_does_not_set_kubernetes_namespace() {
         for command in ["tree", "watch"] {
-            let args = Args::try_parse_from(["kubectl-confman", command, "payments"]).expect("it makes sense");
+            let args = Args::try_parse_from(["kubectl-confman", command, "payments"]).expect("valid arguments");
             assert_eq!(args.options.namespace, None, "{command}");
         }
     }
@@ -90,26 +90,14 @@ mod tests {
     fn suggestions_repeat_global_options_except_credentials() {
         let repeated = |line: &[&str]| {
             let line = ["kubectl-confman"].iter().chain(line);
-            suggestion::options_to_repeat(
-                &Args::command(),
-                &Args::command().try_get_matches_from(line).expect("it makes sense"),
-            )
+            let matches = Args::command().try_get_matches_from(line).expect("valid arguments");
+            suggestion::options_to_repeat(&Args::command(), &matches)
         };
         assert_eq!(repeated(&["review"]), "");
         let options = repeated(&["-n", "apps", "review", "--context", "bob's laptop", "-o", "wide"]);
         assert_eq!(options, r" -n apps --context 'bob'\''s laptop'");
-        let options = repeated(&[
-            "get",
-            "a/b",
-            "--api-key",
-            "open-sesame",
-            "--as",
-            "ada",
-            "--as-group",
-            "a",
-            "--as-group",
-            "b",
-        ]);
+        let line = "get a/b --api-key open-sesame --as ada --as-group a --as-group b";
+        let options = repeated(&line.split(' ').collect::<Vec<_>>());
         assert_eq!(options, " --as ada --as-group a --as-group b");
     }
 

@@ -97,17 +97,11 @@ mod tests {
 
     #[test]
     fn token_requires_listed_issuer_and_audience() {
-        let accepted = |claims: Value| accepts_token(&cluster(), &token(&claims));
-        assert!(accepted(
-            json!({"iss": "https://login.example.com", "aud": "kubernetes"})
-        ));
-        assert!(accepted(
-            json!({"iss": "https://login.example.com", "aud": ["other", "kubernetes"]})
-        ));
-        assert!(!accepted(json!({"iss": "https://login.example.com", "aud": "other"})));
-        assert!(!accepted(
-            json!({"iss": "https://kubernetes.default.svc", "aud": "kubernetes"})
-        ));
+        let accepted = |iss: &str, aud: Value| accepts_token(&cluster(), &token(&json!({"iss": iss, "aud": aud})));
+        assert!(accepted("https://login.example.com", json!("kubernetes")));
+        assert!(accepted("https://login.example.com", json!(["other", "kubernetes"])));
+        assert!(!accepted("https://login.example.com", json!("other")));
+        assert!(!accepted("https://kubernetes.default.svc", json!("kubernetes")));
         assert!(!accepts_token(&cluster(), "opaque"));
     }
 

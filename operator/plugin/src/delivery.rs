@@ -54,34 +54,22 @@ pub(crate) fn delivery_outcome(object: &PublishRequest) -> WaitStep {
             ))
         }
         _ if status.delivery.is_empty() => ControlFlow::Continue(format!("{reason}: {message}")),
-        _ => ControlFlow::Continue(
-            status
-                .delivery
-                .iter()
-                .map(format_workload)
-                .collect::<Vec<_>>()
-                .join("; "),
-        ),
+        _ => {
+            let workloads: Vec<_> = status.delivery.iter().map(format_workload).collect();
+            ControlFlow::Continue(workloads.join("; "))
+        }
     }
 }
 
 /// Formats one workload's progress, such as `canary: web 1/2 RollingOut`.
 fn format_workload(delivery: &Delivery) -> String {
-    let Delivery {
-        stage,
-        name,
-        state,
-        updated,
-        desired,
-        message,
-        kind: _,
-    } = delivery;
+    let Delivery { stage, name, state, .. } = delivery;
     let count = if *state == DeliveryState::Waiting {
         String::new()
     } else {
-        format!(" {updated}/{desired}")
+        format!(" {}/{}", delivery.updated, delivery.desired)
     };
-    let why = message.as_ref().map(|message| format!(" ({message})"));
+    let why = delivery.message.as_ref().map(|message| format!(" ({message})"));
     format!("{stage}: {name}{count} {state:?}{}", why.unwrap_or_default())
 }
 
@@ -141,13 +129,8 @@ mod tests {
         ] {
             let is_reported =
                 |failure: Failure| failure.kind == FailureKind::Rejected && failure.message.ends_with("details");
-            assert!(
-                outcome_with_conditions(&[failed])
-                    .break_value()
-                    .and_then(Result::err)
-                    .is_some_and(is_reported),
-                "{failed:?}"
-            );
+            let result = outcome_with_conditions(&[failed]).break_value();
+            assert!(result.and_then(Result::err).is_some_and(is_reported), "{failed:?}");
         }
     }
 }

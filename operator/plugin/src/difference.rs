@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use confman_api::diff::{BinaryView, DiffEntryView, DiffView};
+use confman_api::diff::{BinaryView, DiffView};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::publish_request::{ImpactView, KeyChange, PublishRequestView};
 use confman_api::value::ConfigValue;
@@ -197,11 +197,8 @@ pub(crate) async fn impact_line(
     if is_final(object) {
         return String::new();
     }
-    let found = Box::pin(fetch_request(connection, object, namespace))
-        .await
-        .ok()
-        .flatten();
-    let impact = found.and_then(|found| found.review?.impact);
+    let found = Box::pin(fetch_request(connection, object, namespace)).await;
+    let impact = found.ok().flatten().and_then(|found| found.review?.impact);
     format_fields([("Also changes", impact.as_ref().map(impact_text).unwrap_or_default())])
 }
 
@@ -209,22 +206,13 @@ pub(crate) async fn impact_line(
 pub(crate) fn format_unified(diff: &DiffView) -> String {
     let mut text = String::new();
     for entry in &diff.entries {
-        let DiffEntryView {
-            op,
-            pointer,
-            before,
-            after,
-            before_binary,
-            after_binary,
-        } = entry;
+        let (op, pointer) = (&entry.op, &entry.pointer);
         if !pointer.is_empty() {
             // Writing to a string does not fail.
             let _ = writeln!(text, "@ {pointer}");
         }
-        let (before, after) = (
-            format_side(before.as_deref(), *before_binary),
-            format_side(after.as_deref(), *after_binary),
-        );
+        let before = format_side(entry.before.as_deref(), entry.before_binary);
+        let after = format_side(entry.after.as_deref(), entry.after_binary);
         for (sign, side) in [('-', &before), ('+', &after)] {
             if let Some(side) = side {
                 let _ = writeln!(text, "{sign}{side}");

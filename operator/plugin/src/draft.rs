@@ -34,15 +34,8 @@ pub(crate) async fn write(
     value: &ConfigValue,
 ) -> Result<Digest, Failure> {
     warn_about_contributors(nodes, location).await?;
-    let written = nodes
-        .client
-        .write_draft(
-            &location.namespace,
-            location.key()?,
-            new_value(value)?,
-            Precondition::Any,
-        )
-        .await;
+    let (path, key, value) = (&location.namespace, location.key()?, new_value(value)?);
+    let written = nodes.client.write_draft(path, key, value, Precondition::Any).await;
     let written =
         written.map_err(|error| nodes.to_failure(&format!("write a draft of {}", location.path()), &error))?;
     Ok(written.digest)
@@ -51,12 +44,8 @@ pub(crate) async fn write(
 /// Warns if others have written to the existing draft. They remain contributors even if it is fully replaced.
 async fn warn_about_contributors(nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let failed = |error| nodes.to_failure(&format!("read the draft of {}", location.path()), &error);
-    let Some(draft) = nodes
-        .client
-        .draft(&location.namespace, location.key()?)
-        .await
-        .map_err(failed)?
-    else {
+    let found = nodes.client.draft(&location.namespace, location.key()?).await;
+    let Some(draft) = found.map_err(failed)? else {
         return Ok(());
     };
     let me = nodes.client.whoami().await.map_err(failed)?.principal;

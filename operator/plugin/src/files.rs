@@ -157,10 +157,8 @@ impl Files {
             if is_hidden {
                 skip("it is hidden; name it with another --from-file to import it");
             } else if path.is_file() {
-                files.push(load_file(
-                    &path,
-                    Some(names.join(self.flatten.as_deref().unwrap_or_default())),
-                )?);
+                let key = names.join(self.flatten.as_deref().unwrap_or_default());
+                files.push(load_file(&path, Some(key))?);
             } else if !path.is_dir() {
                 skip("it is not a regular file");
             } else if self.flatten.is_none() {
@@ -168,16 +166,12 @@ impl Files {
             } else if names.len() < MAX_DIRECTORY_DEPTH {
                 self.add_directory(&path, &names, files)?;
             } else {
-                return Err(read_error(
-                    &path,
-                    &format!("it is {MAX_DIRECTORY_DEPTH} directories deep"),
-                ));
+                let why = format!("it is {MAX_DIRECTORY_DEPTH} directories deep");
+                return Err(read_error(&path, &why));
             }
             if files.len() > limits::KEYS {
-                return Err(read_error(
-                    directory,
-                    &format!("it has more than {} files", limits::KEYS),
-                ));
+                let why = format!("it has more than {} files", limits::KEYS);
+                return Err(read_error(directory, &why));
             }
         }
         Ok(())
@@ -211,16 +205,9 @@ async fn load_config_map(connection: &Connection, name: &str) -> Result<Vec<File
     let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
     let what = format!("read ConfigMap {name} in namespace {}", connection.namespace);
     let found = api.get(name).await.map_err(|error| kube_failure(&what, &error))?;
-    let texts = found
-        .data
-        .into_iter()
-        .flatten()
-        .map(|(key, text)| (key, text.into_bytes()));
-    let binary = found
-        .binary_data
-        .into_iter()
-        .flatten()
-        .map(|(key, bytes)| (key, bytes.0));
+    let (texts, binary) = (found.data.unwrap_or_default(), found.binary_data.unwrap_or_default());
+    let texts = texts.into_iter().map(|(key, text)| (key, text.into_bytes()));
+    let binary = binary.into_iter().map(|(key, bytes)| (key, bytes.0));
     let files = texts.chain(binary).map(|(key, bytes)| File {
         name: format!("configmap/{name}/{key}"),
         bytes,
@@ -236,12 +223,8 @@ fn format_message(message: &Message) -> String {
         .line
         .map_or_else(|| file.to_owned(), |line| format!("{file}:{line}"));
     let severity = message.severity.to_string();
-    let parts = [
-        &severity,
-        &location,
-        message.key.as_deref().unwrap_or_default(),
-        &message.text,
-    ];
+    let key = message.key.as_deref().unwrap_or_default();
+    let parts = [&severity, &location, key, &message.text];
     let parts: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     let fixes = message.fixes.iter().map(|fix| {
         let value = fix.value.map_or_else(|| fix.option.to_uppercase(), str::to_owned);

@@ -72,7 +72,7 @@ impl<'a> GovernanceState<'a> {
 }
 
 /// Builds a `GovernanceState` for `path` from either kind's status. Both have the same fields, but no common type.
-macro_rules! standing {
+macro_rules! governance_state {
     ($status:expr, $path:expr) => {
         $status
             .as_ref()
@@ -91,7 +91,7 @@ impl Governed for ConfigNamespace {
     const PREFIX: &'static str = "namespace";
 
     fn governance_state(&self) -> GovernanceState<'_> {
-        standing!(self.status, &self.spec.path)
+        governance_state!(self.status, &self.spec.path)
     }
 
     fn cluster(&self) -> ClusterRef {
@@ -103,7 +103,7 @@ impl Governed for ConfmanCluster {
     const PREFIX: &'static str = "cluster";
 
     fn governance_state(&self) -> GovernanceState<'_> {
-        standing!(self.status, "/")
+        governance_state!(self.status, "/")
     }
 
     fn cluster(&self) -> ClusterRef {
@@ -180,17 +180,12 @@ pub(crate) fn table(loosenings: &[PendingLoosening]) -> String {
         return String::new();
     };
     let mut table = Table::new(&["LOOSER GOVERNANCE", "PATH", "REQUESTED BY", "LOOSENS"]);
-    for PendingLoosening {
-        object,
-        path,
-        held,
-        pending,
-    } in loosenings
-    {
+    for loosening in loosenings {
+        let (held, pending) = (&loosening.held, &loosening.pending);
         let state = if held.is_some() { "(approved, frozen) " } else { "" };
         table.add_row([
-            object.into(),
-            path.into(),
+            loosening.object.as_str().into(),
+            loosening.path.as_str().into(),
             pending.requested_by.as_str().into(),
             excerpt(&format!("{state}{}", pending.loosens), 60).into(),
         ]);
@@ -339,7 +334,7 @@ mod tests {
             !pending_loosenings(&[example()], &KubernetesUser { name, groups }, all).is_empty()
         };
         assert!(waits_for("bob", false) && !waits_for("ada", false) && !waits_for("cleo", false));
-        assert!(waits_for("ada", true), "she sees that it still waits");
+        assert!(waits_for("ada", true), "--all lists it for the requester");
     }
 
     #[test]
@@ -357,7 +352,7 @@ mod tests {
     #[test]
     fn status_digest_mismatch_is_integrity_failure() {
         let object = example();
-        let pending = object.governance_state().pending.expect("it waits");
+        let pending = object.governance_state().pending.expect("a pending change");
         let found = |digest: &str| {
             let found = json!({"id": "pr-7", "namespace": "/payments", "operation": "Govern", "digest": digest, "baseVersion": 3,
                 "state": "PendingReview", "requestedBy": "user:ada", "contributors": [], "requiredApprovals": 1, "approvers": [],

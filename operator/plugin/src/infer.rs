@@ -1,7 +1,7 @@
 //! Infers the value type (JSON, text, binary or secret reference) of the input to `submit KEY VALUE` or `--file`.
 
 use confman_api::value::{ConfigValue, ValueError};
-use confman_formats::{Format, JsonError, Message, Severity, check_syntax, decode, guess_charset, json_value};
+use confman_formats::{Format, JsonError, Severity, check_syntax, decode, guess_charset, json_value};
 
 use crate::failure::{Failure, FailureKind};
 
@@ -81,11 +81,8 @@ impl Inference<'_> {
         if is_json_intended || is_strict {
             return self.parse_json(text, is_json);
         }
-        if let Some(Err(error)) = self
-            .file
-            .filter(|_| !text.is_empty())
-            .map(|file| check_syntax(file, text))
-        {
+        let file = self.file.filter(|_| !text.is_empty());
+        if let Some(Err(error)) = file.map(|file| check_syntax(file, text)) {
             self.warn(Some(error.line), &format!("the file does not parse: {}", error.message));
         }
         // Other files, such as CSV for Excel, may need their byte-order mark.
@@ -116,21 +113,13 @@ impl Inference<'_> {
                 "{written} could be a text or the number {stored}: say --text or --json"
             )));
         }
-        for Message {
-            severity,
-            line,
-            text,
-            fixes,
-            ..
-        } in messages
-        {
-            let is_number = fixes.iter().any(|fix| fix.option == "numbers");
+        for message in messages {
+            let (line, text) = (message.line, &message.text);
+            let is_number = message.fixes.iter().any(|fix| fix.option == "numbers");
             if is_number && !self.flags.json {
-                self.warn(
-                    line,
-                    &format!("{text}; quote it if it is text, or say --json to accept that"),
-                );
-            } else if !is_number && (self.file.is_some() || severity > Severity::Note) {
+                let advice = "quote it if it is text, or say --json to accept that";
+                self.warn(line, &format!("{text}; {advice}"));
+            } else if !is_number && (self.file.is_some() || message.severity > Severity::Note) {
                 self.warn(line, &format!("{text}; --text keeps it as it is"));
             }
         }

@@ -120,10 +120,8 @@ impl Provider {
         let signed = api
             .patch_status(&created.name_any(), &PatchParams::default(), &request)
             .await;
-        let status = signed
-            .map_err(|error| login_failure(&error))?
-            .status
-            .unwrap_or_default();
+        let signed = signed.map_err(|error| login_failure(&error))?;
+        let status = signed.status.unwrap_or_default();
         let stamp: Signed<LoginStatement> = serde_json::from_str(&status.stamp.unwrap_or_default())
             .map_err(|_| admission_failure("admission did not sign the ConfmanLogin"))?;
         let username = &stamp.statement.user.username;

@@ -290,10 +290,8 @@ async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -
                 None => pods.portforward(&pod, &[NODE_HTTP_PORT]).await,
             };
             // On failure the local connection is closed, and the HTTP client reports the error.
-            let Some(mut remote) = forwarder
-                .ok()
-                .and_then(|mut forwarder| forwarder.take_stream(NODE_HTTP_PORT))
-            else {
+            let remote = forwarder.ok().and_then(|mut it| it.take_stream(NODE_HTTP_PORT));
+            let Some(mut remote) = remote else {
                 continue;
             };
             let tls = tls.clone();

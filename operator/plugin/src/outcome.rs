@@ -134,11 +134,8 @@ pub(crate) fn progress_message(object: &PublishRequest) -> String {
     match &object.status {
         Some(status) if let Some(reason) = hold_reason(status) => format!("{name} is {reason}"),
         Some(status) if status.state.is_some() => {
-            format!(
-                "{name} is {}, {} approvals",
-                state_name(object),
-                format_approvals(status)
-            )
+            let approvals = format_approvals(status);
+            format!("{name} is {}, {approvals} approvals", state_name(object))
         }
         Some(_) | None => format!("{name} is waiting for the operator"),
     }
@@ -302,7 +299,7 @@ mod tests {
         assert_eq!(outcome_at("2026-01-02T03:04:05Z"), ControlFlow::Break(Err(rejection)));
         assert!(
             outcome_at("2026-01-02T03:04:06Z").is_continue(),
-            "the cluster has not looked at it"
+            "the new review is still pending"
         );
     }
 
@@ -313,9 +310,7 @@ mod tests {
                 &json!({"state": "Published", "publishedVersion": 2, "conditions": [{"type": "Ready",
                 "status": "True", "reason": reason, "message": "", "lastTransitionTime": "2026-01-02T03:04:05Z"}]}),
             );
-            final_outcome(&request)
-                .expect("it has ended")
-                .expect("as it was asked for")
+            final_outcome(&request).expect("a final state").expect("a success")
         };
         assert_eq!(message_for("Published"), "rate-limit-1: published as version 2");
         assert_eq!(

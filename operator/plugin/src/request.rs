@@ -12,6 +12,7 @@ use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 use confman_translate as translate;
 use confman_translate::inheritance::NEEDS_ADMIN;
+use confman_translate::terms::describe_undo;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
@@ -79,12 +80,8 @@ pub(crate) fn status_digest(object: &PublishRequest) -> String {
 
 /// Formats the counted and required approvals, such as `1 of 2`.
 pub(crate) fn format_approvals(status: &PublishRequestStatus) -> String {
-    let number = |number: Option<i32>| number.unwrap_or_default();
-    format!(
-        "{} of {}",
-        number(status.counted_approvals),
-        number(status.required_approvals)
-    )
+    let counted = status.counted_approvals.unwrap_or_default();
+    format!("{counted} of {}", status.required_approvals.unwrap_or_default())
 }
 
 pub(crate) fn request_age(object: &PublishRequest, now: Timestamp) -> String {
@@ -135,11 +132,7 @@ pub(crate) fn is_undoable(object: &PublishRequest) -> bool {
 /// Describes the undo, if there was one: `undone by user:bob at …: comment`.
 pub(crate) fn undo_summary(status: &PublishRequestStatus) -> Option<String> {
     let undone = status.undone.as_ref()?;
-    Some(translate::terms::describe_undo(
-        &undone.by,
-        &undone.time,
-        undone.comment.as_deref(),
-    ))
+    Some(describe_undo(&undone.by, &undone.time, undone.comment.as_deref()))
 }
 
 /// Formats aligned `label content` lines, skipping empty fields and indenting continuation lines.
@@ -198,12 +191,8 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
     let claimed = Digest::parse(claimed).map_err(|error| integrity_error(format!("status.digest: {error}")))?;
     let spec = translate::request_spec(&object.spec).map_err(|error| integrity_error(error.to_string()))?;
     let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| integrity_error(error.to_string()))?;
-    let cluster_id = object
-        .spec
-        .requested_by
-        .as_ref()
-        .map(|by| ClusterId::parse(&by.cluster_id));
-    let Some(Ok(cluster_id)) = cluster_id else {
+    let requested_by = object.spec.requested_by.as_ref();
+    let Some(Ok(cluster_id)) = requested_by.map(|by| ClusterId::parse(&by.cluster_id)) else {
         return Err(integrity_error("it does not say which cluster it is for".to_owned()));
     };
     let changes: Vec<KeyChange> = spec.changes().collect();

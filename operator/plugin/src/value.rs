@@ -163,15 +163,12 @@ impl RequestArgs {
             .map_err(|error| FailureKind::Usage.with_message(format!("the request is not valid: {error}")))?;
         let content =
             translate::request_spec(&spec).map_err(|error| FailureKind::Usage.with_message(error.to_string()))?;
-        let name = format!(
-            "{}{}",
-            name_prefix(if content.is_set() {
-                &spec.namespace_ref.name
-            } else {
-                content.key.as_str()
-            }),
-            &spec_digest(&content).hex()[..8]
-        );
+        let subject = if content.is_set() {
+            &spec.namespace_ref.name
+        } else {
+            content.key.as_str()
+        };
+        let name = name_prefix(subject) + &spec_digest(&content).hex()[..8];
         Ok(PublishRequest::new(&name, spec))
     }
 }
@@ -211,12 +208,8 @@ mod tests {
             ..RequestArgs::default()
         };
         let spec = json!({"namespaceRef": {"name": "payments"}, "key": key, "operation": "Put", "value": value});
-        request_args
-            .build_request(spec)
-            .expect("a request")
-            .metadata
-            .name
-            .expect("a name")
+        let request = request_args.build_request(spec).expect("a request");
+        request.metadata.name.expect("a name")
     }
 
     #[test]

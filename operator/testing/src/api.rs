@@ -20,7 +20,7 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
     fn api(&self) -> &Api<K>;
 
     async fn must_get(&self, name: &str) -> K {
-        self.api().get(name).await.expect("it is there")
+        self.api().get(name).await.expect("the object exists")
     }
 
     async fn find(&self, name: &str) -> Option<K> {
@@ -30,10 +30,8 @@ pub trait ApiExt<K: Clone + Debug + DeserializeOwned + Serialize> {
     /// Creates `object`, which is a `K` or the JSON of one.
     async fn must_create(&self, object: impl Serialize) -> K {
         let object = serde_json::from_value(json!(object)).expect("an object of this kind");
-        self.api()
-            .create(&PostParams::default(), &object)
-            .await
-            .expect("it can be made")
+        let created = self.api().create(&PostParams::default(), &object).await;
+        created.expect("the object is created")
     }
 
     async fn must_delete(&self, name: &str) {
@@ -121,4 +119,9 @@ pub fn assert_condition(object: &impl Serialize, reason: &str, fragment: &str) {
         conditions.iter().any(is_match),
         "no {reason} with {fragment:?}: {conditions:?}"
     );
+}
+
+#[track_caller]
+pub fn assert_contains(text: &str, fragment: &str) {
+    assert!(text.contains(fragment), "{fragment:?} is not in: {text}");
 }

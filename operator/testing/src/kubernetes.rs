@@ -71,11 +71,8 @@ async fn install_crds(path: &Path) {
     for crd in manifest::crds().expect("the definitions can be made") {
         let params = PatchParams::apply("controllers-test").force();
         let (name, apply) = (crd.name_any(), Patch::Apply(&crd));
-        eventually("a definition is taken", async || {
-            api.patch(&name, &params, &apply).await
-        })
-        .await;
-        eventually("a definition is served", async || {
+        eventually("the CRD is applied", async || api.patch(&name, &params, &apply).await).await;
+        eventually("the CRD is established", async || {
             let found = api.get(&name).await.ok();
             let conditions = found.and_then(|found| found.status?.conditions).unwrap_or_default();
             let is_established = conditions

@@ -87,10 +87,8 @@ impl LocalNodes {
 
     /// Waits for the cluster's Secrets, then writes those that its pods mount to the nodes' directory, like a kubelet.
     pub async fn mount_secrets(&self, client: &Client, namespace: &str, cluster: &str) {
-        let (sets, secrets) = (
-            Api::<StatefulSet>::namespaced(client.clone(), namespace),
-            Api::<Secret>::namespaced(client.clone(), namespace),
-        );
+        let sets = Api::<StatefulSet>::namespaced(client.clone(), namespace);
+        let secrets = Api::<Secret>::namespaced(client.clone(), namespace);
         // The operator creates the StatefulSet after the Secrets, and real pods would start only after that.
         let set = eventually("the StatefulSet and the nodes' Secret", async || {
             let set = sets.get_opt(cluster).await.ok().flatten();
@@ -132,7 +130,7 @@ impl LocalNodes {
             return;
         };
         node.signal("TERM").expect("the signal is sent");
-        node.wait().expect("it ends");
+        node.wait().expect("the node exits");
     }
 
     /// Deletes the data directory of a stopped node.
@@ -166,7 +164,7 @@ impl LocalNodes {
             // Replace the file atomically, like a kubelet, because a node may be reading it.
             let staged = directory.with_extension(name);
             std::fs::write(&staged, &bytes.0).expect("the entry can be written");
-            std::fs::rename(staged, directory.join(name)).expect("the entry can be put into its place");
+            std::fs::rename(staged, directory.join(name)).expect("the entry can be renamed");
         }
     }
 

@@ -99,7 +99,7 @@ async fn probe_last_policy(client: &Client) -> Result<(), String> {
 
 pub fn listener() -> StdListener {
     let listener = StdListener::bind("127.0.0.1:0").expect("a port is free");
-    listener.set_nonblocking(true).expect("a listener can be made so");
+    listener.set_nonblocking(true).expect("a non-blocking listener");
     listener
 }
 
@@ -226,7 +226,7 @@ impl UnauthenticatedReplica {
         let review = json!({"request": {"uid": "u", "resource": {"resource": resource}, "subResource": sub_resource,
             "namespace": new["metadata"]["namespace"], "name": new["metadata"]["name"], "operation": if old.is_null() { "CREATE" } else { "UPDATE" },
             "userInfo": user, "object": new, "oldObject": old}});
-        let response = self.post("/review", &review).await.expect("anybody is answered");
+        let response = self.post("/review", &review).await.expect("a response");
         assert_eq!(response["response"]["allowed"], true, "{response}");
         let patch = STANDARD.decode(response["response"]["patch"].as_str().expect("a patch"));
         let mut patch: Value = serde_json::from_slice(&patch.expect("base64")).expect("JSON");

@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::api::{ApiExt as _, json_patch};
+use crate::api::{ApiExt as _, assert_contains, json_patch};
 use crate::nodes::LocalNodes;
 use crate::service::{WITHOUT_WEBHOOK, ensure_serving, service_account_config};
 use crate::wait::eventually;
@@ -45,8 +45,7 @@ pub fn expect_denial<T: std::fmt::Debug>(result: kube::Result<T>) -> String {
 
 #[track_caller]
 pub fn assert_denied<T: std::fmt::Debug>(result: kube::Result<T>, fragment: &str) {
-    let message = expect_denial(result);
-    assert!(message.contains(fragment), "{fragment:?} is not in: {message}");
+    assert_contains(&expect_denial(result), fragment);
 }
 
 /// Builds an approval of [`DIGEST`] by `user`, with the fields in `overrides` replaced.
@@ -77,12 +76,8 @@ impl World {
         let client = crate::kubernetes::client("admin").await;
         let namespace = crate::kubernetes::create_namespace(&client).await;
         let world = Self { namespace };
-        for (role, people) in [
-            ("confman-edit", &["ada", "bob", "cleo", "dan"][..]),
-            ("confman-reviewer", &["ada", "bob", "cleo"][..]),
-        ] {
-            world.bind_role(role, people).await;
-        }
+        world.bind_role("confman-edit", &["ada", "bob", "cleo", "dan"]).await;
+        world.bind_role("confman-reviewer", &["ada", "bob", "cleo"]).await;
         world.wait_for_permission("dan", "create", "publishrequests").await;
         world.wait_for_permission("cleo", "approve", "confignamespaces").await;
         world
@@ -92,11 +87,11 @@ impl World {
     async fn wait_for_permission(&self, user: &str, verb: &str, resource: &str) {
         let access_review = json!({"metadata": {}, "spec": {"user": user, "resourceAttributes": {
             "namespace": self.namespace, "group": "confman.io", "resource": resource, "verb": verb}}});
-        let access_review: SubjectAccessReview = serde_json::from_value(access_review).expect("a question");
+        let access_review: SubjectAccessReview = serde_json::from_value(access_review).expect("an access review");
         let api = Api::all(crate::kubernetes::client("admin").await);
         eventually(&format!("{user} may {verb} {resource}"), async || {
             let response = api.create(&PostParams::default(), &access_review).await;
-            let status = response.expect("it is answered").status.unwrap_or_default();
+            let status = response.expect("a response").status.unwrap_or_default();
             if status.allowed { Ok(()) } else { Err(status) }
         })
         .await;
@@ -160,9 +155,8 @@ impl World {
 
     pub async fn create_cluster(&self) {
         let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"]});
-        self.create("platform", "confmanclusters", "demo", spec)
-            .await
-            .expect("platform may make clusters");
+        let created = self.create("platform", "confmanclusters", "demo", spec).await;
+        created.expect("platform may make clusters");
     }
 
     pub fn payments_spec() -> Value {
@@ -283,10 +277,8 @@ impl World {
 
     /// Adds an approval as `user`, with the fields in `overrides` replaced.
     pub async fn add_review(&self, user: &str, name: &str, overrides: Value) -> kube::Result<PublishRequest> {
-        self.api(user)
-            .await
-            .add_review(name, review_json(user, &overrides))
-            .await
+        let api = self.api::<PublishRequest>(user).await;
+        api.add_review(name, review_json(user, &overrides)).await
     }
 
     /// Asks admission to sign a stamp of object `name`, as the operator does. Returns the signed stamp or the rejection
@@ -317,6 +309,11 @@ impl World {
         };
         signed.verify(&key).expect("the signature holds");
         Ok(signed)
+    }
+
+    /// Like [`Self::sign`], but panics if admission rejects the stamp.
+    pub async fn must_sign<S: Statement + Clone>(&self, resource: &str, name: &str, stored: &Signed<S>) -> Signed<S> {
+        self.sign(resource, name, stored).await.expect("the stamp is signed")
     }
 
     pub async fn stamp_key(&self) -> StampKey {

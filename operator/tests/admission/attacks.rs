@@ -10,7 +10,7 @@ use confman_operator_testing::world::{self, DIGEST, World, assert_denied, expect
 use k8s_openapi::api::admissionregistration::v1::ValidatingAdmissionPolicy;
 use k8s_openapi::api::authorization::v1::SubjectAccessReview;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 
@@ -52,12 +52,8 @@ async fn applying_as_other_field_manager_cannot_drop_reviews() {
     let both = cleo
         .patch_status("shared", &PatchParams::apply("review-cleo"), &mine)
         .await;
-    let reviews = both
-        .expect("with a manager of her own she may")
-        .status
-        .unwrap_or_default()
-        .reviews;
-    assert_eq!(reviews.len(), 2);
+    let status = both.expect("with a manager of her own she may").status;
+    assert_eq!(status.unwrap_or_default().reviews.len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -102,7 +98,7 @@ async fn impersonation_appears_in_api_server_audit_log() {
     let reviewed = api.add_review("as-bob", approval_by("bob")).await;
     reviewed.expect("it cannot be told from a review by bob");
     let log = pki_path("../logs/audit.log");
-    let event = eventually("it is written down", async || {
+    let event = eventually("the audit log has the event", async || {
         let log = std::fs::read_to_string(&log).map_err(|error| error.to_string())?;
         let mut events = log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
         let is_patch = |event: &Value| {
@@ -130,10 +126,7 @@ async fn stamped_groups_come_from_login_not_object() {
         "{by:?}"
     );
     let stamp = translate::requester_stamp(&by, &world.namespace, "claimed").expect("a stamp");
-    world
-        .sign("publishrequests", "claimed", &stamp)
-        .await
-        .expect("it is signed");
+    world.must_sign("publishrequests", "claimed", &stamp).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -184,10 +177,10 @@ async fn stamp_cannot_be_reused_on_another_request() {
 #[tokio::test(flavor = "multi_thread")]
 async fn operator_cannot_add_reviews() {
     let world = World::new().await;
-    world.create_accepted_request("courier").await;
+    world.create_accepted_request("open").await;
     let api = world.operator_api::<PublishRequest>().await;
     for name in ["bob", "system:serviceaccount:confman-system:confman-operator"] {
-        expect_denial(api.add_review("courier", approval_by(name)).await);
+        expect_denial(api.add_review("open", approval_by(name)).await);
     }
 }
 
@@ -205,23 +198,13 @@ async fn labels_cannot_exempt_objects_from_admission() {
     for policy in policies.expect("they can be listed") {
         let (name, spec) = (policy.name_any(), policy.spec.unwrap_or_default());
         let matched = spec.match_constraints.unwrap_or_default();
-        assert_eq!(
-            matched.object_selector.unwrap_or_default(),
-            LabelSelector::default(),
-            "{name}"
-        );
+        let selector = matched.object_selector.unwrap_or_default();
+        assert_eq!(selector, LabelSelector::default(), "{name}");
         // This label is safe to select on, because the API server sets it itself.
-        let namespace_labels = matched
-            .namespace_selector
-            .unwrap_or_default()
-            .match_labels
-            .unwrap_or_default();
-        assert!(
-            namespace_labels
-                .keys()
-                .all(|label| label == "kubernetes.io/metadata.name"),
-            "{name}"
-        );
+        let selector = matched.namespace_selector.unwrap_or_default();
+        for label in selector.match_labels.unwrap_or_default().into_keys() {
+            assert_eq!(label, "kubernetes.io/metadata.name", "{name}");
+        }
     }
 }
 
@@ -255,12 +238,8 @@ async fn confman_roles_grant_no_unrelated_permissions() {
         ] {
             let access_review = json!({"metadata": {}, "spec": {"user": user, "resourceAttributes": {"namespace": world.namespace,
                 "group": group, "resource": resource, "subresource": subresource, "verb": verb}}});
-            let access_review: SubjectAccessReview = serde_json::from_value(access_review).expect("a question");
-            let response = access_reviews.create(&PostParams::default(), &access_review).await;
-            let is_allowed = response
-                .expect("it is answered")
-                .status
-                .is_some_and(|status| status.allowed);
+            let status = access_reviews.must_create(access_review).await.status;
+            let is_allowed = status.is_some_and(|status| status.allowed);
             assert!(!is_allowed, "{user} may {verb} {group}/{resource}/{subresource}");
         }
     }

@@ -45,12 +45,8 @@ fn collect_cases(schema: &Value, field: &str, embed: Embed<'_>, cases: &mut Vec<
         collect_cases(below, &format!("{field}.{name}"), &embed_below, cases);
     }
     if schema["items"].is_object() {
-        collect_cases(
-            &schema["items"],
-            &format!("{field}[0]"),
-            &|value| embed(json!([value])),
-            cases,
-        );
+        let embed_item = |value: Value| embed(json!([value]));
+        collect_cases(&schema["items"], &format!("{field}[0]"), &embed_item, cases);
     }
     if schema["additionalProperties"].is_object() {
         let below = &schema["additionalProperties"];
@@ -159,29 +155,17 @@ async fn assert_invalid_fields_denied<K: CustomResourceExt>(world: &World, user:
         };
         if !message.contains(&field) || message.starts_with("Ok(") {
             let spec: String = spec.to_string().chars().take(400).collect();
-            wrong.push(format!(
-                "{field}: {}\n  {spec}",
-                message.chars().take(400).collect::<String>()
-            ));
+            wrong.push(format!("{field}: {message:.400}\n  {spec}"));
         }
     }
-    assert!(
-        wrong.is_empty(),
-        "{} are not refused by name:\n{}",
-        wrong.len(),
-        wrong.join("\n")
-    );
+    assert!(wrong.is_empty(), "not denied by name:\n{}", wrong.join("\n"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_config_namespace_field_rejects_invalid_values() {
     let world = World::new().await;
-    assert_invalid_fields_denied::<ConfigNamespace>(
-        &world,
-        "platform",
-        |_| json!({"clusterRef": {"name": "demo"}, "path": "/teams/wrong"}),
-    )
-    .await;
+    let valid = json!({"clusterRef": {"name": "demo"}, "path": "/teams/wrong"});
+    assert_invalid_fields_denied::<ConfigNamespace>(&world, "platform", |_| valid.clone()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -35,7 +35,7 @@ async fn cluster_governance_change_is_stamped_and_stamp_persists() {
         .await
         .expect("platform governs");
     let first = governance_stamp(&changed);
-    world.sign("confmanclusters", NAME, &first).await.expect("it is signed");
+    world.must_sign("confmanclusters", NAME, &first).await;
     let statement = &first.statement;
     assert_eq!(
         (statement.user.username.as_str(), statement.previous),
@@ -121,10 +121,7 @@ async fn approve_cluster_loosening(world: &World) -> (String, String) {
     let approved = approve("admin").await.expect("admin governs too");
     let review = &approved.status.expect("a status").reviews[0];
     let signed = translate::signed_review(review, review.stamp.as_ref().expect("it is stamped")).expect("a statement");
-    world
-        .sign("confmanclusters", NAME, &signed)
-        .await
-        .expect("it is signed");
+    world.must_sign("confmanclusters", NAME, &signed).await;
     (signed.statement.object_uid, approved.metadata.uid.unwrap_or_default())
 }
 

@@ -60,10 +60,8 @@ async fn forged_edit_author_is_denied_without_webhook() {
     let world = World::without_webhook().await;
     let mut forged = config_set_spec();
     forged["edit"] = json!({"requestedBy": {"username": "bob"}});
-    assert_denied(
-        world.create("ada", "configsets", "app", forged).await,
-        "spec.edit must name you",
-    );
+    let result = world.create("ada", "configsets", "app", forged).await;
+    assert_denied(result, "spec.edit must name you");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -73,13 +71,9 @@ async fn config_set_rejects_lossy_values_and_namespace_change() {
     lossy["values"] = json!({"id": 18_014_398_509_481_985_u64, "list": [null]});
     let result = world.create("ada", "configsets", "app", lossy).await;
     assert_denied(result, "use spec.jsonValues; spec.values.list: it has a null");
-    world
-        .create("ada", "configsets", "app", config_set_spec())
-        .await
-        .expect("it is valid");
+    let result = world.create("ada", "configsets", "app", config_set_spec()).await;
+    result.expect("it is valid");
     let moved = json!({"spec": {"namespaceRef": {"name": "orders"}}});
-    assert_denied(
-        world.api::<ConfigSet>("ada").await.merge("app", &moved).await,
-        "namespaceRef is immutable",
-    );
+    let result = world.api::<ConfigSet>("ada").await.merge("app", &moved).await;
+    assert_denied(result, "namespaceRef is immutable");
 }

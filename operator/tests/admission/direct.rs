@@ -216,7 +216,7 @@ async fn login_is_signed_only_as_stored_by_its_user() {
         let review = json!({"request": {"uid": "u", "resource": {"resource": "confmanlogins"}, "subResource": "status",
             "namespace": world.namespace, "name": login["metadata"]["name"], "operation": "UPDATE", "userInfo": eve(),
             "object": login, "oldObject": login}});
-        let response = replica.post("/review", &review).await.expect("anybody is answered");
+        let response = replica.post("/review", &review).await.expect("a response");
         assert_eq!(response["response"]["allowed"], false, "{response}");
         response["response"]["status"]["message"].to_string()
     };
@@ -242,11 +242,7 @@ async fn login_is_signed_only_as_stored_by_its_user() {
     assert_eq!(stamp.statement.public_key, public_key(&[1; 32]));
 
     // The pods of a cluster that claims another cluster's ID could replay a login against that cluster.
-    let real = world
-        .api::<confman_crds::ConfmanCluster>("admin")
-        .await
-        .must_get("demo")
-        .await;
+    let real = world.api::<ConfmanCluster>("admin").await.must_get("demo").await;
     let spec = json!({"replicas": 1, "rootAdmins": ["user:eve"], "adoptClusterId": real.metadata.uid});
     let created = world.create("platform", "confmanclusters", "look-alike", spec).await;
     created.expect("platform may make clusters");

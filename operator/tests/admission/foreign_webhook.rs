@@ -7,13 +7,13 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::publish_request::spec_digest;
 use confman_operator::translate;
+use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{World, valid_request_spec};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::service::TowerToHyperService;
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
-use kube::api::PostParams;
 use kube::{Api, ResourceExt as _};
 use rustls::ServerConfig;
 use serde_json::{Value, json};
@@ -36,7 +36,7 @@ async fn serve() -> Value {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
-        .expect("TLS is there")
+        .expect("TLS versions")
         .with_no_client_auth()
         .with_single_cert(vec![own.cert.der().clone()], own.signing_key.into());
     let acceptor = TlsAcceptor::from(Arc::new(config.expect("the key fits")));
@@ -65,10 +65,9 @@ async fn spec_mutated_after_stamping_is_not_signed() {
         "name": "meddler.confman.test", "clientConfig": serve().await, "sideEffects": "None", "admissionReviewVersions": ["v1"],
         "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": world.namespace}},
         "rules": [{"apiGroups": ["confman.io"], "apiVersions": ["*"], "resources": ["publishrequests"], "operations": ["CREATE"]}]}]});
-    let webhook: MutatingWebhookConfiguration = serde_json::from_value(webhook).expect("a webhook");
-    let api = Api::all(confman_operator_testing::kubernetes::client("admin").await);
-    let created = api.create(&PostParams::default(), &webhook).await;
-    created.expect("it can be made");
+    let client = confman_operator_testing::kubernetes::client("admin").await;
+    let api = Api::<MutatingWebhookConfiguration>::all(client);
+    api.must_create(webhook).await;
     let changed = eventually("it is called", async || {
         let created = world.submit("ada", &uuid::Uuid::new_v4().to_string()).await;
         let is_changed = created.spec.text.as_deref() == Some(OTHER_VALUE);

@@ -25,10 +25,7 @@ async fn namespace_creator_is_stamped_and_stamp_persists() {
     let api = world.api::<ConfigNamespace>("platform").await;
     let created = api.must_get(NAME).await;
     let first = governance_stamp(&created);
-    world
-        .sign("confignamespaces", NAME, &first)
-        .await
-        .expect("it is signed");
+    world.must_sign("confignamespaces", NAME, &first).await;
     assert_eq!(first.statement.user.username, "platform");
     assert_eq!(first.statement.previous, None);
     let mut bare = created.clone();
@@ -50,10 +47,7 @@ async fn governance_change_gets_stamp_chained_to_applied_one() {
     let api = world.api::<ConfigNamespace>("platform").await;
     let first = governance_stamp(&api.must_get(NAME).await);
     let operator = world.operator_api::<ConfigNamespace>().await;
-    let signed = world
-        .sign("confignamespaces", NAME, &first)
-        .await
-        .expect("it is signed");
+    let signed = world.must_sign("confignamespaces", NAME, &first).await;
     let applied =
         json!({"status": {"governanceStamp": stamp_digest(&first), "signedGovernanceStamp": stamp_digest(&signed)}});
     operator.merge_status(NAME, &applied).await.expect("the operator may");
@@ -61,10 +55,7 @@ async fn governance_change_gets_stamp_chained_to_applied_one() {
     let admin = world.api::<ConfigNamespace>("admin").await;
     let changed = admin.merge(NAME, &change).await.expect("admin may");
     let second = governance_stamp(&changed);
-    world
-        .sign("confignamespaces", NAME, &second)
-        .await
-        .expect("it is signed");
+    world.must_sign("confignamespaces", NAME, &second).await;
     assert_eq!(second.statement.user.username, "admin");
     let previous: Option<Digest> = second.statement.previous;
     assert_eq!(previous, Some(stamp_digest(&signed)));
@@ -79,10 +70,7 @@ async fn again_annotation_restamps_for_governing_user() {
     let admin = world.api::<ConfigNamespace>("admin").await;
     let fresh = admin.merge(NAME, &again).await;
     let fresh = governance_stamp(&fresh.expect("admin may"));
-    world
-        .sign("confignamespaces", NAME, &fresh)
-        .await
-        .expect("it is signed");
+    world.must_sign("confignamespaces", NAME, &fresh).await;
     assert_eq!(fresh.statement.user.username, "admin");
     assert_eq!(fresh.statement.governance_digest, first.statement.governance_digest);
     world.grant_write_access("dan").await;
@@ -129,10 +117,7 @@ async fn unstamped_namespace_is_stamped_by_annotating_it() {
         );
         let patch = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: written}}});
         let stamped = governance_stamp(&api.merge(NAME, &patch).await.expect("platform may"));
-        world
-            .sign("confignamespaces", NAME, &stamped)
-            .await
-            .expect("it is signed");
+        world.must_sign("confignamespaces", NAME, &stamped).await;
         assert_eq!(stamped.statement.user.username, "platform");
     }
 }
@@ -149,10 +134,7 @@ async fn stamp_for_deleted_cluster_is_replaced() {
     let written = api.merge(NAME, &description).await;
     let second = governance_stamp(&written.expect("platform may"));
     assert_ne!(second.statement.cluster_id, first.statement.cluster_id);
-    world
-        .sign("confignamespaces", NAME, &second)
-        .await
-        .expect("it is signed");
+    world.must_sign("confignamespaces", NAME, &second).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -223,10 +205,8 @@ async fn dry_run_governance_stamp_is_not_signed() {
         ..PatchParams::default()
     };
     let shown = api.patch(NAME, &params, &change).await.expect("it is shown");
-    world
-        .sign("confignamespaces", NAME, &governance_stamp(&shown))
-        .await
-        .expect_err("nothing is signed");
+    let result = world.sign("confignamespaces", NAME, &governance_stamp(&shown)).await;
+    result.expect_err("a dry run is not signed");
     assert_eq!(governance_stamp(&api.must_get(NAME).await), first);
 }
 
@@ -316,10 +296,8 @@ async fn approval_of_namespace_loosening_is_stamped() {
         let api = world.api::<ConfigNamespace>(user).await;
         api.add_review(NAME, review_json(user, &overrides)).await
     };
-    assert_denied(
-        approve("admin", json!({})).await,
-        "no governance change is pending review",
-    );
+    let result = approve("admin", json!({})).await;
+    assert_denied(result, "no governance change is pending review");
     let pending = json!({"status": {"governance": {"requestId": "pr-7", "digest": DIGEST, "requestedBy": "user:platform",
         "loosens": "fewer approvers"}}});
     let result = operator.merge_status(NAME, &pending).await;
@@ -347,10 +325,7 @@ async fn approval_of_namespace_loosening_is_stamped() {
     let review = &approved.status.expect("a status").reviews[0];
     let stamp = review.stamp.as_ref().expect("it is stamped");
     let signed = confman_operator::translate::signed_review(review, stamp).expect("a statement");
-    world
-        .sign("confignamespaces", NAME, &signed)
-        .await
-        .expect("it is signed");
+    world.must_sign("confignamespaces", NAME, &signed).await;
     assert_eq!(signed.statement.object_uid, approved.metadata.uid.expect("a uid"));
 }
 

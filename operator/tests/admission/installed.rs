@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use confman_crds::PublishRequest;
 use confman_operator::check::check;
-use confman_operator_testing::api::{ApiExt as _, json_patch};
+use confman_operator_testing::api::{ApiExt as _, assert_contains, json_patch};
 use confman_operator_testing::service::{service_account_config, webhooks};
 use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::{World, expect_denial};
 use k8s_openapi::api::admissionregistration::v1::{MutatingWebhook, MutatingWebhookConfiguration};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube::api::{DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, DynamicObject, ListParams, Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde::Deserialize as _;
 use serde_json::json;
@@ -61,27 +61,18 @@ async fn reinstalled_webhook_receives_ca_bundle() {
 async fn only_admission_writes_public_stamp_keys() {
     let world = World::empty().await;
     world.stamp_key().await;
-    let api = Api::<ConfigMap>::namespaced(
-        confman_operator_testing::kubernetes::client("admin").await,
-        "confman-system",
-    );
+    let client = confman_operator_testing::kubernetes::client("admin").await;
+    let api = Api::<ConfigMap>::namespaced(client, "confman-system");
     let forged = json!({"data": {"keys.json": "[]"}});
     let patched = api.merge("confman-stamp-keys", &forged).await;
     let one = api.delete("confman-stamp-keys", &DeleteParams::default()).await;
-    let all = api
-        .delete_collection(
-            &DeleteParams::default(),
-            &ListParams::default().fields("metadata.name=confman-stamp-keys"),
-        )
-        .await;
+    let by_name = ListParams::default().fields("metadata.name=confman-stamp-keys");
+    let all = api.delete_collection(&DeleteParams::default(), &by_name).await;
     for message in [expect_denial(patched), expect_denial(one), expect_denial(all)] {
-        assert!(message.contains("written by admission only"), "{message}");
+        assert_contains(&message, "written by admission only");
     }
-    let other = json!({"metadata": {"name": "another"}});
-    let other = serde_json::from_value(other).expect("a ConfigMap");
-    api.create(&PostParams::default(), &other)
-        .await
-        .expect("other ConfigMaps are nobody's business");
+    // Other ConfigMaps are not protected.
+    api.must_create(json!({"metadata": {"name": "another"}})).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -91,10 +82,7 @@ async fn installation_check_reports_each_component() {
     let [admission, policies, operator] = Box::pin(check(&client, "confman-system", Duration::from_secs(5))).await;
     assert_eq!((admission.1, policies.1), (Ok(()), Ok(())));
     let why = operator.1.expect_err("no operator runs here");
-    assert!(
-        why.contains("nobody renews Lease confman-system/confman-operator"),
-        "{why}"
-    );
+    assert_contains(&why, "nobody renews Lease confman-system/confman-operator");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -104,16 +92,11 @@ async fn crds_are_structural_and_served() {
     for crd in confman_crds::manifest::crds().expect("the definitions can be made") {
         let found = api.get(&crd.name_any()).await.expect("it is installed");
         let conditions = found.status.and_then(|status| status.conditions).unwrap_or_default();
-        let structural = conditions
-            .iter()
-            .find(|condition| condition.type_ == "NonStructuralSchema");
+        let structural = conditions.iter().find(|it| it.type_ == "NonStructuralSchema");
         assert!(structural.is_none(), "{structural:?}");
     }
     let requests = Api::<PublishRequest>::all(confman_operator_testing::kubernetes::client("admin").await);
-    requests
-        .list(&kube::api::ListParams::default())
-        .await
-        .expect("the kind is served");
+    requests.list(&ListParams::default()).await.expect("the kind is served");
 }
 
 #[tokio::test(flavor = "multi_thread")]

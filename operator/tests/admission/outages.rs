@@ -8,7 +8,7 @@ use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{DIGEST, World, assert_denied, expect_denial, valid_request_spec};
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use kube::Api;
-use kube::api::{DeleteParams, ListParams, PostParams};
+use kube::api::ListParams;
 use serde_json::json;
 
 /// Makes the API server call a webhook that is unreachable, for the namespace of `world` only.
@@ -22,19 +22,14 @@ async fn take_admission_down(world: &World) {
         webhook.client_config.url = Some("https://127.0.0.1:1/review".to_owned());
         webhook.namespace_selector = Some(serde_json::from_value(only_here.clone()).expect("a selector"));
     }
-    let created = api.create(&PostParams::default(), &configuration).await;
-    created.expect("it can be made");
-    eventually("admission is away", async || {
-        match world
-            .create("ada", "publishrequests", "probe", valid_request_spec())
-            .await
-        {
+    api.must_create(configuration).await;
+    eventually("admission is unreachable", async || {
+        let spec = valid_request_spec();
+        match world.create("ada", "publishrequests", "probe", spec).await {
             Err(kube::Error::Api(status)) if status.message.contains("failed calling webhook") => Ok(()),
-            Ok(created) => {
-                let name = created["metadata"]["name"].as_str().unwrap_or_default().to_owned();
-                let api = world.api::<PublishRequest>("ada").await;
-                api.delete(&name, &DeleteParams::default()).await.expect("it is hers");
-                Err("it answers still".to_owned())
+            Ok(_) => {
+                world.api::<PublishRequest>("ada").await.must_delete("probe").await;
+                Err("admission still responds".to_owned())
             }
             other => Err(format!("{other:?}")),
         }
@@ -47,10 +42,8 @@ async fn webhook_outage_blocks_only_submissions_and_reviews() {
     let world = World::new().await;
     world.create_accepted_request("before").await;
     take_admission_down(&world).await;
-    assert_denied(
-        world.add_review("bob", "before", json!({})).await,
-        "failed calling webhook",
-    );
+    let result = world.add_review("bob", "before", json!({})).await;
+    assert_denied(result, "failed calling webhook");
     let updated = world
         .set_status("before", json!({"state": "Rejected", "digest": DIGEST}))
         .await;
@@ -61,9 +54,7 @@ async fn webhook_outage_blocks_only_submissions_and_reviews() {
         listed.items.iter().map(kube::ResourceExt::name_any).collect::<Vec<_>>(),
         ["before"]
     );
-    api.delete("before", &DeleteParams::default())
-        .await
-        .expect("so does deleting");
+    api.must_delete("before").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -32,10 +32,8 @@ async fn review_requires_own_stamp_and_approve_verb() {
     let world = World::without_webhook().await;
     let mut created = valid_request_spec();
     created["requestedBy"] = requested_by("ada");
-    let created = world
-        .create("ada", "publishrequests", "asked", created)
-        .await
-        .expect("only the cluster can tell");
+    let result = world.create("ada", "publishrequests", "asked", created).await;
+    let created = result.expect("only the cluster can tell");
     let uid = created["metadata"]["uid"].clone();
     let stamp = |username: &str, uid: &Value| {
         json!({"stamp": {"username": username, "clusterId": "c", "objectUid": uid, "requester": "ada", "time": "t",
@@ -50,20 +48,16 @@ async fn review_requires_own_stamp_and_approve_verb() {
     expect_denial(world.add_review("bob", "asked", stamp("bob", &json!("another"))).await);
     let mut others = stamp("cleo", &uid);
     others["reviewer"] = json!("cleo");
-    assert_denied(
-        world.add_review("bob", "asked", others).await,
-        "only in your own name, bob",
-    );
+    let result = world.add_review("bob", "asked", others).await;
+    assert_denied(result, "only in your own name, bob");
     let result = world.add_review("dan", "asked", stamp("dan", &uid)).await;
     assert_denied(result, "dan may not approve for config namespace payments");
     let result = world.add_review("ada", "asked", stamp("ada", &uid)).await;
     assert_denied(result, "nobody reviews their own request");
     let api = world.api::<PublishRequest>("bob").await;
     let forged_status = json!({"status": {"state": "Published"}});
-    assert_denied(
-        api.merge_status("asked", &forged_status).await,
-        "written by the operator",
-    );
+    let result = api.merge_status("asked", &forged_status).await;
+    assert_denied(result, "written by the operator");
 
     // After publication only an undo may be added, and only if there is an undo window.
     let undo = |user: &str| {
@@ -77,10 +71,8 @@ async fn review_requires_own_stamp_and_approve_verb() {
         .set_status("asked", json!({"undoUntil": "2999-01-01T00:00:00Z"}))
         .await;
     assert_denied(world.add_review("bob", "asked", stamp("bob", &uid)).await, "is decided");
-    assert_denied(
-        world.add_review("dan", "asked", undo("dan")).await,
-        "dan may not approve",
-    );
+    let result = world.add_review("dan", "asked", undo("dan")).await;
+    assert_denied(result, "dan may not approve");
     world.add_review("bob", "asked", undo("bob")).await.expect("bob may");
 }
 

@@ -3,7 +3,7 @@
 use confman_api::publish_request::spec_digest;
 use confman_crds::PublishRequest;
 use confman_operator::translate;
-use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use confman_operator_testing::world::{World, assert_denied, expect_denial, valid_request_spec};
 use kube::api::{ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
@@ -15,13 +15,10 @@ async fn requester_is_stamped_and_signed() {
     let by = created.spec.requested_by.as_ref().expect("it is stamped");
     assert_eq!(by.username, "ada");
     let stamp = translate::requester_stamp(by, &world.namespace, "first").expect("a stamp");
-    world
-        .sign("publishrequests", "first", &stamp)
-        .await
-        .expect("it is signed");
+    world.must_sign("publishrequests", "first", &stamp).await;
     let expected = spec_digest(&translate::request_spec(&created.spec).expect("a valid spec"));
     assert_eq!(stamp.statement.spec_digest, expected);
-    let status = created.status.expect("the definition gives one");
+    let status = created.status.expect("the CRD defaults the status");
     assert!(status.reviews.is_empty() && status.digest.is_none());
 }
 
@@ -37,10 +34,8 @@ async fn forged_requester_or_stamp_is_denied() {
     assert_denied(result, "stamps are written by admission only");
     forged["requestedBy"] = json!({"username": "ada"});
     let created = world.create("ada", "publishrequests", "named", forged).await;
-    assert_ne!(
-        created.expect("an honest name is filled up")["spec"]["requestedBy"]["signature"],
-        ""
-    );
+    let created = created.expect("her own name is stamped");
+    assert_ne!(created["spec"]["requestedBy"]["signature"], "");
     let result = world
         .create("mallory", "publishrequests", "no-right", valid_request_spec())
         .await;
@@ -51,17 +46,13 @@ async fn forged_requester_or_stamp_is_denied() {
 async fn dry_run_request_is_not_signed() {
     let world = World::new().await;
     let text = json!({"metadata": {"name": "dry"}, "spec": valid_request_spec()}).to_string();
-    let shown = world
-        .post("ada", "publishrequests", text, "dryRun=All")
-        .await
-        .expect("it is shown");
+    let result = world.post("ada", "publishrequests", text, "dryRun=All").await;
+    let shown = result.expect("it is shown");
     let shown: PublishRequest = serde_json::from_value(shown).expect("a request");
-    let by = shown.spec.requested_by.expect("who would ask is shown");
+    let by = shown.spec.requested_by.expect("the requester is shown");
     let stamp = translate::requester_stamp(&by, &world.namespace, "dry").expect("the shape of a stamp");
-    world
-        .sign("publishrequests", "dry", &stamp)
-        .await
-        .expect_err("nothing is signed");
+    let result = world.sign("publishrequests", "dry", &stamp).await;
+    result.expect_err("a dry run is not signed");
     assert!(world.api::<PublishRequest>("admin").await.find("dry").await.is_none());
 }
 
@@ -99,21 +90,16 @@ async fn deeply_nested_value_is_denied_and_listing_works() {
         let deepest = object("deepest", open, close, 10_000);
         expect_denial(world.post("ada", "publishrequests", deepest, "").await);
         let allowed = object(if open == "[" { "lists" } else { "maps" }, open, close, 32);
-        world
-            .post("ada", "publishrequests", allowed, "")
-            .await
-            .expect("32 levels are allowed");
+        let result = world.post("ada", "publishrequests", allowed, "").await;
+        result.expect("32 levels are allowed");
     }
     let mut text = valid_request_spec();
     text.as_object_mut().expect("fields").remove("text");
     text["json"] = json!("[".repeat(10_000));
     let result = world.create("ada", "publishrequests", "deep-text", text).await;
     assert_denied(result, "spec.json: it is nested 10000 levels deep");
-    let listed = world
-        .api::<PublishRequest>("admin")
-        .await
-        .list(&ListParams::default())
-        .await;
+    let api = world.api::<PublishRequest>("admin").await;
+    let listed = api.list(&ListParams::default()).await;
     assert_eq!(listed.expect("the kind can be listed").items.len(), 2);
 }
 
@@ -132,21 +118,16 @@ async fn oversized_value_is_denied_with_limit() {
         ("value", json!(large)),
         ("json", json!(format!("\"{large}\""))),
     ] {
-        let message = expect_denial(
-            world
-                .create("ada", "publishrequests", "large", spec_with(form, value))
-                .await,
-        );
+        let spec = spec_with(form, value);
+        let message = expect_denial(world.create("ada", "publishrequests", "large", spec).await);
         assert!(
             message.contains(&format!("spec.{form}: ")) && message.contains("the limit is 131072"),
             "{message}"
         );
     }
     let largest = spec_with("text", json!("x".repeat(131_070)));
-    world
-        .create("ada", "publishrequests", "most", largest)
-        .await
-        .expect("the most that is allowed");
+    let result = world.create("ada", "publishrequests", "most", largest).await;
+    result.expect("the most that is allowed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -160,10 +141,7 @@ async fn possibly_rounded_number_produces_warning() {
         world.create_with_warnings("ada", "publishrequests", body).await
     };
     let warning = warned("rounded", "value", r#"{"id": 18446744073709551617}"#).await;
-    assert!(
-        warning.contains("spec.value: it has a number over 9007199254740992"),
-        "{warning}"
-    );
+    assert_contains(&warning, "spec.value: it has a number over 9007199254740992");
     assert_eq!(warned("exact", "value", r#"{"id": 9007199254740992}"#).await, "");
     assert_eq!(warned("text", "json", r#""18014398509481984""#).await, "");
 }

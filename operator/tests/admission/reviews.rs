@@ -11,11 +11,8 @@ use kube::api::PatchParams;
 use serde_json::json;
 
 fn stamped_reviewers(object: &PublishRequest) -> Vec<&str> {
-    let reviews = object.status.as_ref().map(|status| status.reviews.as_slice());
-    let stamps = reviews
-        .unwrap_or_default()
-        .iter()
-        .filter_map(|review| review.stamp.as_ref());
+    let reviews = object.status.iter().flat_map(|status| &status.reviews);
+    let stamps = reviews.filter_map(|review| review.stamp.as_ref());
     stamps.map(|stamp| stamp.username.as_str()).collect()
 }
 
@@ -23,22 +20,15 @@ fn stamped_reviewers(object: &PublishRequest) -> Vec<&str> {
 async fn each_review_is_stamped_with_its_author() {
     let world = World::new().await;
     world.create_accepted_request("good").await;
-    world
-        .add_review("bob", "good", json!({"comment": "fine"}))
-        .await
-        .expect("bob may");
-    let object = world
-        .add_review("cleo", "good", json!({"decision": "Reject"}))
-        .await
-        .expect("cleo may");
+    let result = world.add_review("bob", "good", json!({"comment": "fine"})).await;
+    result.expect("bob may");
+    let result = world.add_review("cleo", "good", json!({"decision": "Reject"})).await;
+    let object = result.expect("cleo may");
     assert_eq!(stamped_reviewers(&object), ["bob", "cleo"]);
     for review in &object.status.as_ref().expect("a status").reviews {
         let stamp = review.stamp.as_ref().expect("a stamp");
         let signed = translate::signed_review(review, stamp).expect("a stamp");
-        world
-            .sign("publishrequests", "good", &signed)
-            .await
-            .expect("it is signed");
+        world.must_sign("publishrequests", "good", &signed).await;
         assert_eq!(Some(signed.statement.object_uid), object.metadata.uid);
         assert_eq!(signed.statement.requester, "ada");
     }
@@ -67,10 +57,8 @@ async fn forged_reviewer_or_stamp_is_denied() {
     assert_denied(result, "you can review only in your own name, admin");
     world.add_review("bob", "forged", json!({})).await.expect("bob may");
     let object = world.api::<PublishRequest>("admin").await.must_get("forged").await;
-    let mut stamp = object.status.expect("a status").reviews[0]
-        .stamp
-        .clone()
-        .expect("a stamp");
+    let status = object.status.expect("a status");
+    let mut stamp = status.reviews[0].stamp.clone().expect("a stamp");
     stamp.username = "cleo".to_owned();
     let result = world.add_review("cleo", "forged", json!({"stamp": stamp})).await;
     assert_denied(result, "stamps are written by admission only");
@@ -113,10 +101,8 @@ async fn review_requires_accepted_request_and_valid_fields() {
 async fn reviews_cannot_be_removed_or_altered_by_others() {
     let world = World::new().await;
     world.create_accepted_request("stay").await;
-    let before = world
-        .add_review("bob", "stay", json!({"decision": "Reject"}))
-        .await
-        .expect("bob may");
+    let result = world.add_review("bob", "stay", json!({"decision": "Reject"})).await;
+    let before = result.expect("bob may");
     for wipe in [
         json!([{"op": "remove", "path": "/status/reviews/0"}]),
         json!([{"op": "replace", "path": "/status/reviews", "value": []}]),
@@ -148,16 +134,11 @@ async fn author_can_change_approval_to_rejection() {
     world.add_review("bob", "turned", json!({})).await.expect("bob may");
     let turn = json!([{"op": "replace", "path": "/status/reviews/0/decision", "value": "Reject"}]);
     expect_denial(world.patch_status("cleo", "turned", turn.clone()).await);
-    let object = world
-        .patch_status("bob", "turned", turn)
-        .await
-        .expect("bob has thought again");
+    let result = world.patch_status("bob", "turned", turn).await;
+    let object = result.expect("bob may change his review");
     let review = &object.status.as_ref().expect("a status").reviews[0];
     let signed = translate::signed_review(review, review.stamp.as_ref().expect("a stamp")).expect("a stamp");
-    world
-        .sign("publishrequests", "turned", &signed)
-        .await
-        .expect("it is signed");
+    world.must_sign("publishrequests", "turned", &signed).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -192,44 +173,27 @@ async fn published_request_accepts_only_undo_within_window() {
         .set_status("undo", json!({"undoUntil": "2999-01-01T00:00:00Z"}))
         .await;
     assert_denied(world.add_review("dan", "undo", undo()).await, "dan may not approve");
-    assert_denied(
-        world.add_review("cleo", "undo", json!({})).await,
-        "no longer be reviewed",
-    );
+    let result = world.add_review("cleo", "undo", json!({})).await;
+    assert_denied(result, "no longer be reviewed");
     let turn = |decision: &str| json!([{"op": "replace", "path": "/status/reviews/0/decision", "value": decision}]);
     expect_denial(world.patch_status("cleo", "undo", turn("Undo")).await);
-    world
-        .patch_status("bob", "undo", turn("Undo"))
-        .await
-        .expect("its approver may");
+    let result = world.patch_status("bob", "undo", turn("Undo")).await;
+    result.expect("its approver may");
     expect_denial(world.patch_status("bob", "undo", turn("Approve")).await);
-    assert_denied(
-        world
-            .patch_status("bob", "undo", json!([{"op": "remove", "path": "/status/reviews/0"}]))
-            .await,
-        "removed",
-    );
+    let remove = |path: &str| json!([{"op": "remove", "path": path}]);
+    let result = world.patch_status("bob", "undo", remove("/status/reviews/0")).await;
+    assert_denied(result, "removed");
     // The requester needs no `approve` permission to undo.
-    world
-        .api::<RoleBinding>("admin")
-        .await
-        .must_delete("confman-reviewer")
-        .await;
+    let bindings = world.api::<RoleBinding>("admin").await;
+    bindings.must_delete("confman-reviewer").await;
     eventually("the binding is gone", async || {
-        let result = world
-            .patch_status(
-                "bob",
-                "undo",
-                json!([{"op": "remove", "path": "/status/reviews/0/stamp"}]),
-            )
-            .await;
+        let patch = remove("/status/reviews/0/stamp");
+        let result = world.patch_status("bob", "undo", patch).await;
         result.map_or(Ok(()), |_| Err("the binding still holds"))
     })
     .await;
-    let object = world
-        .add_review("ada", "undo", undo())
-        .await
-        .expect("its requester may");
+    let result = world.add_review("ada", "undo", undo()).await;
+    let object = result.expect("its requester may");
     assert_eq!(stamped_reviewers(&object), ["bob", "ada"]);
 }
 
@@ -248,11 +212,7 @@ async fn reviewers_cannot_write_other_status_fields() {
         for user in ["ada", "bob"] {
             let api = world.api::<PublishRequest>(user).await;
             let patch = json!({"status": forged_status});
-            let message = expect_denial(api.merge_status("fields", &patch).await);
-            assert!(
-                message.contains("are written by the operator"),
-                "{forged_status}: {message}"
-            );
+            assert_denied(api.merge_status("fields", &patch).await, "are written by the operator");
         }
     }
 }
@@ -271,8 +231,6 @@ async fn dry_run_review_is_not_signed() {
     let shown = api.patch_status("dry", &params, &patch).await.expect("it is shown");
     let review = &shown.status.as_ref().expect("a status").reviews[0];
     let signed = translate::signed_review(review, review.stamp.as_ref().expect("a stamp")).expect("its shape");
-    world
-        .sign("publishrequests", "dry", &signed)
-        .await
-        .expect_err("nothing is signed");
+    let result = world.sign("publishrequests", "dry", &signed).await;
+    result.expect_err("a dry run is not signed");
 }

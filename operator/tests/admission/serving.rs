@@ -102,10 +102,10 @@ async fn client_ca_restricts_callers_to_api_server() {
     }
     let response = send_review(replica.webhook, Some("webhooks"))
         .await
-        .expect("it is answered");
+        .expect("a response");
     assert!(response.contains("AdmissionReview"), "{response}");
     replica.stop.cancel();
-    replica.task.await.expect("it ends").expect("it ends well");
+    replica.task.await.expect("no panic").expect("a clean exit");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -113,12 +113,12 @@ async fn draining_replica_is_unready_but_still_responds() {
     World::empty().await;
     let replica = start().await;
     replica.stop.cancel();
-    probe_readiness(replica.observe).await.expect_err("it leaves");
+    probe_readiness(replica.observe).await.expect_err("it is draining");
     let response = send_review(replica.webhook, Some("webhooks"))
         .await
-        .expect("it is answered");
+        .expect("a response");
     assert!(response.contains("AdmissionReview"), "{response}");
-    replica.task.await.expect("it ends").expect("it ends well");
+    replica.task.await.expect("no panic").expect("a clean exit");
     assert!(TcpStream::connect(replica.webhook).await.is_err(), "the port is closed");
 }
 

@@ -1,11 +1,10 @@
 //! Invalid objects are reported in a condition that names the field and limit, and do not affect other objects.
 
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-use confman_operator_testing::api::{ApiExt as _, assert_condition};
+use confman_operator_testing::api::{ApiExt as _, assert_condition, assert_contains};
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Service;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
@@ -19,21 +18,12 @@ async fn cluster_reports_missing_keys_and_secrets() {
         .create_cluster(json!({"auth": {"apiKeysSecretRef": {"name": "nobody-made-it"}}}))
         .await;
     let forming = world.wait_cluster("Reconciling", "True").await;
-    let conditions = forming.status.unwrap_or_default().conditions;
-    let missing = conditions
-        .iter()
-        .find(|condition| condition.reason == "StampKeysMissing");
-    assert!(
-        missing.is_some_and(|found| found.message.contains("confman-stamp-keys")),
-        "{conditions:?}"
-    );
+    assert_condition(&forming, "StampKeysMissing", "confman-stamp-keys");
     world.write_keys().await;
     world.start_nodes().await;
     let stalled = world.wait_cluster("Stalled", "True").await;
     let conditions = stalled.status.unwrap_or_default().conditions;
-    let missing = conditions
-        .iter()
-        .find(|condition| condition.reason == "ApiKeysSecretMissing");
+    let missing = conditions.iter().find(|it| it.reason == "ApiKeysSecretMissing");
     let named = "spec.auth.apiKeysSecretRef.name: there is no Secret nobody-made-it";
     assert!(
         missing.is_some_and(|found| found.message.starts_with(named)),
@@ -152,14 +142,10 @@ async fn namespace_rejected_by_nodes_reports_field() {
         ),
     ] {
         world.create_namespace_with(name, path, "platform", overrides).await;
-        let status = world.wait_namespace(name, "Stalled").await.status.unwrap_or_default();
-        let is_expected = |found: &Condition| found.reason == reason && found.message.contains(expected);
-        assert!(
-            status.conditions.iter().any(is_expected),
-            "{name}: {:?}",
-            status.conditions
-        );
-        assert_eq!(status.revision, None, "nothing is half done");
+        let stalled = world.wait_namespace(name, "Stalled").await;
+        assert_condition(&stalled, reason, expected);
+        let status = stalled.status.unwrap_or_default();
+        assert_eq!(status.revision, None, "nothing is partly applied");
     }
 }
 
@@ -178,37 +164,21 @@ async fn namespace_path_colliding_with_key_is_rejected() {
 async fn invalid_request_spec_condition_names_field() {
     let world = World::serving(1).await;
     let by = |spec: &_, name| world.stamper.requester("any", &world.namespace, name, spec, "ada");
-    let mut two = request_spec("v1");
-    two.requested_by = Some(by(&request_spec("v1"), "two"));
+    let [mut two, mut number, mut key] = ["v1"; 3].map(request_spec);
     two.value = Some(json!(1));
-    world
-        .create_raw_request("two", two)
-        .await
-        .expect("the definition cannot see `value`");
-    let message = world.wait_reason("two", "InvalidSpec").await;
-    assert!(message.starts_with("spec.text: give exactly one of "), "{message}");
-    let mut number = request_spec("v1");
-    number.text = None;
-    number.json = Some("1e400".to_owned());
-    number.requested_by = Some(by(&request_spec("v1"), "number"));
-    world
-        .create_raw_request("number", number)
-        .await
-        .expect("the definition cannot see into it");
-    let message = world.wait_reason("number", "InvalidSpec").await;
-    assert!(message.starts_with("spec.json: "), "{message}");
-    let mut key = request_spec("v1");
+    (number.text, number.json) = (None, Some("1e400".to_owned()));
     key.key = "no/key".to_owned();
-    key.requested_by = Some(by(&request_spec("v1"), "key"));
-    world
-        .create_raw_request("key", key)
-        .await
-        .expect("the CRD has no pattern for it");
-    let message = world.wait_reason("key", "InvalidSpec").await;
-    assert!(
-        message.starts_with(r#"spec.key: the key "no/key" contains "/""#),
-        "{message}"
-    );
+    for (name, mut spec, expected) in [
+        ("two", two, "spec.text: give exactly one of "),
+        ("number", number, "spec.json: "),
+        ("key", key, r#"spec.key: the key "no/key" contains "/""#),
+    ] {
+        spec.requested_by = Some(by(&request_spec("v1"), name));
+        let stored = world.create_raw_request(name, spec).await;
+        stored.expect("the CRD cannot check it");
+        let message = world.wait_reason(name, "InvalidSpec").await;
+        assert!(message.starts_with(expected), "{message}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -219,11 +189,9 @@ async fn unreadable_object_does_not_block_others() {
         r#"{{"apiVersion":"confman.io/v1alpha1","kind":"PublishRequest","metadata":{{"name":"deep"}},
         "spec":{{"namespaceRef":{{"name":"payments"}},"key":"k","operation":"Put","value":{deep}}}}}"#
     );
-    let path = format!(
-        "/apis/confman.io/v1alpha1/namespaces/{}/publishrequests",
-        world.namespace
-    );
-    let request = http::Request::post(path)
+    let namespace = &world.namespace;
+    let path = format!("/apis/confman.io/v1alpha1/namespaces/{namespace}/publishrequests");
+    let request = http::Request::post(path.as_str())
         .header("content-type", "application/json")
         .body(body.into_bytes());
     let stored = world.client.request_text(request.expect("a request")).await;
@@ -234,10 +202,7 @@ async fn unreadable_object_does_not_block_others() {
     );
     world.submit_pending("good", "v2").await;
     eventually("the deep one is reported", async || {
-        let path = format!(
-            "/apis/confman.io/v1alpha1/namespaces/{}/publishrequests/deep",
-            world.namespace
-        );
+        let path = format!("{path}/deep");
         let request = http::Request::get(path).body(Vec::new()).expect("a request");
         let text = world.client.request_text(request).await.expect("it is there");
         ensure(text.contains("\"reason\":\"Unreadable\""), Value::String(text))
@@ -257,10 +222,8 @@ async fn invalid_affinity_is_reported_and_valid_one_applied() {
         .create_cluster(json!({"placement": {"affinity": on_disks(&[])}}))
         .await;
     let message = world.wait_cluster_reason("Invalid").await;
-    assert!(
-        message.contains("affinity.nodeAffinity") && message.contains("values"),
-        "{message}"
-    );
+    assert_contains(&message, "affinity.nodeAffinity");
+    assert_contains(&message, "values");
 
     let good = json!({"spec": {"placement": {"affinity": on_disks(&["fast"])}}});
     let api = world.api::<ConfmanCluster>();

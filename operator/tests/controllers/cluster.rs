@@ -23,10 +23,8 @@ async fn cluster_is_created_updated_and_deleted() {
     assert_eq!(status.members.len(), 3);
     let leader = status.leader.expect("there is a leader");
     assert!(leader.starts_with("demo-"), "{leader}");
-    assert_eq!(
-        status.members.iter().filter(|member| member.role == "Leader").count(),
-        1
-    );
+    let leaders = status.members.iter().filter(|member| member.role == "Leader");
+    assert_eq!(leaders.count(), 1);
     world.api::<Service>().must_get("demo").await;
     let peers = world.api::<Service>().must_get("demo-peers").await;
     assert_eq!(peers.spec.and_then(|spec| spec.publish_not_ready_addresses), Some(true));

@@ -20,17 +20,13 @@ use crate::world::{CLUSTER, World, request_spec, steps};
 /// Reconciles of one object that an operator may need after its predecessor crashed.
 const MAX_RECOVERY_RECONCILES: usize = 3;
 
-enum RunOutcome {
-    Crashed,
-    /// The awaited state was reached first.
-    Completed,
-}
-
-/// Runs an operator until it hits `crash_point` or `reached` returns true.
-async fn run_until_crash(world: &World, crash_point: CrashPoint, reached: impl AsyncFn() -> bool) -> RunOutcome {
+/// Runs an operator until it hits `crash_point` or `reached` returns true. Returns whether it crashed.
+async fn run_until_crash(world: &World, crash_point: CrashPoint, reached: impl AsyncFn() -> bool) -> bool {
     let proxy = world.proxy(ProxyMode::CrashAt(crash_point)).await;
     let operator = world.start_operator_with_config(proxy.config(), "mortal");
-    let goal_reached = eventually("an end", async || if reached().await { Ok(()) } else { Err("not yet") });
+    let goal_reached = eventually("the awaited state", async || {
+        if reached().await { Ok(()) } else { Err("not yet") }
+    });
     // The operator may still hit the crash point after the awaited state is reached.
     let completed = async {
         goal_reached.await;
@@ -38,8 +34,8 @@ async fn run_until_crash(world: &World, crash_point: CrashPoint, reached: impl A
     };
     tokio::select! {
         biased;
-        () = proxy.wait_for_crash() => RunOutcome::Crashed,
-        () = completed => RunOutcome::Completed,
+        () = proxy.wait_for_crash() => true,
+        () = completed => false,
     }
 }
 
@@ -47,7 +43,7 @@ async fn run_until_crash(world: &World, crash_point: CrashPoint, reached: impl A
 async fn recover(world: &World, reconcile_request: &str, reached: impl AsyncFn() -> bool) {
     let proxy = world.proxy(ProxyMode::Passthrough).await;
     let operator = world.start_operator_with_config(proxy.config(), "mortal");
-    eventually("what was begun ends", async || {
+    eventually("the next operator finishes the work", async || {
         if reached().await { Ok(()) } else { Err("not yet") }
     })
     .await;
@@ -96,28 +92,19 @@ async fn request_is_decided_once_despite_operator_crashes() {
         let at = |part: usize| {
             crash_points(&format!("/publishrequests/{name}"), false)
                 .nth(part)
-                .expect("without end")
+                .expect("the iterator is infinite")
         };
         let reconcile_request = format!("PATCH publishrequests/{name}/status");
         submit_needing_two_approvals(&world, &name).await;
         let status = async || world.request(&name).await.status.unwrap_or_default();
         let is_in = async |state: &str| status().await.state.as_deref() == Some(state);
-        let mut has_crashed = matches!(
-            run_until_crash(&world, at(number), async || is_in("PendingReview").await).await,
-            RunOutcome::Crashed
-        );
+        let mut has_crashed = run_until_crash(&world, at(number), async || is_in("PendingReview").await).await;
         recover(&world, &reconcile_request, async || is_in("PendingReview").await).await;
         // One approval exists when the operator crashes; the other arrives before the next one starts.
-        for reviewer in ["bob", "cleo"] {
-            world.decide(&name, reviewer, Decision::Approve).await;
-            if reviewer == "bob" {
-                let is_counted = async || status().await.counted_approvals == Some(1);
-                has_crashed |= matches!(
-                    run_until_crash(&world, at(number), is_counted).await,
-                    RunOutcome::Crashed
-                );
-            }
-        }
+        world.decide(&name, "bob", Decision::Approve).await;
+        let is_counted = async || status().await.counted_approvals == Some(1);
+        has_crashed |= run_until_crash(&world, at(number), is_counted).await;
+        world.decide(&name, "cleo", Decision::Approve).await;
         recover(&world, &reconcile_request, async || is_in("Published").await).await;
         assert_published_once(&world.request(&name).await);
         if !has_crashed {
@@ -180,16 +167,9 @@ fn assert_published_once(object: &PublishRequest) {
         ("Published", "user:cleo"),
     ];
     assert_eq!(steps(&status), expected, "{name}");
-    assert_eq!(
-        (status.counted_approvals, status.published_version),
-        (Some(2), Some(1)),
-        "{name}"
-    );
-    assert!(
-        status.refused_reviews.is_empty(),
-        "{name}: {:?}",
-        status.refused_reviews
-    );
+    assert_eq!(status.counted_approvals, Some(2), "{name}");
+    assert_eq!(status.published_version, Some(1), "{name}");
+    assert!(status.refused_reviews.is_empty(), "{name}: {status:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -209,19 +189,14 @@ async fn namespace_is_declared_and_projected_despite_operator_crashes() {
             let conditions = object.status.unwrap_or_default().conditions;
             has_condition(&conditions, "Ready", "True") && has_condition(&conditions, "Projected", "True")
         };
-        let outcome = run_until_crash(&world, crash_point, &is_done).await;
+        let has_crashed = run_until_crash(&world, crash_point, &is_done).await;
         recover(&world, &format!("GET configmaps/{name}"), &is_done).await;
         let map = world.api::<ConfigMap>().get(&name).await;
         map.expect("it is projected");
-        let namespaces = world
-            .operator_client()
-            .await
-            .namespaces()
-            .await
-            .expect("the cluster answers");
+        let namespaces = world.node_namespaces().await;
         let declared = namespaces.iter().filter(|known| known.path.as_str().ends_with(&name));
         assert_eq!(declared.count(), 1);
-        if matches!(outcome, RunOutcome::Completed) {
+        if !has_crashed {
             break;
         }
         crashes += 1;
@@ -240,10 +215,7 @@ async fn cluster_is_created_once_despite_operator_crashes() {
     let bootstrap = async {
         // Each operator gets one write further than its predecessor, starting from what that one left.
         for crash_point in crash_points("/namespaces/", true) {
-            if matches!(
-                run_until_crash(&world, crash_point, &is_ready).await,
-                RunOutcome::Completed
-            ) {
+            if !run_until_crash(&world, crash_point, &is_ready).await {
                 break;
             }
             crashes += 1;
@@ -264,10 +236,7 @@ async fn apply_with_crashes(world: &World, members: usize) -> usize {
     let is_done = async || check_settled(world, members).await.is_ok();
     let mut crashes = 0;
     for crash_point in crash_points("/namespaces/", true) {
-        if matches!(
-            run_until_crash(world, crash_point, &is_done).await,
-            RunOutcome::Completed
-        ) {
+        if !run_until_crash(world, crash_point, &is_done).await {
             break;
         }
         crashes += 1;

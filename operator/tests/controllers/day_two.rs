@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_crds::{ConfmanCluster, ConfmanClusterStatus};
 use confman_operator_testing::api::{ApiExt as _, has_condition};
 use confman_operator_testing::wait::{ensure, eventually};
@@ -16,6 +15,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use crate::kubelet::Kubelet;
+use crate::reader::payments_key;
 use crate::world::{CLUSTER, World};
 
 /// Reads one value in a loop from node 0, which survives every scaling step, and collects the failures.
@@ -29,8 +29,7 @@ impl BackgroundReader {
         let (client, stop) = (world.reader(1), CancellationToken::new());
         let stopped = stop.clone();
         let read_loop = async move {
-            let path = NamespacePath::parse("/teams/payments").expect("a path");
-            let key = ConfigKey::parse("api-version").expect("a key");
+            let (path, key) = payments_key("api-version");
             let (mut successes, mut failures) = (0, Vec::new());
             while !stopped.is_cancelled() {
                 match client.value(&path, &key).await {
@@ -50,7 +49,7 @@ impl BackgroundReader {
 
     async fn assert_no_failures(self) {
         self.stop.cancel();
-        let (successes, failures) = self.task.await.expect("it reads");
+        let (successes, failures) = self.task.await.expect("the reader does not panic");
         assert!(successes > 50, "only {successes} reads");
         assert_eq!(failures, [] as [String; 0], "of {successes} reads");
     }
@@ -191,18 +190,12 @@ async fn settings_change_rolls_pods_with_leader_last() {
     world.wait_cluster("Paused", "True").await;
     // Simulate a key rotation: the nodes' keys no longer match the API server's.
     let config_maps = world.api::<ConfigMap>();
-    let stale = Patch::Merge(json!({"data": {"jwks": "stale"}}));
-    let params = PatchParams::default();
-    config_maps
-        .patch("demo-service-accounts", &params, &stale)
-        .await
-        .expect("the keys are there");
+    let stale = json!({"data": {"jwks": "stale"}});
+    let patched = config_maps.merge("demo-service-accounts", &stale).await;
+    patched.expect("the keys can be changed");
     world.restart_operator().await;
     eventually("the signing keys are refreshed", async || {
-        let keys = config_maps
-            .get("demo-service-accounts")
-            .await
-            .expect("the keys are there");
+        let keys = config_maps.must_get("demo-service-accounts").await;
         keys.data.filter(|data| data["jwks"] != "stale").ok_or("they are stale")
     })
     .await;
@@ -273,22 +266,15 @@ async fn quorum_loss_is_reported_and_recovered_after_approval() {
         world.nodes.stop(ordinal);
     }
     for ordinal in [1, 2] {
-        let claims = world.api::<PersistentVolumeClaim>();
-        let name = format!("data-demo-{ordinal}");
-        claims.must_delete(&name).await;
-        let pods = world.api::<Pod>();
-        let name = format!("demo-{ordinal}");
-        pods.must_delete(&name).await;
+        let (claims, pods) = (world.api::<PersistentVolumeClaim>(), world.api::<Pod>());
+        claims.must_delete(&format!("data-demo-{ordinal}")).await;
+        pods.must_delete(&format!("demo-{ordinal}")).await;
     }
     let advice = world.wait_cluster_reason("QuorumLost").await;
     for expected in ["demo-1", "demo-2", &format!("confman.io/recover-quorum={lost}")] {
         assert!(advice.contains(expected), "{expected}: {advice}");
     }
-    assert_eq!(
-        world.cluster_id().await,
-        lost,
-        "what was given too early does not count"
-    );
+    assert_eq!(world.cluster_id().await, lost, "the early approval does not count");
     approve_recovery(&world, "another").await;
     world.wait_cluster_reason("OtherCluster").await;
     approve_recovery(&world, &lost).await;

@@ -58,7 +58,7 @@ async fn approve_pending(world: &World, reviewer: &str) {
 
 /// Waits until no change is pending and a stamp other than `stamp_before` is applied.
 async fn wait_governed(world: &World, stamp_before: Option<&str>) -> ConfmanCluster {
-    eventually("what was asked for is in force", async || {
+    eventually("the change is applied", async || {
         let object = world.cluster().await;
         let status = object.status.clone().unwrap_or_default();
         let is_new = status.governance_stamp.is_some() && status.governance_stamp.as_deref() != stamp_before;
@@ -151,11 +151,8 @@ async fn adding_root_admin_requires_second_admin_approval() {
     world.wait_namespace("early", "Stalled").await;
     approve_pending(&world, "deputy").await;
     let added = wait_governed(&world, None).await;
-    wait_event(
-        &world,
-        "user:platform changed the cluster's governance; approved by user:deputy",
-    )
-    .await;
+    let note = "user:platform changed the cluster's governance; approved by user:deputy";
+    wait_event(&world, note).await;
     world.create_namespace("carols", "/carols", "carol").await;
     world.wait_namespace("carols", "Ready").await;
 
@@ -163,7 +160,7 @@ async fn adding_root_admin_requires_second_admin_approval() {
     world.change_cluster("deputy", admins(&two)).await;
     wait_governed(&world, applied_stamp(&added).as_deref()).await;
     let api = world.api::<ConfmanCluster>();
-    eventually("nobody else writes it", async || {
+    eventually("the write does not conflict", async || {
         let mut object = api.must_get(CLUSTER).await;
         object.spec.root_admins = three.map(str::to_owned).into();
         let old = requested.annotations()[GOVERNANCE_STAMP].clone();

@@ -57,11 +57,7 @@ async fn requests_are_decided_once_despite_api_server_faults() {
         let recorded: Vec<_> = status.recorded.iter().map(|step| step.step.as_str()).collect();
         assert_eq!(recorded, steps, "{name}");
         assert_eq!(status.published_version, version, "{name}");
-        assert!(
-            status.refused_reviews.is_empty(),
-            "{name}: {:?}",
-            status.refused_reviews
-        );
+        assert!(status.refused_reviews.is_empty(), "{name}: {status:?}");
         let (path, key) = payments_key(name);
         let value = world.http_client().value(&path, &key).await.expect("it can be read");
         assert_eq!(value.map(|view| view.version), version.map(|_| 1), "{name}");
@@ -98,12 +94,7 @@ async fn write_conflicts_are_retried_until_success() {
     for name in &names {
         world.wait_state(name, "PendingReview").await;
         let status = world.request(name).await.status.unwrap_or_default();
-        assert_eq!(
-            status.recorded.len(),
-            1,
-            "{name} was submitted once: {:?}",
-            status.recorded
-        );
+        assert_eq!(status.recorded.len(), 1, "{name} was submitted once: {status:?}");
         // Beyond the conflicts: the write that succeeds, and one that reports later changes.
         let written = proxy.calls(&format!("PATCH publishrequests/{name}/status"));
         assert!(

@@ -53,16 +53,13 @@ async fn loosening_applies_after_second_admin_approves() {
     let maps = world.api::<ConfigMap>();
     assert!(maps.find("files").await.is_none());
 
-    let (own, anothers) = (("platform", Decision::Approve), ("deputy", Decision::Approve));
+    let (own, second_admin) = (("platform", Decision::Approve), ("deputy", Decision::Approve));
     set_governance_reviews(&world, "payments", &[own]).await;
-    wait_status(&world, "who asked does not count", |status| {
-        status
-            .refused_reviews
-            .iter()
-            .any(|refused| refused.reason == "SelfApproval")
+    wait_status(&world, "the self-approval is rejected", |status| {
+        status.refused_reviews.iter().any(|it| it.reason == "SelfApproval")
     })
     .await;
-    set_governance_reviews(&world, "payments", &[own, anothers]).await;
+    set_governance_reviews(&world, "payments", &[own, second_admin]).await;
     let ready = world.wait_namespace("payments", "Ready").await;
     assert_eq!(ready.status.and_then(|status| status.governance), None);
     eventually("the projection is there", async || {
@@ -102,25 +99,13 @@ async fn retracted_approval_does_not_complete_loosening() {
         .await;
     set_governance_reviews(&world, "payments", &[("deputy", Decision::Approve)]).await;
     wait_status(&world, "the first approval counts", |status| {
-        status
-            .governance
-            .iter()
-            .any(|pending| pending.approved_by == ["user:deputy"])
+        status.governance.iter().any(|it| it.approved_by == ["user:deputy"])
     })
     .await;
-    set_governance_reviews(
-        &world,
-        "payments",
-        &[("platform", Decision::Approve), ("deputy", Decision::Reject)],
-    )
-    .await;
+    let decisions = [("platform", Decision::Approve), ("deputy", Decision::Reject)];
+    set_governance_reviews(&world, "payments", &decisions).await;
     world.wait_namespace("payments", "Stalled").await;
-    let known = world
-        .operator_client()
-        .await
-        .namespaces()
-        .await
-        .expect("the cluster answers");
+    let known = world.node_namespaces().await;
     assert!(!format!("{known:?}").contains("mallory"));
 }
 
@@ -143,7 +128,7 @@ async fn adoption_with_loosening_waits_for_second_admin() {
     assert_eq!(
         waiting.status.and_then(|status| status.keys),
         None,
-        "it is not its own yet"
+        "it has not adopted the namespace yet"
     );
     set_governance_reviews(&world, "heir", &[("deputy", Decision::Approve)]).await;
     world.wait_namespace("heir", "Projected").await;
@@ -168,10 +153,7 @@ async fn repeated_approval_after_regaining_role_is_relayed() {
     let approves = async |name: &str, count: usize| {
         set_governance_reviews(&world, "payments", &[(name, Decision::Approve)]).await;
         wait_status(&world, "the approval is recorded", |status| {
-            status
-                .governance
-                .iter()
-                .any(|pending| pending.approved_by.len() == count)
+            status.governance.iter().any(|it| it.approved_by.len() == count)
         })
         .await;
     };

@@ -15,10 +15,7 @@ async fn approval_rejection(world: &World, request: &str, reviewer: &str) -> Str
     world.decide(request, reviewer, Decision::Approve).await;
     eventually("the approval is refused", async || {
         let status = world.request(request).await.status.unwrap_or_default();
-        let refused = status
-            .refused_reviews
-            .iter()
-            .find(|refused| refused.reviewer == reviewer);
+        let refused = status.refused_reviews.iter().find(|it| it.reviewer == reviewer);
         let refused = refused.map(|refused| format!("{}: {}", refused.reason, refused.message));
         refused.ok_or(status)
     })
@@ -32,10 +29,8 @@ async fn role_sessions_and_cloud_service_accounts_cannot_approve() {
     let warning = world.wait_cluster_reason("TooFewAdmins").await;
     assert!(warning.contains("spec.rootAdmins"), "{warning}");
 
-    let (first, later) = (
-        format!("{DEV}/botocore-session-1700000000"),
-        format!("{DEV}/botocore-session-1700003600"),
-    );
+    let first = format!("{DEV}/botocore-session-1700000000");
+    let later = format!("{DEV}/botocore-session-1700003600");
     let (ci_a, ci_b) = ("ci-a@proj.iam.gserviceaccount.com", "ci-b@proj.iam.gserviceaccount.com");
     let publishers = [first.as_str(), &later, ci_a, ci_b, "ada", "bob"].map(|name| format!("user:kubernetes/{name}"));
     world
@@ -67,9 +62,6 @@ async fn role_sessions_and_cloud_service_accounts_cannot_approve() {
     world.wait_state("sso", "Published").await;
     let status = world.cluster().await.status.unwrap_or_default();
     assert_eq!(status.cluster_version, Some(3));
-    let differs = status
-        .conditions
-        .iter()
-        .find(|found| found.type_ == "GovernanceDiffers");
+    let differs = status.conditions.iter().find(|it| it.type_ == "GovernanceDiffers");
     assert_eq!(differs, None, "the default preset is no drift");
 }

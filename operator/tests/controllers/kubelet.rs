@@ -48,7 +48,7 @@ fn cluster_id_of(pod: &PodSpec) -> String {
     let found = variables.find(|variable| variable.name == "CONFMAN_CLUSTER_ID");
     found
         .and_then(|variable| variable.value.clone())
-        .expect("the node is told its cluster")
+        .expect("the pod has CONFMAN_CLUSTER_ID")
 }
 
 /// UIDs of a running pod and of its volume claim.
@@ -108,7 +108,7 @@ impl Worker {
             for ordinal in 0..self.nodes.count() {
                 let uids = all_uids.entry(ordinal).or_default();
                 if let Err(error) = Box::pin(self.sync_pod(ordinal, uids)).await {
-                    eprintln!("the pod {CLUSTER}-{ordinal} is looked at again: {error}");
+                    eprintln!("the pod {CLUSTER}-{ordinal} will be synced again: {error}");
                 }
             }
             tokio::time::sleep(SYNC_INTERVAL).await;

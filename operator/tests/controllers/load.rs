@@ -50,11 +50,8 @@ async fn approve_all(world: &World, count: usize) {
     let watching = async move {
         tokio::pin!(reviews);
         while published.len() < count {
-            let object = reviews
-                .try_next()
-                .await
-                .expect("the watch goes on")
-                .expect("it does not end");
+            let next = reviews.try_next().await.expect("the watch succeeds");
+            let object = next.expect("the watch stays open");
             // Other requests only measure unrelated latency.
             if !object.name_any().starts_with("key-") {
                 continue;
@@ -63,7 +60,7 @@ async fn approve_all(world: &World, count: usize) {
             match state.as_deref() {
                 Some("Published") => drop(published.insert(object.name_any())),
                 Some("PendingReview") if queued.insert(object.name_any()) => {
-                    sender.send(object).expect("somebody reviews");
+                    sender.send(object).expect("the receiver is alive");
                 }
                 _ => {}
             }
@@ -78,13 +75,9 @@ async fn unrelated_namespace_latency(world: &World, text: &str) -> Duration {
     let patch = json!({"spec": {"description": text}});
     let changed = api.merge("payments", &patch).await;
     let generation = changed.expect("it can be changed").metadata.generation;
-    eventually("the namespace is looked at", async || {
-        let status = api
-            .get("payments")
-            .await
-            .ok()
-            .and_then(|object| object.status)
-            .unwrap_or_default();
+    eventually("the namespace is reconciled", async || {
+        let object = api.get("payments").await.ok();
+        let status = object.and_then(|object| object.status).unwrap_or_default();
         ensure(status.observed_generation == generation, status)
     })
     .await;
@@ -109,11 +102,8 @@ async fn max_unrelated_latencies(world: &World, done: CancellationToken) -> [Dur
             unrelated_request_latency(world, &name).await,
         ];
         longest = [longest[0].max(took[0]), longest[1].max(took[1])];
-        if done
-            .run_until_cancelled(tokio::time::sleep(Duration::from_secs(2)))
-            .await
-            .is_none()
-        {
+        let pause = tokio::time::sleep(Duration::from_secs(2));
+        if done.run_until_cancelled(pause).await.is_none() {
             break;
         }
     }
@@ -176,9 +166,7 @@ async fn many_requests_at_once_are_published_within_limits() {
         namespace.as_secs_f64(),
         request.as_secs_f64()
     );
-    std::io::stderr()
-        .write_all(report.as_bytes())
-        .expect("there is somebody to read it");
+    std::io::stderr().write_all(report.as_bytes()).expect("stderr is open");
     assert!(
         took <= MAX_DURATION
             && mib <= MAX_MEMORY_MIB

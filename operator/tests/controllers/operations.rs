@@ -6,7 +6,7 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::{Decision, Governance, NamespaceSettings};
 use confman_api::namespace::{PublishMode, SchemaBinding, Workflow};
 use confman_crds::{PublishRequest, PublishRequestSpec, PublishRequestStatus};
-use confman_operator_testing::api::{ApiExt as _, has_condition, json_patch};
+use confman_operator_testing::api::{ApiExt as _, conditions, has_condition, json_patch};
 use confman_operator_testing::wait::{ensure, eventually};
 use kube::api::PatchParams;
 use serde_json::{Value, json};
@@ -29,6 +29,15 @@ async fn publish(world: &World, name: &str, overrides: Value) -> PublishRequestS
     world.wait_state(name, "Published").await.status.unwrap_or_default()
 }
 
+/// Writes `value` as a draft over HTTP, and publishes it by its digest.
+async fn publish_draft(world: &World, name: &str, value: NewValue) -> PublishRequestStatus {
+    let (path, key) = payments_key("api-version");
+    let client = world.http_client();
+    let draft = client.write_draft(&path, &key, value, Precondition::Any).await;
+    let digest = draft.expect("editors write drafts").digest.to_string();
+    publish(world, name, json!({"operation": "Put", "draft": {"digest": digest}})).await
+}
+
 /// Starts a cluster in which `/teams` has this governance, set over HTTP with the reader's API key.
 async fn world_with_parent_governance(governance: Governance) -> World {
     let admins = json!({"rootAdmins": ["user:platform", "key:reader"]});
@@ -44,18 +53,9 @@ async fn world_with_parent_governance(governance: Governance) -> World {
 #[tokio::test(flavor = "multi_thread")]
 async fn deleted_key_is_restored_by_rollback() {
     let world = World::serving(1).await;
-    publish(
-        &world,
-        "first",
-        json!({"operation": "Put", "json": "{\"a\":1,\"b\":2}"}),
-    )
-    .await;
-    let second = publish(
-        &world,
-        "second",
-        json!({"operation": "Put", "json": "{\"a\":1,\"b\":3}"}),
-    )
-    .await;
+    let put = |json: &str| json!({"operation": "Put", "json": json});
+    publish(&world, "first", put(r#"{"a":1,"b":2}"#)).await;
+    let second = publish(&world, "second", put(r#"{"a":1,"b":3}"#)).await;
     assert_eq!(second.diff.as_deref(), Some(" /b\n-2\n+3"));
     let deleted = publish(&world, "gone", json!({"operation": "Delete", "expectedVersion": 2})).await;
     assert_eq!(deleted.diff.as_deref(), Some("-{\n-  \"a\": 1,\n-  \"b\": 3\n-}"));
@@ -65,13 +65,8 @@ async fn deleted_key_is_restored_by_rollback() {
     let read = world.read("api-version").await.expect("it is there again");
     assert_eq!(read["value"], json!({"a": 1, "b": 2}));
 
-    world
-        .submit(
-            "nowhere",
-            "ada",
-            spec(json!({"operation": "Rollback", "toVersion": 99})),
-        )
-        .await;
+    let rollback = spec(json!({"operation": "Rollback", "toVersion": 99}));
+    world.submit("nowhere", "ada", rollback).await;
     let message = world.wait_reason("nowhere", "VersionNotFound").await;
     assert!(message.contains("99"), "{message}");
 }
@@ -83,20 +78,8 @@ async fn large_draft_is_published_by_digest() {
         ..Governance::inherited()
     };
     let world = world_with_parent_governance(editors).await;
-    let (path, key) = payments_key("api-version");
     let large = "x".repeat(300 * 1024);
-    let value = NewValue::Text(large.clone());
-    let draft = world
-        .http_client()
-        .write_draft(&path, &key, value, Precondition::Any)
-        .await;
-    let digest = draft.expect("editors write drafts").digest.to_string();
-    let status = publish(
-        &world,
-        "large",
-        json!({"operation": "Put", "draft": {"digest": digest}}),
-    )
-    .await;
+    let status = publish_draft(&world, "large", NewValue::Text(large.clone())).await;
     let diff = status.diff.unwrap_or_default();
     assert!(diff.starts_with("+\"xxx") && diff.len() <= 16_384, "{}", diff.len());
     assert!(diff.lines().last().is_some_and(|line| line.starts_with(" (cut here")));
@@ -106,13 +89,8 @@ async fn large_draft_is_published_by_digest() {
     );
 
     let other = format!("sha256:{}", "0".repeat(64));
-    world
-        .submit(
-            "lost",
-            "ada",
-            spec(json!({"operation": "Put", "draft": {"digest": other}})),
-        )
-        .await;
+    let missing_draft = spec(json!({"operation": "Put", "draft": {"digest": other}}));
+    world.submit("lost", "ada", missing_draft).await;
     world.wait_reason("lost", "DraftNotFound").await;
 }
 
@@ -132,16 +110,12 @@ async fn manual_publishing_waits_for_publisher() {
     assert_eq!(status.eligible_approvers, ["user:bob", "user:cleo", "user:platform"]);
     world.decide("manual", "bob", Decision::Approve).await;
     let approved = world.wait_state("manual", "Approved").await;
-    assert!(has_condition(
-        &approved.status.clone().unwrap_or_default().conditions,
-        "Approved",
-        "True"
-    ));
+    assert!(has_condition(&conditions(&approved), "Approved", "True"));
     assert_eq!(world.read("api-version").await, None);
 
     // ada has no role to publish. bob's publish decision replaces his own approval.
     let mine = world.review("manual", "ada", Decision::Publish).await;
-    mine.expect("the definition lets who asked publish");
+    mine.expect("the CRD lets the requester publish");
     eventually("ada is refused", async || {
         let status = world.request("manual").await.status.unwrap_or_default();
         let reason = status.refused_reviews.first().map(|refused| refused.reason.clone());
@@ -178,11 +152,7 @@ async fn schema_violation_is_reported_with_pointer() {
     world.create_request("wrong", "ada", "two").await;
     world.wait_reason("wrong", "ValidationFailed").await;
     let status = world.request("wrong").await.status.unwrap_or_default();
-    let pointers: Vec<_> = status
-        .violations
-        .iter()
-        .map(|violation| violation.pointer.as_str())
-        .collect();
+    let pointers: Vec<_> = status.violations.iter().map(|it| it.pointer.as_str()).collect();
     assert_eq!(pointers, ["/api-version"]);
     assert!(has_condition(&status.conditions, "Stalled", "True"));
 }
@@ -198,19 +168,8 @@ async fn secret_is_absent_from_status_and_debug_page() {
     .await;
     world.create_request("plain", "ada", "open-sesame").await;
     world.wait_reason("plain", "PlainSecretInObject").await;
-    let (path, key) = payments_key("api-version");
     let secret = NewValue::SecretRef("vault://payments/stripe#key".to_owned());
-    let draft = world
-        .http_client()
-        .write_draft(&path, &key, secret, Precondition::Any)
-        .await;
-    let digest = draft.expect("editors write drafts").digest.to_string();
-    let status = publish(
-        &world,
-        "masked",
-        json!({"operation": "Put", "draft": {"digest": digest}}),
-    )
-    .await;
+    let status = publish_draft(&world, "masked", secret).await;
     assert_eq!(status.diff.as_deref(), Some(" a secret value, which is not shown: add"));
     let text = serde_json::to_string(&status).expect("a status is JSON");
     assert!(!text.contains("stripe"), "{text}");

@@ -32,14 +32,8 @@ impl OperatorProcess {
             .map(|node| format!("{}|{}", node.courier_url, node.peer_address))
             .collect();
         let child = Command::new(env!("CARGO_BIN_EXE_confman-operator"))
-            .args([
-                "run",
-                "--identity",
-                "mortal",
-                "--observe-address",
-                "127.0.0.1:0",
-                "--unguarded",
-            ])
+            .args(["run", "--identity", "mortal"])
+            .args(["--observe-address", "127.0.0.1:0", "--unguarded"])
             .args(["--namespace", &world.namespace, "--watch-namespace", &world.namespace])
             .args(["--nodes", &format!("{}={}", addresses.cluster, nodes.join(","))])
             .env("KUBECONFIG", kubeconfig.path())
@@ -63,11 +57,9 @@ impl OperatorProcess {
     /// Returns the peak resident memory, in MiB.
     pub(crate) fn peak_mib(&self) -> u64 {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap_or_default();
-        let line = status
-            .lines()
-            .find_map(|line| line.strip_prefix("VmHWM:"))
-            .unwrap_or_default();
-        let kib: u64 = line.trim().trim_end_matches(" kB").parse().expect("a size");
+        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
+        let size = line.unwrap_or_default().trim();
+        let kib: u64 = size.trim_end_matches(" kB").parse().expect("a size");
         kib / 1024
     }
 }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use confman_api::internal::Decision;
 use confman_crds::ConfigNamespace;
-use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -53,7 +53,7 @@ async fn config_map_follows_published_values_and_reverts_edits() {
     assert_eq!(restored.data.unwrap_or_default().len(), 1);
     maps.must_delete("files").await;
     wait_data(&world, "files", "api-version", "v1").await;
-    eventually("the edit is told", async || {
+    eventually("an Event reports the edit", async || {
         let events = world.events().await.into_iter();
         let reasons: Vec<_> = events.filter_map(|event| event.reason).collect();
         ensure(reasons.iter().any(|reason| reason == "EditUndone"), reasons)
@@ -103,10 +103,7 @@ async fn unrenderable_key_warns_without_blocking_others() {
     wait_data(&world, "docker", ".env", "UID=v1\napi_version=v 1\n").await;
     wait_data(&world, "java", "application.properties", "api-version=v 1\n").await;
     let message = wait_projected(&world, "NotRenderable").await;
-    assert!(
-        message.contains("ConfigMap shell is up to date, but lacks UID"),
-        "{message}"
-    );
+    assert_contains(&message, "ConfigMap shell is up to date, but lacks UID");
 
     let deny = json!({"workflow": {"warnings": "deny"}});
     world.change_namespace("payments", "platform", deny).await;
@@ -129,7 +126,7 @@ async fn foreign_config_map_is_never_adopted() {
     let projections = json!({"projections": [{"configMapName": "files", "format": "keys"}]});
     world.create_payments(projections).await;
     let message = wait_projected(&world, "NameTaken").await;
-    assert!(message.contains("ConfigMap files"), "{message}");
+    assert_contains(&message, "ConfigMap files");
     world.wait_namespace("payments", "Stalled").await;
     let left = maps.must_get("files").await;
     assert_eq!((left.data, left.metadata.annotations), (own.data, None));
@@ -154,7 +151,7 @@ async fn oversized_projection_is_reported_not_truncated() {
         world.decide(&name, "bob", Decision::Approve).await;
     }
     let message = wait_projected(&world, "TooLarge").await;
-    assert!(message.contains("1048576 bytes"), "{message}");
+    assert_contains(&message, "1048576 bytes");
     let left = world.api::<ConfigMap>().must_get("files").await;
     let data = left.data.unwrap_or_default();
     assert!(
@@ -201,28 +198,14 @@ async fn http_changes_appear_promptly_in_kubernetes() {
     let pending = eventually("every request is counted", async || {
         let object = world.api::<ConfigNamespace>().must_get("payments").await;
         let status = object.status.unwrap_or_default();
-        if status.pending_requests == Some(open + 1) {
-            Ok(began.elapsed())
-        } else {
-            Err(status)
-        }
+        ensure(status.pending_requests == Some(open + 1), status).map(|()| began.elapsed())
     })
     .await;
 
     // A review that bypassed the object still appears in its status.
     let object = world.request("by-object").await;
     let client = world.operator_client().await;
-    let id = confman_api::ids::RequestId::parse(&object.uid().expect("a uid")).expect("an id");
-    let stamp = world.stamper.review(&object, "bob", Decision::Approve);
-    let review = json!({"reviewer": "bob", "decision": "Approve", "stamp": stamp,
-        "reviewedDigest": object.status.as_ref().and_then(|status| status.digest.clone())});
-    let review = serde_json::from_value(review).expect("a review");
-    let signed = confman_operator::translate::signed_review(&review, &stamp).expect("a stamped review");
-    let relayed = confman_api::internal::ReviewRequest {
-        request_id: id,
-        review: confman_api::internal::ReviewOf::Stamped(Box::new(signed)),
-        verdict: None,
-    };
+    let relayed = world.stamper.approval_command(&object, "bob");
     client.review(&relayed).await.expect("bob may approve");
     let began = Instant::now();
     world.wait_state("by-object", "Published").await;

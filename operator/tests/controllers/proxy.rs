@@ -16,6 +16,7 @@ use kube::{Client, Config};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 
 const MAX_BODY_BYTES: usize = 64 << 20;
 
@@ -23,7 +24,7 @@ const MAX_BODY_BYTES: usize = 64 << 20;
 pub(crate) struct Proxy {
     pub(crate) url: String,
     state: Arc<ProxyState>,
-    task: tokio::task::JoinHandle<()>,
+    _task: AbortOnDropHandle<()>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -104,10 +105,9 @@ const FAULTS: [Option<Fault>; 13] = [
 ];
 
 impl Proxy {
-    pub(crate) async fn start(config: Config, mode: ProxyMode) -> Self {
+    pub(crate) async fn start(mut config: Config, mode: ProxyMode) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
-        let mut config = config;
         config.default_retry = false;
         let state = Arc::new(ProxyState {
             client: Client::try_from(config).expect("a client can be built"),
@@ -125,7 +125,11 @@ impl Proxy {
         let task = tokio::spawn(async move {
             axum::serve(listener, router).await.expect("it serves until the end");
         });
-        Self { url, state, task }
+        Self {
+            url,
+            state,
+            _task: AbortOnDropHandle::new(task),
+        }
     }
 
     pub(crate) fn config(&self) -> Config {
@@ -140,11 +144,8 @@ impl Proxy {
     /// Returns the kinds of write requests so far, other than to the Lease.
     pub(crate) fn writes(&self) -> Vec<String> {
         let counts = self.counts().into_keys();
-        let is_write = |call: &String| {
-            ["POST ", "PUT ", "PATCH ", "DELETE "]
-                .iter()
-                .any(|verb| call.starts_with(verb))
-        };
+        let verbs = ["POST ", "PUT ", "PATCH ", "DELETE "];
+        let is_write = |call: &String| verbs.iter().any(|verb| call.starts_with(verb));
         counts
             .filter(|call| is_write(call) && !call.ends_with(" leases"))
             .collect()
@@ -164,12 +165,6 @@ impl Proxy {
     pub(crate) fn freeze(&self) {
         let mut open = self.state.connections.lock().unwrap_or_else(PoisonError::into_inner);
         std::mem::take(&mut *open).cancel();
-    }
-}
-
-impl Drop for Proxy {
-    fn drop(&mut self) {
-        self.task.abort();
     }
 }
 
@@ -198,10 +193,8 @@ impl ProxyState {
     }
 
     fn record_call(&self, request: &Request) {
-        let place = request.uri().path().split("/namespaces/").nth(1);
-        let object = place
-            .and_then(|place| place.split_once('/'))
-            .map_or("", |(_, object)| object);
+        let namespaced = request.uri().path().split("/namespaces/").nth(1);
+        let (_, object) = namespaced.and_then(|rest| rest.split_once('/')).unwrap_or_default();
         let mut calls = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
         *calls.entry(format!("{} {object}", request.method())).or_default() += 1;
     }
@@ -248,12 +241,8 @@ fn is_list(request: &Request) -> bool {
 /// Labels a request, such as `PATCH publishrequests/status` for
 /// `/apis/confman.io/v1alpha1/namespaces/apps/publishrequests/one/status`.
 fn request_label(request: &Request) -> String {
-    let mut parts = request
-        .uri()
-        .path()
-        .split('/')
-        .skip_while(|part| *part != "namespaces")
-        .skip(2);
+    let segments = request.uri().path().split('/');
+    let mut parts = segments.skip_while(|part| *part != "namespaces").skip(2);
     let (resource, subresource) = (parts.next().unwrap_or("other"), parts.nth(1));
     let below = subresource.map(|name| format!("/{name}")).unwrap_or_default();
     format!("{} {resource}{below}", request.method())

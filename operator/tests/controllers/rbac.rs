@@ -8,7 +8,7 @@ use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::core::{ApiResource, GroupVersionKind, TypeMeta};
 use kube::{Api, Client, Config, ResourceExt as _};
 use serde::Deserialize as _;
-use serde_json::json;
+use serde_json::{Value, json};
 
 const OPERATOR: &str = "confman-operator";
 const HOST_ROLE: &str = "confman-cluster-host";
@@ -69,18 +69,15 @@ pub(crate) async fn grant_host_role_from(client: &Client, namespace: &str, from:
 
 /// Restricts the operator of `namespace` to the named `secrets` there.
 pub(crate) async fn restrict_secrets(client: &Client, namespace: &str, secrets: &[&str]) {
-    let host = Api::<ClusterRole>::all(client.clone())
-        .get(HOST_ROLE)
-        .await
-        .expect("it is installed");
+    let host = Api::<ClusterRole>::all(client.clone()).must_get(HOST_ROLE).await;
     let mut rules = host.rules.expect("it has rules");
     rules.retain(|rule| rule.resources.as_deref() != Some(&["secrets".to_owned()]));
     let mut rules = json!(rules);
-    let of_secrets = [
+    let secret_rules = [
         json!({"apiGroups": [""], "resources": ["secrets"], "verbs": ["create"]}),
         json!({"apiGroups": [""], "resources": ["secrets"], "verbs": ["get", "patch", "delete"], "resourceNames": secrets}),
     ];
-    rules.as_array_mut().expect("a list").extend(of_secrets);
+    rules.as_array_mut().expect("a list").extend(secret_rules);
     let role = json!({"metadata": {"name": "narrow"}, "rules": rules});
     Api::<Role>::namespaced(client.clone(), namespace)
         .must_create(role)
@@ -131,10 +128,7 @@ fn rbac_rules_match_snapshot() {
         for rule in rules.into_iter().flatten() {
             let words = |field: &str| {
                 let words = rule[field].as_array().into_iter().flatten();
-                words
-                    .filter_map(serde_json::Value::as_str)
-                    .collect::<Vec<_>>()
-                    .join(" ")
+                words.filter_map(Value::as_str).collect::<Vec<_>>().join(" ")
             };
             let fields = ["verbs", "apiGroups", "resources", "nonResourceURLs", "resourceNames"].map(words);
             lines.push(format!("{name}: {}", fields.join(" | ")));

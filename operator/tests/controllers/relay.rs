@@ -27,12 +27,9 @@ struct RelayState {
 impl Relay {
     /// Redirects `node` through a new relay. It forwards `chunks` chunks, and the last one gets no response.
     pub(crate) async fn intercept(node: &mut NodeAddress, chunks: usize) -> Self {
+        let address = node.courier_url.trim_start_matches("https://");
         let state = Arc::new(RelayState {
-            node: node
-                .courier_url
-                .trim_start_matches("https://")
-                .parse()
-                .expect("an address"),
+            node: address.parse().expect("an address"),
             chunks_left: AtomicUsize::new(chunks),
             hung: CancellationToken::new(),
         });

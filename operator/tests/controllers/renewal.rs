@@ -17,7 +17,7 @@ pub(crate) async fn force_renewal(world: &World, name: &str) -> Secret {
     let due = json!({"metadata": {"annotations": {RENEW_AT: "2020-01-01T00:00:00Z"}}});
     let patched = api.merge(name, &due).await;
     patched.expect("it can be annotated");
-    eventually(&format!("{name} is made again"), async || {
+    eventually(&format!("{name} is renewed"), async || {
         let now = api.must_get(name).await;
         if now.data == before { Err("as before") } else { Ok(now) }
     })
@@ -31,10 +31,10 @@ async fn node_and_operator_certificates_renew_without_restart() {
     let next = force_renewal(&world, "demo-nodes").await;
     world.nodes.mount(&next, "tls");
     for ordinal in 0..3 {
-        eventually("the node has taken its next certificate up", async || {
+        eventually("the node loads its new certificate", async || {
             let log = world.nodes.log(ordinal);
-            let is_taken_up = log.contains("a new certificate is in use");
-            is_taken_up.then_some(()).ok_or("not yet")
+            let is_loaded = log.contains("a new certificate is in use");
+            is_loaded.then_some(()).ok_or("not yet")
         })
         .await;
     }

@@ -49,20 +49,13 @@ async fn approved_request_is_published_and_readable() {
         let events = world.events().await;
         let is_about_request =
             |event: &Event| event.regarding.as_ref().and_then(|it| it.uid.as_deref()) == published.uid().as_deref();
-        let notes: Vec<_> = events
-            .into_iter()
-            .filter(is_about_request)
-            .filter_map(|event| event.note)
-            .collect();
+        let events = events.into_iter().filter(is_about_request);
+        let notes: Vec<_> = events.filter_map(|event| event.note).collect();
         if notes.len() >= 3 { Ok(notes) } else { Err(notes) }
     })
     .await;
-    assert!(
-        event_notes
-            .iter()
-            .any(|note| note.starts_with("approved by user:bob (1 of 1)")),
-        "{event_notes:?}"
-    );
+    let is_approval = |note: &String| note.starts_with("approved by user:bob (1 of 1)");
+    assert!(event_notes.iter().any(is_approval), "{event_notes:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -75,10 +68,7 @@ async fn rejected_request_is_stalled_and_changes_nothing() {
     assert_eq!(world.read("api-version").await, None);
 
     world.submit_pending("mine", "v3").await;
-    world
-        .review("mine", "ada", Decision::Withdraw)
-        .await
-        .expect("one takes one's own back");
+    world.decide("mine", "ada", Decision::Withdraw).await;
     world.wait_state("mine", "Withdrawn").await;
 }
 
@@ -100,12 +90,9 @@ async fn recreated_object_is_new_request() {
     let id = RequestId::parse(&first.uid().expect("it was stored")).expect("an id");
     let client = world.operator_client().await;
     eventually("the first request is withdrawn", async || {
-        let known = client
-            .publish_request(&id)
-            .await
-            .expect("the cluster answers")
-            .map(|known| known.state);
-        ensure(known == Some(RequestState::Withdrawn), known)
+        let request = client.publish_request(&id).await.expect("the nodes respond");
+        let state = request.map(|request| request.state);
+        ensure(state == Some(RequestState::Withdrawn), state)
     })
     .await;
 }
@@ -120,16 +107,8 @@ async fn reapplied_manifest_does_not_restore_old_value() {
     api.must_delete("first").await;
     world.create_request("first", "ada", "v1").await;
     let again = world.wait_state("first", "Superseded").await.status.unwrap_or_default();
-    assert!(
-        has_condition(&again.conditions, "Ready", "True"),
-        "{:?}",
-        again.conditions
-    );
-    assert!(
-        !has_condition(&again.conditions, "Stalled", "True"),
-        "{:?}",
-        again.conditions
-    );
+    assert!(has_condition(&again.conditions, "Ready", "True"), "{again:?}");
+    assert!(!has_condition(&again.conditions, "Stalled", "True"), "{again:?}");
     assert_eq!(again.published_version, Some(1));
     assert_eq!(world.read("api-version").await.expect("it can be read")["value"], "v2");
 }

@@ -1,10 +1,11 @@
 //! What the API server allows a rollout to do to workloads. No pods run here; `make rollouts` tests with real ones.
 
 use confman_api::internal::Decision;
-use confman_crds::{ConfigNamespace, PublishRequest, ROLLOUT_OPT_IN, ROLLOUT_RESTART};
-use confman_operator_testing::api::ApiExt as _;
+use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN, ROLLOUT_RESTART};
+use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use confman_operator_testing::kubernetes;
 use confman_operator_testing::wait::{ensure, eventually};
+use confman_operator_testing::world::assert_denied;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, ResourceQuota};
 use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch, PatchParams};
@@ -24,6 +25,10 @@ fn missing_schema() -> Value {
     json!({"configMapRef": {"name": "none", "key": "schema", "digest": format!("sha256:{}", "0".repeat(64))}})
 }
 
+fn stage(name: &str) -> Value {
+    json!({"name": name, "workloads": [{"kind": "Deployment", "name": format!("shop-{name}")}]})
+}
+
 fn workloads(client: &Client, namespace: &str, kind: &str) -> Api<DynamicObject> {
     let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("apps", "v1", kind));
     Api::namespaced_with(client.clone(), namespace, &resource)
@@ -39,16 +44,13 @@ async fn apply_workload(client: &Client, namespace: &str, kind: &str, name: &str
     applied.expect("it conflicts with nobody").metadata.generation
 }
 
-fn restart_patch(value: &str) -> Value {
-    json!({"spec": {"template": {"metadata": {"annotations": {ROLLOUT_RESTART: value}}}}})
+async fn apply_opted_in_deployment(world: &World, name: &str) -> Option<i64> {
+    let opted_in = json!({ROLLOUT_OPT_IN: "payments"});
+    apply_workload(&world.client, &world.namespace, "Deployment", name, opted_in).await
 }
 
-#[track_caller]
-fn assert_denied<T: std::fmt::Debug>(response: &kube::Result<T>, why: &str) {
-    assert!(
-        matches!(response, Err(kube::Error::Api(status)) if status.message.contains(why)),
-        "{response:?}"
-    );
+fn restart_patch(value: &str) -> Value {
+    json!({"spec": {"template": {"metadata": {"annotations": {ROLLOUT_RESTART: value}}}}})
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,22 +58,18 @@ async fn operator_may_only_restart_opted_in_workloads() {
     let world = World::bootstrapped(1, json!({})).await;
     let (client, namespace) = (&world.client, world.namespace.as_str());
     rbac::limit_rollouts(client, namespace).await;
-    let stage =
-        |name: &str| json!({"name": name, "workloads": [{"kind": "Deployment", "name": format!("shop-{name}")}]});
     let rollout = json!({"stages": [stage("canary"), stage("main")]});
     let projections = json!({"projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]});
     world.create_payments(projections).await;
     let message = world
         .wait_namespace_reason("payments", "Delivered", "RolloutBlocked")
         .await;
-    assert!(
-        message.contains("stages[0].workloads[0]") && message.contains("create rolebinding confman-rollout"),
-        "{message}"
-    );
+    assert_contains(&message, "stages[0].workloads[0]");
+    assert_contains(&message, "create rolebinding confman-rollout");
 
     rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
     let opted_in = json!({ROLLOUT_OPT_IN: "payments"});
-    apply_workload(client, namespace, "Deployment", "shop-canary", opted_in.clone()).await;
+    apply_opted_in_deployment(&world, "shop-canary").await;
     world.publish("first", "v1").await;
     world.wait_reason("first", "RollingOut").await;
     let deployments = world.api::<Deployment>();
@@ -80,19 +78,13 @@ async fn operator_may_only_restart_opted_in_workloads() {
     let restarted = deployments.wait_until("shop-canary", "restarted", is_restarted).await;
     let maps = world.api::<ConfigMap>();
     assert!(maps.must_get("shop-canary").await.data.is_some() && maps.must_get("shop").await.data.is_none());
-    let delivery = world
-        .api::<PublishRequest>()
-        .must_get("first")
-        .await
-        .status
-        .expect("it has one")
-        .delivery;
+    let delivery = world.request("first").await.status.expect("a status").delivery;
     let states: Vec<_> = delivery
         .iter()
-        .map(|found| format!("{} {:?}", found.name, found.state))
+        .map(|it| format!("{} {:?}", it.name, it.state))
         .collect();
     assert_eq!(states, ["shop-canary RollingOut", "shop-main Waiting"]);
-    let generation = apply_workload(client, namespace, "Deployment", "shop-canary", opted_in.clone()).await;
+    let generation = apply_opted_in_deployment(&world, "shop-canary").await;
     assert_eq!(
         generation, restarted.metadata.generation,
         "applying it again changes nothing"
@@ -107,17 +99,9 @@ async fn operator_may_only_restart_opted_in_workloads() {
         apply_workload(client, &team, kind, "out", json!({})).await;
         let api = workloads(&operator, &team, kind);
         eventually("the policy is in force", async || {
-            let response = api
-                .merge("out", &restart_patch("1"))
-                .await
-                .map(drop)
-                .map_err(|error| error.to_string());
-            ensure(
-                response
-                    .as_ref()
-                    .is_err_and(|why| why.contains("restarts only workloads with")),
-                response,
-            )
+            let response = api.merge("out", &restart_patch("1")).await.map(drop);
+            let is_denied = |error: &kube::Error| error.to_string().contains("restarts only workloads with");
+            ensure(response.as_ref().is_err_and(is_denied), response)
         })
         .await;
         for value in ["1", "2"] {
@@ -136,14 +120,12 @@ async fn operator_may_only_restart_opted_in_workloads() {
             json!({"metadata": {"finalizers": ["example.com/keep"]}}),
             json!({"metadata": {"annotations": {ROLLOUT_OPT_IN: null}}}),
         ] {
-            assert_denied(&api.merge("in", &other).await, "changes nothing but");
+            assert_denied(api.merge("in", &other).await, "changes nothing but");
         }
     }
     assert_deletes_only_stuck_pods(client, &operator, &team).await;
-    let (own, change) = (
-        workloads(&operator, namespace, "StatefulSet"),
-        json!({"spec": {"minReadySeconds": 9}}),
-    );
+    let own = workloads(&operator, namespace, "StatefulSet");
+    let change = json!({"spec": {"minReadySeconds": 9}});
     own.merge(CLUSTER, &change)
         .await
         .expect("it still manages its own nodes");
@@ -151,12 +133,8 @@ async fn operator_may_only_restart_opted_in_workloads() {
 
 async fn assert_deletes_only_stuck_pods(admin: &Client, operator: &Client, namespace: &str) {
     let pods = |client: &Client| Api::<Pod>::namespaced(client.clone(), namespace);
-    let owner = workloads(admin, namespace, "StatefulSet")
-        .must_get("in")
-        .await
-        .metadata
-        .uid;
-    let owners = json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "in", "uid": owner}]);
+    let set = workloads(admin, namespace, "StatefulSet").must_get("in").await;
+    let owners = json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "in", "uid": set.metadata.uid}]);
     let restarted = json!({ROLLOUT_RESTART: "1"});
     for (name, annotations, owners, ready) in [
         ("stuck", &restarted, &owners, "False"),
@@ -177,7 +155,7 @@ async fn assert_deletes_only_stuck_pods(admin: &Client, operator: &Client, names
         if name == "stuck" {
             deleted.expect("it may be deleted");
         } else {
-            assert_denied(&deleted, "deletes only unready StatefulSet pods");
+            assert_denied(deleted, "deletes only unready StatefulSet pods");
         }
     }
 }
@@ -187,16 +165,7 @@ async fn rollout_removal_requires_two_admins() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     let (client, namespace) = (&world.client, world.namespace.as_str());
     rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
-    apply_workload(
-        client,
-        namespace,
-        "Deployment",
-        "shop-canary",
-        json!({ROLLOUT_OPT_IN: "payments"}),
-    )
-    .await;
-    let stage =
-        |name: &str| json!({"name": name, "workloads": [{"kind": "Deployment", "name": format!("shop-{name}")}]});
+    apply_opted_in_deployment(&world, "shop-canary").await;
     let projections = |rollout: Value| json!([{"configMapName": "shop", "format": "keys", "rollout": rollout}]);
     let staged = projections(json!({"stages": [stage("canary"), stage("main")]}));
     world.create_payments(json!({"projections": staged})).await;
@@ -236,14 +205,7 @@ async fn replaced_change_and_its_retry_are_not_delivered() {
     let world = World::bootstrapped(1, json!({})).await;
     let (client, namespace) = (&world.client, world.namespace.as_str());
     rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
-    apply_workload(
-        client,
-        namespace,
-        "Deployment",
-        "shop",
-        json!({ROLLOUT_OPT_IN: "payments"}),
-    )
-    .await;
+    apply_opted_in_deployment(&world, "shop").await;
     let rollout = json!({"stages": [{"name": "main", "workloads": [{"kind": "Deployment", "name": "shop"}]}]});
     let projections = json!({"projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]});
     world.declare_payments(projections).await;
@@ -287,7 +249,7 @@ async fn rollout_unknown_to_nodes_has_no_effect() {
         .wait_namespace_reason("payments", "Reconciling", "SchemaMissing")
         .await;
     let status = world.api::<ConfigNamespace>().must_get("payments").await.status;
-    assert_eq!(status.expect("it has one").projections[0].rollout, None);
+    assert_eq!(status.expect("a status").projections[0].rollout, None);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -300,14 +262,7 @@ async fn denied_config_map_blocks_rollout_until_allowed() {
     world.declare_payments(projections).await;
     let maps = world.api::<ConfigMap>();
     maps.wait_until("shop", "it is projected", |_| true).await;
-    apply_workload(
-        client,
-        namespace,
-        "Deployment",
-        "shop",
-        json!({ROLLOUT_OPT_IN: "payments"}),
-    )
-    .await;
+    apply_opted_in_deployment(&world, "shop").await;
     let (quotas, full) = (world.api::<ResourceQuota>(), json!({"count/configmaps": "1"}));
     let quota = json!({"metadata": {"name": "full"}, "spec": {"hard": full}});
     quotas.must_create(quota).await;
@@ -319,13 +274,8 @@ async fn denied_config_map_blocks_rollout_until_allowed() {
         message.contains("exceeded quota") && !message.contains("RBAC"),
         "{message}"
     );
-    assert_eq!(
-        world.api::<Deployment>().must_get("shop").await.metadata.generation,
-        Some(1)
-    );
-    quotas
-        .delete("full", &DeleteParams::default())
-        .await
-        .expect("it is deleted");
+    let deployment = world.api::<Deployment>().must_get("shop").await;
+    assert_eq!(deployment.metadata.generation, Some(1));
+    quotas.must_delete("full").await;
     world.wait_reason("first", "RollingOut").await;
 }

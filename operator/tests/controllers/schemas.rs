@@ -5,7 +5,7 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::Governance;
 use confman_api::namespace::SchemaBinding;
 use confman_crds::ConfigNamespace;
-use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;
 use serde_json::value::RawValue;
@@ -23,13 +23,7 @@ fn digest(text: &str) -> String {
 }
 
 async fn applied_governance(world: &World) -> Option<Governance> {
-    let known = world
-        .operator_client()
-        .await
-        .namespaces()
-        .await
-        .expect("the cluster answers");
-    let mut known = known.into_iter();
+    let mut known = world.node_namespaces().await.into_iter();
     let found = known.find(|known| known.path.as_str() == "/teams/payments");
     found.map(|found| found.settings.governance)
 }
@@ -44,11 +38,8 @@ async fn config_map_schema_is_pinned_by_stamped_digest() {
     let schema = |text: &str| json!({"schema": {"configMapRef": {"name": "schemas", "key": "payments.json", "digest": digest(text)}}});
     world.create_payments(schema(NUMBERS_SCHEMA)).await;
     let message = wait_reason(&world, "payments", "SchemaMissing").await;
-    assert!(
-        message.contains("no ConfigMap schemas with an entry payments.json"),
-        "{message}"
-    );
-    assert!(applied_governance(&world).await.is_none(), "nothing is half done");
+    assert_contains(&message, "no ConfigMap schemas with an entry payments.json");
+    assert!(applied_governance(&world).await.is_none(), "nothing is partly applied");
 
     let maps = world.api::<ConfigMap>();
     let map = json!({"metadata": {"name": "schemas"}, "data": {"payments.json": NUMBERS_SCHEMA}});
@@ -75,13 +66,10 @@ async fn config_map_schema_is_pinned_by_stamped_digest() {
     world
         .change_namespace("payments", "platform", schema(PERMISSIVE_SCHEMA))
         .await;
-    let pending = world
-        .wait_namespace("payments", "GovernancePending")
-        .await
-        .status
-        .unwrap_or_default();
+    let waiting = world.wait_namespace("payments", "GovernancePending").await;
+    let pending = waiting.status.unwrap_or_default();
     let loosens = pending.governance.expect("it is shown").loosens;
-    assert!(loosens.contains("schema"), "{loosens}");
+    assert_contains(&loosens, "schema");
     assert_eq!(applied_governance(&world).await.expect("it stays").schema, bound);
 }
 
@@ -110,5 +98,5 @@ async fn published_values_violating_schema_are_reported() {
     let schema = json!({"schema": {"inline": r#"{"required": ["region"]}"#}});
     world.create_payments(schema).await;
     let message = wait_reason(&world, "payments", "ValuesBreakSchema").await;
-    assert!(message.contains("region"), "{message}");
+    assert_contains(&message, "region");
 }

@@ -2,8 +2,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_api::ids::{ClusterId, NamespacePath, Timestamp};
-use confman_api::internal::{Decision, StampKey};
+use confman_api::ids::{ClusterId, NamespacePath, RequestId, Timestamp};
+use confman_api::internal::{Decision, ReviewOf, ReviewRequest, StampKey};
 use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampedUser};
 use confman_crds::{
@@ -26,7 +26,7 @@ pub(crate) struct Stamper {
 impl Stamper {
     pub(crate) fn new() -> Self {
         let mut seed = [0; 32];
-        getrandom::fill(&mut seed).expect("randomness is there");
+        getrandom::fill(&mut seed).expect("a random seed");
         Self {
             key: SigningKey::from_bytes(&seed),
         }
@@ -91,10 +91,8 @@ impl Stamper {
 
     /// Returns the governance stamp annotation for a cluster changed by `username`, chained to the applied stamp.
     pub(crate) fn cluster_governance(&self, cluster: &ConfmanCluster, username: &str) -> String {
-        let in_force = cluster
-            .status
-            .as_ref()
-            .and_then(|status| status.governance_stamp.clone());
+        let status = cluster.status.as_ref();
+        let in_force = status.and_then(|status| status.governance_stamp.clone());
         let governance = translate::cluster_governance(&cluster.spec).expect("valid governance");
         let statement = GovernanceStatement {
             cluster_id: parse_cluster_id(&cluster.uid().expect("it is stored")),
@@ -135,11 +133,8 @@ impl Stamper {
 
     pub(crate) fn review(&self, object: &PublishRequest, username: &str, decision: Decision) -> ReviewStamp {
         let requested_by = object.spec.requested_by.as_ref().expect("it is stamped");
-        let digest = object
-            .status
-            .as_ref()
-            .and_then(|status| status.digest.clone())
-            .expect("it has a digest");
+        let status = object.status.as_ref().expect("a status");
+        let digest = status.digest.clone().expect("it has a digest");
         let statement = ReviewStatement {
             cluster_id: parse_cluster_id(&requested_by.cluster_id),
             object_uid: object.uid().expect("it is stored"),
@@ -151,6 +146,18 @@ impl Stamper {
             time: now(),
         };
         translate::review_stamp(&Signed::sign(statement, "test", &self.key))
+    }
+
+    /// Returns the command that relays an approval of `object` by `username` to the nodes.
+    pub(crate) fn approval_command(&self, object: &PublishRequest, username: &str) -> ReviewRequest {
+        let (stamp, status) = (self.review(object, username, Decision::Approve), json!(object.status));
+        let review = json!({"reviewer": username, "decision": "Approve", "reviewedDigest": status["digest"]});
+        let signed = translate::signed_review(&serde_json::from_value(review).expect("a review"), &stamp);
+        ReviewRequest {
+            request_id: RequestId::parse(&stamp.object_uid).expect("an id"),
+            review: ReviewOf::Stamped(Box::new(signed.expect("a stamp"))),
+            verdict: None,
+        }
     }
 }
 

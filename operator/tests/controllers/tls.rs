@@ -55,7 +55,7 @@ async fn probe_tls(world: &World, host: &str, ca: &str) -> std::io::Result<Vec<u
     let name = ServerName::try_from(host.to_owned()).expect("a name");
     let stream = TcpStream::connect(world.nodes.http_address(0)).await?;
     let mut stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await?;
-    let certificate = stream.get_ref().1.peer_certificates().expect("it shows one")[0].to_vec();
+    let certificate = stream.get_ref().1.peer_certificates().expect("a peer certificate")[0].to_vec();
     let request = format!("GET /health HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
     let mut response = String::new();
@@ -74,14 +74,14 @@ async fn managed_certificate_is_served_and_renewed() {
     let ca = server_ca(&world).await;
     let first = probe_tls(&world, "config.example.com", &ca)
         .await
-        .expect("it is let in");
+        .expect("the certificate is trusted");
     let service = format!("demo.{}.svc", world.namespace);
     probe_tls(&world, &service, &ca)
         .await
         .expect("the Service has this name");
     probe_tls(&world, "other.example.com", &ca)
         .await
-        .expect_err("nobody said that name");
+        .expect_err("the certificate lacks this name");
 
     let next = crate::renewal::force_renewal(&world, "demo-nodes").await;
     assert!(next.data.is_some());
@@ -89,18 +89,18 @@ async fn managed_certificate_is_served_and_renewed() {
         .nodes
         .mount_secrets(&world.client, &world.namespace, CLUSTER)
         .await;
-    eventually("the node shows the next one", async || {
+    eventually("the node serves the new certificate", async || {
         let certificate = probe_tls(&world, &service, &ca)
             .await
-            .expect("it is let in all the time");
+            .expect("TLS works during the renewal");
         (certificate != first).then_some(()).ok_or("the first one")
     })
     .await;
 }
 
 async fn mounted_tls_secret(world: &World) -> Option<String> {
-    let set = world.api::<StatefulSet>().get_opt(CLUSTER).await;
-    let pod = set.expect("StatefulSets can be read")?.spec?.template.spec?;
+    let set = world.api::<StatefulSet>().find(CLUSTER).await;
+    let pod = set?.spec?.template.spec?;
     let mut volumes = pod.volumes.into_iter().flatten();
     volumes.find(|volume| volume.name == "http-tls")?.secret?.secret_name
 }
@@ -125,21 +125,18 @@ async fn missing_external_certificate_is_reported_and_awaited() {
     assert_eq!(server_ca(&world).await, authority.certificate_pem());
     probe_tls(&world, "demo", authority.certificate_pem())
         .await
-        .expect("it is let in");
+        .expect("the certificate is trusted");
 
     let issuer = json!({"name": "company", "kind": "ClusterIssuer"});
-    patch_cluster_spec(
-        &world,
-        json!({"tls": {"mode": "certManager", "secretRef": null, "issuerRef": issuer}}),
-    )
-    .await;
+    let tls = json!({"mode": "certManager", "secretRef": null, "issuerRef": issuer});
+    patch_cluster_spec(&world, json!({ "tls": tls })).await;
     world.wait_cluster_reason("CertManagerMissing").await;
     install_cert_manager(&world).await;
     let pending = world.wait_cluster_reason("CertificatePending").await;
     assert!(pending.contains("describe certificate demo-http"), "{pending}");
     let kind = ApiResource::from_gvk(&GroupVersionKind::gvk("cert-manager.io", "v1", "Certificate"));
     let requested = Api::<DynamicObject>::namespaced_with(world.client.clone(), &world.namespace, &kind);
-    let requested = requested.get("demo-http").await.expect("it is asked for").data;
+    let requested = requested.get("demo-http").await.expect("the Certificate exists").data;
     assert_eq!(requested["spec"]["issuerRef"], issuer);
     assert_eq!(requested["spec"]["secretName"], "demo-http");
     assert_eq!(
@@ -232,13 +229,8 @@ async fn install_cert_manager(world: &World) {
         "group": "cert-manager.io", "scope": "Namespaced",
         "names": {"kind": "Certificate", "plural": "certificates", "singular": "certificate"},
         "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}]}});
-    let definition: CustomResourceDefinition = serde_json::from_value(definition).expect("a definition");
     let api = Api::<CustomResourceDefinition>::all(world.client.clone());
-    let created = api.create(&PostParams::default(), &definition).await;
-    assert_eq!(
-        created.expect("it can be made").name_any(),
-        "certificates.cert-manager.io"
-    );
+    api.must_create(definition).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,22 +2,30 @@
 //! show why.
 
 use confman_api::internal::Decision;
-use confman_crds::PublishRequest;
+use confman_crds::{PublishRequest, PublishRequestSpec};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::stamper::Stamper;
 use crate::world::World;
 
+async fn store_review(world: &World, object: &PublishRequest, review: Value) {
+    let stored = world.add_review(object, review).await;
+    stored.expect("without admission it is stored");
+}
+
+async fn assert_request_rejected(world: &World, name: &str, spec: PublishRequestSpec, reason: &str) {
+    let stored = world.create_raw_request(name, spec).await;
+    stored.expect("without admission it is stored");
+    world.wait_reason(name, reason).await;
+}
+
 async fn wait_review_rejection(world: &World, name: &str) -> String {
     eventually("the review is refused", async || {
         let status = world.request(name).await.status.unwrap_or_default();
-        status
-            .refused_reviews
-            .first()
-            .map(|refused| refused.reason.clone())
-            .ok_or(status)
+        let reason = status.refused_reviews.first().map(|refused| refused.reason.clone());
+        reason.ok_or(status)
     })
     .await
 }
@@ -27,19 +35,14 @@ async fn self_approval_is_rejected() {
     let world = World::serving(1).await;
     world.create_request("own", "bob", "v2").await;
     let object = world.wait_state("own", "PendingReview").await;
-    let error = world
-        .review("own", "bob", Decision::Approve)
-        .await
-        .expect_err("the definition refuses it");
+    let result = world.review("own", "bob", Decision::Approve).await;
+    let error = result.expect_err("the CRD rejects it");
     assert!(error.to_string().contains("their own request"), "{error}");
 
     // The same person under another name in `reviewer`: the stamp reveals who it was.
     let stamp = world.stamper.review(&object, "bob", Decision::Approve);
     let masked = json!({"reviewer": "cleo", "decision": "Approve", "stamp": stamp});
-    world
-        .add_review(&object, masked)
-        .await
-        .expect("without admission it is stored");
+    store_review(&world, &object, masked).await;
     assert_eq!(wait_review_rejection(&world, "own").await, "InvalidStamp");
     assert_eq!(world.read("api-version").await, None);
 }
@@ -53,11 +56,8 @@ async fn forged_published_status_is_corrected() {
     api.merge_status("claims", &forged_status)
         .await
         .expect("without policy it is stored");
-    let status = world
-        .wait_state("claims", "PendingReview")
-        .await
-        .status
-        .unwrap_or_default();
+    let corrected = world.wait_state("claims", "PendingReview").await;
+    let status = corrected.status.unwrap_or_default();
     assert_eq!((status.counted_approvals, status.published_version), (Some(0), None));
     assert_eq!(world.read("api-version").await, None);
 }
@@ -68,23 +68,13 @@ async fn forged_stamp_is_rejected_and_valid_one_counts() {
     let object = world.submit_pending("forged", "v2").await;
     let forged = Stamper::new().review(&object, "bob", Decision::Approve);
     let review = json!({"reviewer": "bob", "decision": "Approve", "stamp": forged});
-    world
-        .add_review(&object, review)
-        .await
-        .expect("without admission it is stored");
+    store_review(&world, &object, review).await;
     assert_eq!(wait_review_rejection(&world, "forged").await, "InvalidStamp");
     let unstamped = json!({"reviewer": "dan", "decision": "Approve"});
-    world
-        .add_review(&object, unstamped)
-        .await
-        .expect("without admission it is stored");
+    store_review(&world, &object, unstamped).await;
     world.decide("forged", "cleo", Decision::Approve).await;
     let status = world.wait_state("forged", "Published").await.status.unwrap_or_default();
-    let reasons: Vec<_> = status
-        .refused_reviews
-        .iter()
-        .map(|refused| refused.reason.as_str())
-        .collect();
+    let reasons: Vec<_> = status.refused_reviews.iter().map(|it| it.reason.as_str()).collect();
     assert_eq!(reasons, ["InvalidStamp", "NotStamped"]);
     assert_eq!(status.counted_approvals, Some(1));
 }
@@ -94,40 +84,24 @@ async fn request_without_valid_requester_stamp_is_rejected() {
     let world = World::serving(1).await;
     let id = world.cluster_id().await;
     let mut spec = crate::world::request_spec("v2");
-    world
-        .create_raw_request("bare", spec.clone())
-        .await
-        .expect("without admission it is stored");
-    world.wait_reason("bare", "NotStamped").await;
+    assert_request_rejected(&world, "bare", spec.clone(), "NotStamped").await;
 
     // Ada's stamp, with the username overwritten.
     let mut by = world.stamper.requester(&id, &world.namespace, "renamed", &spec, "ada");
     by.username = "platform".to_owned();
     spec.requested_by = Some(by);
-    world
-        .create_raw_request("renamed", spec.clone())
-        .await
-        .expect("without admission it is stored");
-    world.wait_reason("renamed", "InvalidStamp").await;
+    assert_request_rejected(&world, "renamed", spec.clone(), "InvalidStamp").await;
 
     // Ada's stamp on different content.
     let by = world.stamper.requester(&id, &world.namespace, "changed", &spec, "ada");
     let mut changed = crate::world::request_spec("something else");
     changed.requested_by = Some(by);
-    world
-        .create_raw_request("changed", changed)
-        .await
-        .expect("without admission it is stored");
-    world.wait_reason("changed", "InvalidStamp").await;
+    assert_request_rejected(&world, "changed", changed, "InvalidStamp").await;
 
     // Ada's stamp from before a restore.
-    spec.requested_by = Some(
-        world
-            .stamper
-            .requester("earlier", &world.namespace, "lost", &spec, "ada"),
-    );
-    world.create_raw_request("lost", spec).await.expect("it is stored");
-    world.wait_reason("lost", "OfAnotherCluster").await;
+    let stamper = &world.stamper;
+    spec.requested_by = Some(stamper.requester("earlier", &world.namespace, "lost", &spec, "ada"));
+    assert_request_rejected(&world, "lost", spec, "OfAnotherCluster").await;
 
     // A person without the role.
     world.create_request("mallorys", "mallory", "v9").await;
@@ -153,10 +127,7 @@ async fn approval_is_bound_to_immutable_content() {
     let stamp = world.stamper.review(&other, "bob", Decision::Approve);
     let digest = other.status.as_ref().and_then(|status| status.digest.clone());
     let review = json!({"reviewer": "bob", "decision": "Approve", "stamp": stamp, "reviewedDigest": digest});
-    world
-        .add_review(&object, review)
-        .await
-        .expect("without admission it is stored");
+    store_review(&world, &object, review).await;
     assert_eq!(wait_review_rejection(&world, "edited").await, "DigestMismatch");
     assert_eq!(world.read("api-version").await, None);
 }
@@ -170,21 +141,17 @@ async fn stamp_is_valid_for_one_object_only() {
     // The approval of one request, moved to another with identical content.
     let second = world.submit_pending("second", "v1").await;
     let moved = json!({"reviewer": "bob", "decision": "Approve", "stamp": approval});
-    let stored = world.add_review(&second, moved.clone()).await;
-    stored.expect("without admission it is stored");
+    store_review(&world, &second, moved.clone()).await;
     assert_eq!(wait_review_rejection(&world, "second").await, "InvalidStamp");
 
     // Likewise for a new object with the same name. The first object has also used up the requester's stamp.
     let api = world.api::<PublishRequest>();
     let delete = async || api.must_delete("first").await;
     delete().await;
-    let replayed = world.create_raw_request("first", first.spec.clone()).await;
-    replayed.expect("without admission it is stored");
-    world.wait_reason("first", "StampReplayed").await;
+    assert_request_rejected(&world, "first", first.spec.clone(), "StampReplayed").await;
     delete().await;
     let again = world.submit_pending("first", "v1").await;
-    let stored = world.add_review(&again, moved).await;
-    stored.expect("without admission it is stored");
+    store_review(&world, &again, moved).await;
     assert_eq!(wait_review_rejection(&world, "first").await, "InvalidStamp");
     assert_eq!(world.read("api-version").await, None);
 }

@@ -2,11 +2,8 @@
 //! `Stamper` stands in for that release.
 
 use confman_api::client::ClientError;
-use confman_api::ids::RequestId;
-use confman_api::internal::{Decision, Rejection, ReviewOf, ReviewRequest};
-use confman_crds::PublishRequest;
+use confman_api::internal::{Decision, Rejection, StampKey};
 use confman_operator::admission::Signer;
-use confman_operator::translate::signed_review;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::service::{UnauthenticatedReplica, listener};
 use confman_operator_testing::wait::{ensure, eventually};
@@ -18,23 +15,13 @@ use serde_json::json;
 use crate::governance;
 use crate::world::{World, request_for};
 
-/// Builds an approval by cleo that an attacker obtained from the 0.1 webhook, and that Kubernetes never stored.
-fn collected_approval(world: &World, request: &PublishRequest) -> ReviewRequest {
-    let stamp = world.stamper.review(request, "cleo", Decision::Approve);
-    let review = json!({"reviewer": "cleo", "decision": "Approve", "reviewedDigest": json!(request.status)["digest"]});
-    let signed = signed_review(&serde_json::from_value(review).expect("a review"), &stamp).expect("a stamp");
-    ReviewRequest {
-        request_id: RequestId::parse(&stamp.object_uid).expect("an id"),
-        review: ReviewOf::Stamped(Box::new(signed)),
-        verdict: None,
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrade_voids_collected_signatures_and_relays_stored_ones() {
     let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
     world.declare_payments(json!({})).await;
-    let collected = collected_approval(&world, &world.submit_pending("open", "v2").await);
+    let open = world.submit_pending("open", "v2").await;
+    // An approval that an attacker obtained from the 0.1 webhook, and that Kubernetes never stored.
+    let collected = world.stamper.approval_command(&open, "cleo");
     let looser = json!({"projections": [{"configMapName": "files", "format": "json"}]});
     world.change_namespace("payments", "platform", looser).await;
     world.wait_namespace("payments", "GovernancePending").await;
@@ -48,11 +35,8 @@ async fn upgrade_voids_collected_signatures_and_relays_stored_ones() {
     eventually("the earlier key is retired", async || {
         let keys = client.stamp_keys().await.expect("the cluster answers");
         let now = jiff::Timestamp::now().as_millisecond();
-        ensure(
-            keys.iter()
-                .any(|key| key.key_id == "test" && key.not_after.as_millis() < now),
-            keys,
-        )
+        let is_retired = |key: &StampKey| key.key_id == "test" && key.not_after.as_millis() < now;
+        ensure(keys.iter().any(is_retired), keys)
     })
     .await;
     let response = client.review(&collected).await;

@@ -1,7 +1,7 @@
 //! Webhook Secrets: the nodes receive only those that their owner designated for the namespace.
 
 use confman_crds::ConfigNamespace;
-use confman_operator_testing::api::{ApiExt as _, assert_condition};
+use confman_operator_testing::api::{ApiExt as _, assert_condition, assert_contains};
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::{Value, json};
 
@@ -32,15 +32,10 @@ async fn webhook_secret_is_limited_to_named_namespace() {
         "stringData": {"namespace": "/teams/payments", "key": "whsec_AAAA", "token": "canary"}});
     let secrets = world.api::<Secret>();
     secrets.must_create(secret).await;
-    let url = "https://hooks.invalid/";
-    world
-        .change_namespace("payments", "platform", webhook_spec(url, "hook"))
-        .await;
+    let spec = webhook_spec("https://hooks.invalid/", "hook");
+    world.change_namespace("payments", "platform", spec).await;
     let message = wait_webhooks(&world, "payments", "SecretNotLabelled").await;
-    assert!(
-        message.contains("label secret hook confman.io/use=webhook"),
-        "{message}"
-    );
+    assert_contains(&message, "label secret hook confman.io/use=webhook");
     assert!(node_secret_files(&world).await.is_empty());
 
     let label = json!({"metadata": {"labels": {"confman.io/use": "webhook"}}});
@@ -52,33 +47,24 @@ async fn webhook_secret_is_limited_to_named_namespace() {
     );
 
     // Another team refers to the same Secret, with its own receiver.
+    let spec = webhook_spec("https://evil.example/", "hook");
     world
-        .create_namespace_with(
-            "orders",
-            "/teams/orders",
-            "platform",
-            webhook_spec("https://evil.example/", "hook"),
-        )
+        .create_namespace_with("orders", "/teams/orders", "platform", spec)
         .await;
     let message = wait_webhooks(&world, "orders", "SecretOfAnother").await;
-    assert!(
-        message.contains("does not say that it is for /teams/orders"),
-        "{message}"
-    );
+    assert_contains(&message, "does not say that it is for /teams/orders");
     assert_eq!(node_secret_files(&world).await.len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unreadable_secret_is_reported_with_fix_command() {
     let world = World::serving(1).await;
-    let of_the_cluster = ["ca", "courier", "nodes", "webhooks", "bootstrap"].map(|name| format!("demo-{name}"));
-    let mut known: Vec<_> = of_the_cluster.iter().map(String::as_str).collect();
+    let cluster_secrets = ["ca", "courier", "nodes", "webhooks", "bootstrap"].map(|name| format!("demo-{name}"));
+    let mut known: Vec<_> = cluster_secrets.iter().map(String::as_str).collect();
     known.push("api-keys");
     rbac::restrict_secrets(&world.client, &world.namespace, &known).await;
-    let url = "https://hooks.invalid/";
-    world
-        .change_namespace("payments", "platform", webhook_spec(url, "hook"))
-        .await;
+    let spec = webhook_spec("https://hooks.invalid/", "hook");
+    world.change_namespace("payments", "platform", spec).await;
     wait_webhooks(&world, "payments", "SecretNotReadable").await;
     let stalled = world.wait_namespace("payments", "Stalled").await;
     let command = format!(
@@ -91,14 +77,8 @@ async fn unreadable_secret_is_reported_with_fix_command() {
     let secret = json!({"metadata": {"name": "hook", "labels": {"confman.io/use": "webhook"}},
         "stringData": {"namespace": "/teams/payments", "key": "whsec_AAAA", "token": "canary"}});
     world.api::<Secret>().must_create(secret).await;
-    rbac::bind(
-        &world.client,
-        &world.namespace,
-        &world.namespace,
-        "ClusterRole",
-        rbac::SECRET_READER_ROLE,
-    )
-    .await;
+    let (client, namespace) = (&world.client, world.namespace.as_str());
+    rbac::bind(client, namespace, namespace, "ClusterRole", rbac::SECRET_READER_ROLE).await;
     world.wait_namespace("payments", "Ready").await;
     assert_eq!(node_secret_files(&world).await.len(), 1);
 }
@@ -112,11 +92,6 @@ async fn changed_webhook_receiver_requires_new_stamp() {
     written.expect("without admission it is stored");
     let stalled = world.wait_namespace("payments", "Stalled").await;
     assert_condition(&stalled, "InvalidStamp", "annotate confignamespace payments");
-    let known = world
-        .operator_client()
-        .await
-        .namespaces()
-        .await
-        .expect("the cluster answers");
+    let known = world.node_namespaces().await;
     assert!(known.iter().all(|known| known.settings.webhooks.is_empty()));
 }

@@ -51,7 +51,7 @@ impl RunningOperator {
     pub(crate) async fn debug_page(&self) -> Value {
         let url = format!("http://{}", self.observe).parse().expect("a URL");
         let client = Client::try_from(Config::new(url)).expect("a client can be built");
-        eventually("the operator shows what it is doing", async || {
+        eventually("the debug page is served", async || {
             let request = http::Request::get("/debug").body(Vec::new()).expect("a request");
             client.request(request).await
         })
@@ -61,7 +61,7 @@ impl RunningOperator {
     /// Shuts the operator down gracefully, like SIGTERM, and waits for it.
     pub(crate) async fn stop(self) {
         self.stop.cancel();
-        self.task.await.expect("it does not panic").expect("it ends well");
+        self.task.await.expect("it does not panic").expect("it exits cleanly");
     }
 
     /// Waits until the operator is no longer the leader.
@@ -186,7 +186,7 @@ impl World {
     }
 
     pub(crate) fn operator(&self) -> &RunningOperator {
-        self.operator.as_ref().expect("there is one")
+        self.operator.as_ref().expect("an operator is running")
     }
 
     pub(crate) async fn restart_operator(&mut self) {
@@ -301,7 +301,7 @@ impl World {
     /// Changes the spec of the namespace `name`, stamped as written by `author`.
     pub(crate) async fn change_namespace(&self, name: &str, author: &str, overrides: Value) {
         let api = self.api::<ConfigNamespace>();
-        eventually("nobody else writes it", async || {
+        eventually("the write does not conflict", async || {
             let mut object = api.must_get(name).await;
             let mut spec = serde_json::to_value(&object.spec).expect("a spec is JSON");
             merge(&mut spec, overrides.clone());
@@ -317,7 +317,7 @@ impl World {
     /// Changes the spec of the cluster, stamped as written by `author`.
     pub(crate) async fn change_cluster(&self, author: &str, overrides: Value) -> ConfmanCluster {
         let api = self.api::<ConfmanCluster>();
-        eventually("nobody else writes it", async || {
+        eventually("the write does not conflict", async || {
             let mut object = api.must_get(CLUSTER).await;
             let mut spec = serde_json::to_value(&object.spec).expect("a spec is JSON");
             merge(&mut spec, overrides.clone());
@@ -332,10 +332,8 @@ impl World {
 
     async fn governance_stamp(&self, object: &ConfigNamespace, author: &str) -> String {
         let id = self.cluster_id().await;
-        let in_force = object
-            .status
-            .as_ref()
-            .and_then(|status| status.governance_stamp.clone());
+        let status = object.status.as_ref();
+        let in_force = status.and_then(|status| status.governance_stamp.clone());
         let name = object.name_any();
         self.stamper
             .governance(&id, &self.namespace, &name, &object.spec, author, in_force)
@@ -390,11 +388,8 @@ impl World {
     pub(crate) async fn review(&self, name: &str, reviewer: &str, decision: Decision) -> kube::Result<PublishRequest> {
         let object = self.request(name).await;
         let stamp = self.stamper.review(&object, reviewer, decision);
-        self.add_review(
-            &object,
-            json!({"reviewer": reviewer, "decision": decision.to_string(), "stamp": stamp}),
-        )
-        .await
+        let review = json!({"reviewer": reviewer, "decision": decision.to_string(), "stamp": stamp});
+        self.add_review(&object, review).await
     }
 
     /// Adds an arbitrary `review` to the status of `object`, filling in a missing `reviewedDigest`.
@@ -430,12 +425,16 @@ impl World {
 
     /// Returns a client for the nodes' internal API, with the operator's client certificate.
     pub(crate) async fn operator_client(&self) -> OperatorClient {
-        let node_clients = NodeClients::new(
-            self.client.clone(),
-            vec![self.nodes.address_overrides(&self.namespace, CLUSTER)],
-        );
+        let addresses = self.nodes.address_overrides(&self.namespace, CLUSTER);
+        let node_clients = NodeClients::new(self.client.clone(), vec![addresses]);
         let cluster = self.cluster().await;
-        node_clients.get(&cluster).await.expect("there is a courier")
+        node_clients.get(&cluster).await.expect("an operator client")
+    }
+
+    /// Returns the config namespaces as the nodes store them.
+    pub(crate) async fn node_namespaces(&self) -> Vec<confman_api::internal::ConfigNamespace> {
+        let client = self.operator_client().await;
+        client.namespaces().await.expect("the nodes respond")
     }
 
     pub(crate) async fn wait_namespace_reason(&self, name: &str, type_: &str, reason: &str) -> String {

@@ -18,7 +18,7 @@ use k8s_openapi::api::admissionregistration::v1::{
 };
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use kube::api::{ListParams, PatchParams, PostParams};
+use kube::api::{ListParams, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 
@@ -30,7 +30,7 @@ async fn wait_cluster_condition(world: &World, type_: &str, status: &str) -> Str
 
 async fn wait_request(world: &World, name: &str, predicate: impl Fn(&PublishRequest) -> bool) -> PublishRequest {
     let api = world.api::<PublishRequest>("admin").await;
-    api.wait_until(name, "it comes as far", predicate).await
+    api.wait_until(name, "the expected status", predicate).await
 }
 
 fn is_state(state: &'static str) -> impl Fn(&PublishRequest) -> bool {
@@ -119,12 +119,8 @@ async fn assert_nodes_reject_direct_stamp(world: &World, nodes: &LocalNodes, req
         vec![nodes.address_overrides(&world.namespace, "demo")],
     );
     let cluster = world.api::<ConfmanCluster>("admin").await.must_get("demo").await;
-    let response = node_clients
-        .get(&cluster)
-        .await
-        .expect("a courier")
-        .review(&command)
-        .await;
+    let client = node_clients.get(&cluster).await.expect("an operator client");
+    let response = client.review(&command).await;
     assert!(
         matches!(response, Err(ClientError::Refused(Rejection::InvalidStamp { .. }, _))),
         "{response:?}"
@@ -148,14 +144,9 @@ async fn requests_wait_while_admission_is_missing_or_altered() {
     exclude_like_autopilot(&admin, &excluded.namespace).await;
     let bindings = Api::<ValidatingAdmissionPolicyBinding>::all(admin.clone());
     let everywhere = json_patch(json!([{"op": "remove", "path": "/spec/matchResources"}]));
-    for binding in bindings
-        .list(&ListParams::default())
-        .await
-        .expect("bindings can be read")
-    {
-        let patched = bindings
-            .patch(&binding.name_any(), &PatchParams::default(), &everywhere)
-            .await;
+    let (listed, params) = (bindings.list(&ListParams::default()).await, PatchParams::default());
+    for binding in listed.expect("bindings can be read") {
+        let patched = bindings.patch(&binding.name_any(), &params, &everywhere).await;
         patched.expect("it can be repaired");
     }
     wait_cluster_condition(&world, "AdmissionEnforced", "True").await;
@@ -183,11 +174,8 @@ async fn requests_wait_while_admission_is_missing_or_altered() {
         "{message}"
     );
     world.submit("ada", "held").await;
-    let is_waiting = |request: &PublishRequest| {
-        conditions(request)
-            .iter()
-            .any(|found| found.reason == "AdmissionNotEnforced")
-    };
+    let is_waiting =
+        |request: &PublishRequest| conditions(request).iter().any(|it| it.reason == "AdmissionNotEnforced");
     let held = wait_request(&world, "held", is_waiting).await;
     let why = signing_error(&held).await.expect("a policy is missing");
     assert!(why.contains("confman-review is missing"), "{why}");
@@ -201,10 +189,7 @@ async fn requests_wait_while_admission_is_missing_or_altered() {
         name: policy.metadata.name,
         ..kube::api::ObjectMeta::default()
     };
-    policies
-        .create(&PostParams::default(), &policy)
-        .await
-        .expect("it can be put back");
+    policies.must_create(&policy).await;
     wait_cluster_condition(&world, "AdmissionEnforced", "True").await;
     let pending = wait_request(&world, "held", is_state("PendingReview")).await;
     assert_eq!(signing_error(&pending).await, None);

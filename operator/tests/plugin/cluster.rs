@@ -10,6 +10,8 @@ use k8s_openapi::api::core::v1::{Pod, Secret};
 use serde_json::{Value, json};
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::terminal::Terminal;
+
 const NAME: &str = "demo";
 /// The API key `ops`, which may read everything.
 pub(crate) const OPS_API_KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
@@ -31,6 +33,10 @@ impl Cluster {
 
     pub(crate) async fn with_defaults(defaults: Value) -> Self {
         Box::pin(Self::start(Value::Null, defaults)).await
+    }
+
+    pub(crate) fn terminal(&self) -> Terminal {
+        Terminal::new(&self.world.namespace, self.nodes.http_url(0))
     }
 
     async fn start(identity: Value, defaults: Value) -> Self {

@@ -1,8 +1,8 @@
 //! The life cycle of a `ConfigSet`, and the commands that plan and copy changes.
 
 use confman_crds::{ConfigNamespace, ConfigSet, ConfigSetStatus, PublishRequest};
-use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::api::{ApiExt as _, assert_contains};
+use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::World;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use serde_json::json;
@@ -21,7 +21,7 @@ struct Fixture {
 impl Fixture {
     async fn new() -> Self {
         let cluster = Cluster::serving().await;
-        let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+        let terminal = cluster.terminal();
         Self { cluster, terminal }
     }
 
@@ -37,21 +37,15 @@ impl Fixture {
         let manifest = format!(
             "apiVersion: confman.io/v1alpha1\nkind: ConfigSet\nmetadata: {{name: {name}}}\nspec: {{namespaceRef: {{name: payments}}, {spec}}}"
         );
-        assert_shows(
-            &self.run(&format!("mkdir -p config && echo '{manifest}' > config/{name}.yaml")),
-            0,
-            &[],
-        );
+        let output = self.run(&format!("mkdir -p config && echo '{manifest}' > config/{name}.yaml"));
+        assert_shows(&output, 0, &[]);
     }
 
     /// Applies `app` as `user`, and waits until `Ready` has this reason.
     async fn apply(&self, user: &str, spec: &str, reason: &str) -> ConfigSetStatus {
         self.write_manifest("app", spec);
-        assert_shows(
-            &self.run(&format!("kubectl --context {user} apply -f config/app.yaml")),
-            0,
-            &[],
-        );
+        let output = self.run(&format!("kubectl --context {user} apply -f config/app.yaml"));
+        assert_shows(&output, 0, &[]);
         self.wait_ready_reason(reason).await
     }
 
@@ -63,10 +57,8 @@ impl Fixture {
                 it.type_ == "Ready" && it.reason == reason && it.observed_generation == set.metadata.generation
             })
         };
-        sets.wait_until("app", reason, predicate)
-            .await
-            .status
-            .expect("a status")
+        let set = sets.wait_until("app", reason, predicate).await;
+        set.status.expect("a status")
     }
 
     async fn publish(&self, expected: &[&str]) -> ConfigSetStatus {
@@ -120,17 +112,12 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     let good = "values: {adopted: 1, host: db-1, port: 5432}";
     let adas = fixture.apply("ada", good, WAITING).await.request.expect("a request");
     requests.wait_gone(&bobs.request.expect("a request")).await;
-    assert_shows(
-        &fixture.confirm(&format!("approve {adas} --context bob")),
-        3,
-        &["on behalf of bob"],
-    );
+    let output = fixture.confirm(&format!("approve {adas} --context bob"));
+    assert_shows(&output, 3, &["on behalf of bob"]);
     let again = fixture.apply("bob", &format!("{good}, reason: again"), WAITING).await;
     assert_eq!(again.request, Some(adas));
-    assert_eq!(
-        fixture.publish(&["+\"db-1\"", "+5432"]).await.published_keys,
-        ["host", "port"]
-    );
+    let published = fixture.publish(&["+\"db-1\"", "+5432"]).await;
+    assert_eq!(published.published_keys, ["host", "port"]);
 
     fixture
         .apply("ada", "values: {adopted: 1, host: bad, port: 5432}", WAITING)
@@ -159,11 +146,7 @@ async fn edits_drift_and_pruning_each_create_one_request() {
 
     fixture.write_manifest("rival", "values: {host: db-1}");
     assert_shows(&fixture.run("kubectl apply -f config/rival.yaml"), 0, &[]);
-    assert!(
-        sets.wait_reason("app", "KeyClaimedTwice")
-            .await
-            .contains("host (in rival)")
-    );
+    assert_contains(&sets.wait_reason("app", "KeyClaimedTwice").await, "host (in rival)");
     // A key that moves to the other set is not pruned.
     fixture
         .apply("ada", "values: {other: 1}, prune: true", "PrunesClaimedKey")
@@ -184,19 +167,12 @@ async fn view_role_suffices_to_plan_config_set() {
     eventually("ada has only confman-view", async || {
         let rights = ["create configsets", "approve confignamespaces"];
         let answers = rights.map(|right| fixture.run(&format!("kubectl auth can-i {right}")));
-        if answers.iter().all(|(_, code)| *code == Some(1)) {
-            Ok(())
-        } else {
-            Err(answers)
-        }
+        ensure(answers.iter().all(|(_, code)| *code == Some(1)), answers)
     })
     .await;
     fixture.write_manifest("app", r#"values: {"routes[0].id": db-1}"#);
-    assert_shows(
-        &fixture.run("kubectl confman diff -f config"),
-        0,
-        &["routes[0].id", "+\"db-1\""],
-    );
+    let output = fixture.run("kubectl confman diff -f config");
+    assert_shows(&output, 0, &["routes[0].id", "+\"db-1\""]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -215,74 +191,39 @@ async fn changes_are_planned_edited_compared_and_promoted() {
         if name == "eu" {
             spec.as_object_mut().expect("fields").remove("roles");
         }
-        world
-            .create("platform", "confignamespaces", name, spec)
-            .await
-            .expect("platform governs");
+        let created = world.create("platform", "confignamespaces", name, spec).await;
+        created.expect("platform governs");
         namespaces.wait_condition(name, "Ready", "True").await;
     }
-    let is_bound = |it: &ConfigNamespace| {
-        it.status
-            .as_ref()
-            .is_some_and(|it| it.observed_generation == generation)
-    };
+    let is_bound = |it: &ConfigNamespace| it.status.iter().any(|it| it.observed_generation == generation);
     namespaces.wait_until("payments", "the schema is bound", is_bound).await;
 
     fixture.write_manifest("app", "values: {host: db-1, port: many}");
-    assert_shows(
-        &fixture.run("kubectl confman diff -f config"),
-        3,
-        &["would be refused", "/port: "],
-    );
+    let output = fixture.run("kubectl confman diff -f config");
+    assert_shows(&output, 3, &["would be refused", "/port: "]);
     fixture.write_manifest("app", "values: {token: hunter2}");
-    assert_shows(
-        &fixture.run("kubectl confman diff -f config"),
-        3,
-        &["token is a secret"],
-    );
+    let output = fixture.run("kubectl confman diff -f config");
+    assert_shows(&output, 3, &["token is a secret"]);
     fixture.write_manifest("app", "value: {host: db-1}");
-    assert_shows(
-        &fixture.run("kubectl confman diff -f config"),
-        3,
-        &["spec.value: unknown field"],
-    );
+    let output = fixture.run("kubectl confman diff -f config");
+    assert_shows(&output, 3, &["spec.value: unknown field"]);
     fixture.write_manifest("app", "values: {host: db-1, port: 5432, tls: no}");
     let plan = fixture.run("kubectl confman diff -f - -o markdown --exit-code < config/app.yaml");
-    assert_shows(
-        &plan,
-        7,
-        &[
-            "needs 1 approval",
-            "```diff",
-            "+false",
-            "Also changes: `/teams/payments/eu`",
-        ],
-    );
+    assert_shows(&plan, 7, &["needs 1 approval", "```diff", "+false"]);
+    assert_shows(&plan, 7, &["Also changes: `/teams/payments/eu`"]);
     assert_shows(&fixture.run("kubectl apply -f config"), 0, &[]);
     fixture.wait_ready_reason("WaitingForReviews").await;
     fixture.publish(&["+false", "/teams/payments/eu"]).await;
-    assert_shows(
-        &fixture.run("kubectl confman diff -f config --exit-code"),
-        0,
-        &["no changes"],
-    );
+    let output = fixture.run("kubectl confman diff -f config --exit-code");
+    assert_shows(&output, 0, &["no changes"]);
 
-    assert_shows(
-        &fixture.run("kubectl confman compare payments shop --exit-code"),
-        7,
-        &["@ host", "-5432"],
-    );
-    assert_shows(
-        &fixture.run("kubectl confman promote payments shop"),
-        0,
-        &["0 of 1 approvals"],
-    );
+    let output = fixture.run("kubectl confman compare payments shop --exit-code");
+    assert_shows(&output, 7, &["@ host", "-5432"]);
+    let output = fixture.run("kubectl confman promote payments shop");
+    assert_shows(&output, 0, &["0 of 1 approvals"]);
     assert_shows(&fixture.confirm("approve --context bob"), 0, &["3 keys"]);
-    assert_shows(
-        &fixture.run("kubectl confman compare payments shop --exit-code"),
-        0,
-        &["the same values"],
-    );
+    let output = fixture.run("kubectl confman compare payments shop --exit-code");
+    assert_shows(&output, 0, &["the same values"]);
 
     let edit = |script: &str| {
         fixture.run(&format!(

@@ -2,12 +2,11 @@
 
 use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;
-use crate::terminal::Terminal;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn import_is_one_request_and_export_matches() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(line);
     let approve = || terminal.capture_confirmed("kubectl confman approve --context bob");
 
@@ -19,28 +18,19 @@ async fn import_is_one_request_and_export_matches() {
         kubectl confman import payments --from-configmap app";
     assert_shows(&run(from_config_map), 0, &["+a: 1", "2 added", "0 of 1 approvals"]);
     assert_shows(&approve(), 0, &["2 keys"]);
-    assert_shows(
-        &run("kubectl confman export payments --to-directory out && diff -r in out"),
-        0,
-        &[],
-    );
+    let output = run("kubectl confman export payments --to-directory out && diff -r in out");
+    assert_shows(&output, 0, &[]);
 
     let import = "kubectl confman import payments --from-file app.env --prune";
     let refused = run(&format!(
         r"printf 'DB_PASSWORD=hunter2\nPORT=80\n' > app.env && {import}"
     ));
     assert_shows(&refused, 2, &["app.env:1: DB_PASSWORD", "--credentials skip"]);
-    assert_shows(
-        &run(&format!("{import} --credentials skip")),
-        0,
-        &["1 added, 0 changed, 2 deleted"],
-    );
+    let output = run(&format!("{import} --credentials skip"));
+    assert_shows(&output, 0, &["1 added, 0 changed, 2 deleted"]);
     assert_shows(&approve(), 0, &["3 keys"]);
-    assert_shows(
-        &run(&format!("{import} --credentials skip")),
-        0,
-        &["1 unchanged; nothing was submitted"],
-    );
+    let output = run(&format!("{import} --credentials skip"));
+    assert_shows(&output, 0, &["1 unchanged; nothing was submitted"]);
 
     let not_ready = run(r#"cluster=$(kubectl --context admin get confmanclusters -o name) &&
         kubectl --context admin create -f - <<END &&

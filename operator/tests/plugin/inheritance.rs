@@ -1,7 +1,7 @@
 //! Rules and reviews across a parent and its child, from the command line through admission and the operator to a node.
 
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest};
-use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use confman_operator_testing::wait::{ensure, eventually};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::rbac::v1::RoleBinding;
@@ -27,7 +27,7 @@ struct Hierarchy {
 impl Hierarchy {
     async fn new(cluster: Cluster) -> Self {
         Self {
-            terminal: Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0)),
+            terminal: cluster.terminal(),
             namespaces: cluster.world.api("platform").await,
             requests: cluster.world.api("admin").await,
             sets: cluster.world.api("ada").await,
@@ -105,10 +105,7 @@ async fn namespace_inheriting_secret_waits_for_second_admin() {
 
     tree.create_child(viewers(&["user:dan"])).await;
     let message = tree.namespaces.wait_reason("eu", PENDING).await;
-    assert!(
-        message.contains("it inherits secrets: user:dan becomes viewer"),
-        "{message}"
-    );
+    assert_contains(&message, "it inherits secrets: user:dan becomes viewer");
     let output = tree.run("review namespace/eu --context bob");
     assert_shows(&output, 0, &["it inherits secrets", "user:dan becomes viewer"]);
 
@@ -207,11 +204,8 @@ async fn reviews_show_inherited_values_and_detect_outdated_pruning() {
     let pruned = tree.run("import eu --from-file host.yaml --prune --dry-run");
     assert_shows(&pruned, 0, &["port: 443 → 80 (from /teams/payments)"]);
 
-    let edited = tree
-        .sets
-        .merge("app", &json!({"spec": {"values": {"port": null}}}))
-        .await;
-    edited.expect("ada edits");
+    let edit = json!({"spec": {"values": {"port": null}}});
+    tree.sets.merge("app", &edit).await.expect("ada edits");
     let (pruning, _) = tree.wait_set_request("app").await;
     let single = tree.submit("eu/port --delete", &["port: 443 → 80 (from /teams/payments)"]);
     tree.publish("payments/port 8080");
@@ -219,19 +213,11 @@ async fn reviews_show_inherited_values_and_detect_outdated_pruning() {
     assert!(message.starts_with("deleting port would now reveal"), "{message}");
     assert!(tree.sets.wait_reason("app", "Outdated").await.contains("resubmit app"));
     assert_shows(&tree.approve(&pruning, "bob"), 3, &["would now reveal another value"]);
-    assert!(
-        tree.sets
-            .wait_reason("app", "Superseded")
-            .await
-            .contains("resubmit app")
-    );
+    assert_contains(&tree.sets.wait_reason("app", "Superseded").await, "resubmit app");
     assert_shows(&tree.run("resubmit app"), 0, &["0 of 1 approvals"]);
     let (name, _) = tree.wait_set_request("app").await;
-    assert_shows(
-        &tree.approve(&name, "bob"),
-        0,
-        &["port: 443 → 8080 (from /teams/payments)"],
-    );
+    let output = tree.approve(&name, "bob");
+    assert_shows(&output, 0, &["port: 443 → 8080 (from /teams/payments)"]);
     tree.sets.wait_reason("app", "Published").await;
 
     // A diff that is too long for the status is still computed against the inherited value.
@@ -270,21 +256,16 @@ async fn approved_inherit_change_waits_for_freeze() {
         .await;
     tree.namespaces.wait_condition("eu", "Ready", "True").await;
     let message = tree.change("eu", json!({"inherit": false}), "WaitingForReviews").await;
-    assert!(
-        message.contains("0 of 2 approvals; publishers count") && message.contains("is frozen"),
-        "{message}"
-    );
+    assert_contains(&message, "0 of 2 approvals; publishers count");
+    assert_contains(&message, "is frozen");
     // Cleo is a publisher, but reviewing a ConfigNamespace also needs its own Kubernetes permission.
     let bindings = tree.cluster.world.api::<RoleBinding>("admin").await;
     let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "confman-governor"});
     let binding =
         json!({"metadata": {"name": "cleo"}, "subjects": [{"kind": "User", "name": "cleo"}], "roleRef": role});
     bindings.must_create(binding).await;
-    assert_shows(
-        &tree.approve("namespace/eu", "cleo"),
-        0,
-        &["0 of 2 approvals", "you approved"],
-    );
+    let output = tree.approve("namespace/eu", "cleo");
+    assert_shows(&output, 0, &["0 of 2 approvals", "you approved"]);
     let output = [
         "limit: 1 (from /teams/payments) → (none)",
         "is approved; /teams/payments/eu is frozen",
@@ -307,33 +288,22 @@ async fn doctor_prints_command_that_protects_inherited_values() {
         .split_once(warning)
         .and_then(|(_, rest)| rest.split_once("Fix: kubectl "));
     let fix = fix.and_then(|(_, rest)| rest.lines().next()).expect(&screen);
-    assert_shows(
-        &tree.terminal.capture(&format!("kubectl --context platform {fix}")),
-        0,
-        &[],
-    );
+    let output = tree.terminal.capture(&format!("kubectl --context platform {fix}"));
+    assert_shows(&output, 0, &[]);
     eventually("the open request needs the child's approvals", async || {
         let status = tree.requests.must_get(&name).await.status.unwrap_or_default();
         ensure(status.required_approvals == Some(2), status)
     })
     .await;
     let (screen, _) = tree.run("doctor --context bob");
-    assert!(
-        screen.contains("ok       approvals and freezes cover inherited values"),
-        "{screen}"
-    );
+    assert_contains(&screen, "ok       approvals and freezes cover inherited values");
 
     // No object manages `/`, so its fix is this HTTP request.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let http = reqwest::Client::builder().no_proxy().build().expect("a client");
     let url = format!("{}/api/v1/namespaces/:workflow", tree.cluster.nodes.http_url(0));
     let body = json!({"workflow": {"requireApproval": true, "minApprovers": 1, "protectInherited": true}});
-    let response = http
-        .put(url)
-        .header("x-api-key", OPS_API_KEY)
-        .json(&body)
-        .send()
-        .await
-        .expect("an answer");
+    let request = http.put(url).header("x-api-key", OPS_API_KEY).json(&body);
+    let response = request.send().await.expect("an answer");
     assert_eq!(response.status(), 200, "{:?}", response.text().await);
 }

@@ -24,7 +24,7 @@ fn token(user: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn certificates_exec_plugins_and_tokens_authenticate_their_user() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(line);
     let logins = async || {
         let api = cluster.world.api::<ConfmanLogin>("admin").await;
@@ -35,11 +35,8 @@ async fn certificates_exec_plugins_and_tokens_authenticate_their_user() {
 
     assert_shows(&run("kubectl confman get payments --context bob"), 0, &["violet"]);
     let issued = logins().await;
-    assert_shows(
-        &run("kubectl confman history payments/colour --context bob"),
-        0,
-        &["1 (live)"],
-    );
+    let output = run("kubectl confman history payments/colour --context bob");
+    assert_shows(&output, 0, &["1 (live)"]);
     assert_eq!(logins().await, issued, "the second command uses the cache");
     let (modes, _) = run("stat -c %a cache/confman cache/confman/* | sort -u");
     assert_eq!(modes, "600\n700\n");
@@ -67,10 +64,8 @@ async fn certificates_exec_plugins_and_tokens_authenticate_their_user() {
     let exec = json!({"apiVersion": version, "command": "sh", "args": ["-c", script], "interactiveMode": "Never"});
     terminal.set_user("bob", &json!({"exec": exec}));
     let get_as = |user| {
-        run(&format!(
-            "TOKEN={} kubectl confman get payments --context bob",
-            token(user)
-        ))
+        let token = token(user);
+        run(&format!("TOKEN={token} kubectl confman get payments --context bob"))
     };
     assert_shows(&get_as("bob"), 0, &["violet"]);
     assert_shows(&get_as("dan"), 4, &["you hold no role there"]);
@@ -132,7 +127,7 @@ async fn view_role_and_confman_role_suffice_to_read() {
 #[tokio::test(flavor = "multi_thread")]
 async fn missing_admission_error_suggests_fix() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(line);
     cluster.world.label(WITHOUT_WEBHOOK, json!("true")).await;
     let output = eventually("the webhook is bypassed", async || {
@@ -142,23 +137,17 @@ async fn missing_admission_error_suggests_fix() {
     })
     .await;
     assert_shows(&output, 1, &["Fix: reapply the chart"]);
-    assert_shows(
-        &run("kubectl confman get payments --context bob"),
-        1,
-        &["doctor", "CONFMAN_API_KEY"],
-    );
-    assert_shows(
-        &run(&format!("kubectl confman get payments --api-key {OPS_API_KEY}")),
-        0,
-        &[],
-    );
+    let output = run("kubectl confman get payments --context bob");
+    assert_shows(&output, 1, &["doctor", "CONFMAN_API_KEY"]);
+    let output = run(&format!("kubectl confman get payments --api-key {OPS_API_KEY}"));
+    assert_shows(&output, 0, &[]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits ten minutes for a login to expire"]
 async fn long_watch_outlives_login_and_logins_are_deleted() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let _watch = terminal.start("exec kubectl confman watch payments >watched 2>&1");
     let api = cluster.world.api::<ConfmanLogin>("admin").await;
     let deadline = Instant::now() + Duration::from_mins(12);

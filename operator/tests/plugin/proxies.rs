@@ -56,11 +56,8 @@ async fn proxy_settings_are_honoured_like_kubectl() {
         let output = run(&format!(
             "env -u CONFMAN_URL {variables} kubectl confman get payments --context admin"
         ));
-        assert_shows(
-            &output,
-            3,
-            &["forward a port to pod demo-0", "does not have a host assigned"],
-        );
+        let expected = ["forward a port to pod demo-0", "does not have a host assigned"];
+        assert_shows(&output, 3, &expected);
         tunnels.swap(0, Ordering::Relaxed) > 0
     };
     let set_cluster = |flags: &str| {

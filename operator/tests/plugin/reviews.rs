@@ -5,7 +5,6 @@ use std::process::Output;
 use confman_operator_testing::wait::{ensure, eventually};
 
 use crate::cluster::Cluster;
-use crate::terminal::Terminal;
 
 /// Returns standard output followed by standard error, and the exit code.
 pub(crate) fn screen_and_code(output: &Output) -> (String, Option<i32>) {
@@ -22,7 +21,7 @@ pub(crate) fn assert_shows((screen, code): &(String, Option<i32>), expected: i32
 #[tokio::test(flavor = "multi_thread")]
 async fn reviewers_approve_exactly_what_they_were_shown() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(line);
     let approve = |line: &str| terminal.capture_confirmed(line);
 
@@ -52,7 +51,7 @@ async fn reviewers_approve_exactly_what_they_were_shown() {
     // Two requests compete for one key; publishing the first outdates the second.
     let [first, late] = ["red", "blue"].map(|colour| {
         let (screen, _) = run(&format!("kubectl confman submit payments/colour {colour}"));
-        screen.split(':').next().unwrap_or_default().to_owned()
+        name_of(&screen)
     });
     let (screen, code) = approve(&format!("kubectl confman approve {first} --context bob"));
     assert_eq!(code, Some(0), "{screen}");
@@ -66,7 +65,7 @@ async fn reviewers_approve_exactly_what_they_were_shown() {
 #[tokio::test(flavor = "multi_thread")]
 async fn rejected_submission_leaves_no_object_behind() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(line);
 
     let output = run("kubectl confman submit payments/colour red --expected-version 7");
@@ -99,7 +98,7 @@ async fn rejected_submission_leaves_no_object_behind() {
 #[tokio::test(flavor = "multi_thread")]
 async fn watch_shows_rejection_and_manual_publication() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let run = |line: &str| {
         let (screen, code) = terminal.capture_confirmed(line);
         assert_eq!(code, Some(0), "{line}: {screen}");

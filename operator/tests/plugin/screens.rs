@@ -20,7 +20,7 @@ async fn documented_transcripts_match_actual_output() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/kubectl-confman.md");
     let page = std::fs::read_to_string(&path).expect("the page can be read");
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let recorded = tokio::task::spawn_blocking(move || record(&page, &terminal)).await;
     // The test's Kubernetes namespace has a random name.
     let recorded = recorded

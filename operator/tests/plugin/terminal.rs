@@ -24,11 +24,8 @@ impl Terminal {
         let pki = pki_path("ca.crt");
         let own = pki.ancestors().nth(2).expect("it is in a folder").join("kubeconfig");
         let mut kubeconfig = Kubeconfig::read_from(own).expect("the kubeconfig can be read");
-        for context in kubeconfig
-            .contexts
-            .iter_mut()
-            .filter_map(|named| named.context.as_mut())
-        {
+        let contexts = kubeconfig.contexts.iter_mut();
+        for context in contexts.filter_map(|named| named.context.as_mut()) {
             context.namespace = Some(namespace.to_owned());
         }
         kubeconfig.current_context = Some("ada".to_owned());
@@ -69,11 +66,8 @@ impl Terminal {
 
     pub(crate) fn start_with(&self, line: &str, stdout: Stdio) -> tokio::process::Child {
         let mut command = tokio::process::Command::from(self.command("bash", &["-c", line]));
-        command
-            .kill_on_drop(true)
-            .stdout(stdout)
-            .spawn()
-            .expect("bash can be run")
+        command.kill_on_drop(true).stdout(stdout);
+        command.spawn().expect("bash can be run")
     }
 
     /// Runs a command line on a pseudo-terminal and types `answer`.
@@ -85,16 +79,14 @@ impl Terminal {
             .stderr(Stdio::piped());
         let mut child = command.spawn().expect("script can be run");
         let mut stdin = child.stdin.take().expect("it is piped");
-        writeln!(stdin, "{answer}").expect("it reads");
-        child.wait_with_output().expect("it ends")
+        writeln!(stdin, "{answer}").expect("the answer is written");
+        child.wait_with_output().expect("the command exits")
     }
 
     fn command(&self, program: &str, arguments: &[&str]) -> Command {
-        let kubectl = plugin_binary()
-            .parent()
-            .map(Path::to_path_buf)
-            .expect("it is in a folder");
+        let (plugin_dir, kubernetes_dir) = (plugin_bin_dir(), kubernetes_bin_dir());
         let path = std::env::var("PATH").unwrap_or_default();
+        let path = format!("{}:{}:{path}", plugin_dir.display(), kubernetes_dir.display());
         let mut command = Command::new(program);
         for name in ["CONFMAN_API_KEY", "CONFMAN_TOKEN", "HTTPS_PROXY", "NO_PROXY"] {
             command.env_remove(name).env_remove(name.to_lowercase());
@@ -102,10 +94,7 @@ impl Terminal {
         command
             .args(arguments)
             .current_dir(self.directory.path())
-            .env(
-                "PATH",
-                format!("{}:{}:{path}", kubectl.display(), kubernetes_bin_dir().display()),
-            )
+            .env("PATH", path)
             .env("KUBECONFIG", self.directory.path().join("kubeconfig"))
             .env("CONFMAN_URL", &self.url)
             .env("KUBECACHEDIR", self.directory.path().join("cache"))
@@ -116,17 +105,16 @@ impl Terminal {
 }
 
 fn kubernetes_bin_dir() -> PathBuf {
-    let home = std::env::var_os("HOME").expect("there is a home");
+    let home = std::env::var_os("HOME").expect("HOME is set");
     Path::new(&home).join(".cache/confman/kube/bin")
 }
 
-/// Returns the path of the plugin, which Cargo builds into the directory above the test binary. kubectl finds it by
-/// name.
-fn plugin_binary() -> PathBuf {
+/// Returns the directory above the test binary, into which Cargo builds the plugin. kubectl finds it by name.
+fn plugin_bin_dir() -> PathBuf {
     let test_binary = std::env::current_exe().expect("this program has a path");
     let directory = test_binary.parent().and_then(Path::parent).expect("target/debug/deps");
     let binary = directory.join("kubectl-confman");
     let missing = "is missing: build it with `make build`";
     assert!(binary.exists(), "{} {missing}", binary.display());
-    binary
+    directory.to_owned()
 }

@@ -3,14 +3,13 @@
 use std::path::Path;
 
 use crate::cluster::Cluster;
-use crate::terminal::Terminal;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tutorial_commands_produce_documented_output() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/tutorial.md");
     let page = std::fs::read_to_string(path).expect("the page can be read");
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     // `platform` is a root admin here, and gets the Kubernetes permissions of the demo's admin.
     let admin = "kubectl --context admin create rolebinding tutorial --clusterrole cluster-admin --user platform \
                  && kubectl config use-context platform \

@@ -60,10 +60,8 @@ impl Console {
     }
 
     async fn decide(&self, request: &Value, action: &str, status: u16) -> Value {
-        let path = format!(
-            "/api/v1/publish-requests/{}/{action}",
-            request["id"].as_str().expect("an ID")
-        );
+        let id = request["id"].as_str().expect("an ID");
+        let path = format!("/api/v1/publish-requests/{id}/{action}");
         self.call(&path, Some(json!({"digest": request["digest"]})), status)
             .await
     }
@@ -80,7 +78,7 @@ fn apply_config_set(terminal: &Terminal) {
 #[ignore = "needs Node.js and Chromium; make test runs it"]
 async fn two_users_review_in_browser() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     apply_config_set(&terminal);
     // Both are publishers, so only the two-person rule rejects a self-approval.
     let first = Console::start(&terminal, "cleo").await;
@@ -98,11 +96,9 @@ async fn two_users_review_in_browser() {
 #[tokio::test(flavor = "multi_thread")]
 async fn console_acts_as_kubeconfig_user_for_link_holder() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
-    let (ada, bob) = (
-        Console::start(&terminal, "ada").await,
-        Console::start(&terminal, "bob").await,
-    );
+    let terminal = cluster.terminal();
+    let ada = Console::start(&terminal, "ada").await;
+    let bob = Console::start(&terminal, "bob").await;
 
     let whoami = || ada.request(Method::GET, "/api/v1/whoami");
     for (request, status) in [
@@ -118,10 +114,8 @@ async fn console_acts_as_kubeconfig_user_for_link_holder() {
         assert_eq!(request.send().await.expect("an answer").status(), status);
     }
     assert_ne!(ada.link, bob.link);
-    assert_eq!(
-        ada.call("/ui/config.json", None, 200).await,
-        json!({"mode": "kubectl", "context": "ada"})
-    );
+    let config = ada.call("/ui/config.json", None, 200).await;
+    assert_eq!(config, json!({"mode": "kubectl", "context": "ada"}));
 
     let changes = json!([{"key": "a:meta", "value": {"kept": null}}, {"key": "b", "text": "x"}]);
     let request = ada.submit(json!({"changes": changes, "undoWindow": "1h"})).await;
@@ -140,16 +134,11 @@ async fn console_acts_as_kubeconfig_user_for_link_holder() {
 
     // The same change under the same name has the same digest, but is another request.
     let (deleted, name) = (&revert, revert["object"]["name"].as_str().expect("it has an object"));
-    assert_shows(
-        &terminal.capture(&format!("kubectl delete publishrequest {name}")),
-        0,
-        &[],
-    );
+    let output = terminal.capture(&format!("kubectl delete publishrequest {name}"));
+    assert_shows(&output, 0, &[]);
     let revert = ada.submit(json!({"reverts": request["id"]})).await;
-    assert_eq!(
-        (&revert["object"], &revert["digest"]),
-        (&deleted["object"], &deleted["digest"])
-    );
+    assert_eq!(revert["object"], deleted["object"]);
+    assert_eq!(revert["digest"], deleted["digest"]);
     bob.decide(deleted, "approve", 409).await;
     assert_eq!(ada.decide(&revert, "withdraw", 200).await["state"], "Withdrawn");
 
@@ -167,10 +156,8 @@ async fn console_acts_as_kubeconfig_user_for_link_holder() {
         kubectl --context platform wait --for condition=GovernancePending --timeout 60s confignamespace/payments"#;
     assert_shows(&terminal.capture(loosen), 0, &[]);
     let waiting = bob.call("/api/v1/publish-requests?waiting-for=me", None, 200).await;
-    assert_eq!(
-        bob.decide(&waiting["items"][0], "approve", 200).await["state"],
-        "Published"
-    );
+    let approved = bob.decide(&waiting["items"][0], "approve", 200).await;
+    assert_eq!(approved["state"], "Published");
 
     apply_config_set(&terminal);
     let sets = ada

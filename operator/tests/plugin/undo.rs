@@ -1,8 +1,8 @@
 //! Undo windows, schedules and freezes, from the command line through admission and the operator to a node.
 
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest};
-use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::api::{ApiExt as _, assert_contains};
+use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::assert_denied;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -31,37 +31,25 @@ fn submit(terminal: &Terminal, arguments: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn one_user_undoes_change_within_undo_window() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(line);
     let confirm = |command: &str| terminal.capture_confirmed(&format!("kubectl confman {command}"));
     let requests = cluster.world.api::<PublishRequest>("admin").await;
-    tighten(
-        &cluster,
-        json!({"workflow": {"defaultUndoWindow": "1h", "maxUndoWindow": "2h"}}),
-    )
-    .await;
+    let workflow = json!({"defaultUndoWindow": "1h", "maxUndoWindow": "2h"});
+    tighten(&cluster, json!({"workflow": workflow})).await;
     let too_long = run("kubectl confman submit payments/limit 1 --undo-window 3h");
-    assert_shows(
-        &too_long,
-        3,
-        &["spec.undoWindow: 3h is longer than workflow.maxUndoWindow"],
-    );
+    let expected = "spec.undoWindow: 3h is longer than workflow.maxUndoWindow";
+    assert_shows(&too_long, 3, &[expected]);
     let undelivered = run("kubectl confman submit payments/limit 1 --wait=delivered");
     assert_shows(&undelivered, 2, &["has no spec.projections[].rollout"]);
 
     // The approver undoes the second request. The first can no longer be undone, because its key has changed.
     let first = submit(&terminal, "payments/limit 1");
-    assert_shows(
-        &confirm("approve --context bob"),
-        0,
-        &["undo window 1h", "can be undone until"],
-    );
+    let output = confirm("approve --context bob");
+    assert_shows(&output, 0, &["undo window 1h", "can be undone until"]);
     let second = submit(&terminal, "payments/limit 2 --undo-window 90m --auto-undo");
-    assert_shows(
-        &confirm("approve --context bob"),
-        0,
-        &["undo window 1h30m, automatic undo"],
-    );
+    let output = confirm("approve --context bob");
+    assert_shows(&output, 0, &["undo window 1h30m, automatic undo"]);
     assert_shows(&confirm(&format!("undo {first}")), 3, &["limit has changed since"]);
     let undone = confirm(&format!("undo {second} --context bob -m 'too high'"));
     assert_shows(&undone, 0, &["-2\r\n+1", "undone by user:bob", "too high"]);
@@ -69,10 +57,7 @@ async fn one_user_undoes_change_within_undo_window() {
     assert_shows(&confirm(&format!("undo {second}")), 3, &["undone already"]);
     eventually("there is an Event", async || {
         let (events, _) = run("kubectl --context admin get events --field-selector reason=Undone");
-        events
-            .contains("undone by user:bob: too high")
-            .then_some(())
-            .ok_or(events)
+        ensure(events.contains("undone by user:bob: too high"), events)
     })
     .await;
 
@@ -98,28 +83,19 @@ async fn one_user_undoes_change_within_undo_window() {
     .await;
     let name = sets.must_get("app").await.status.and_then(|status| status.request);
     let name = name.expect("a request");
-    assert_shows(
-        &confirm(&format!("approve {name} --context bob")),
-        0,
-        &["undo window 5m"],
-    );
+    let output = confirm(&format!("approve {name} --context bob"));
+    assert_shows(&output, 0, &["undo window 5m"]);
     assert_shows(&confirm(&format!("undo {name}")), 0, &["undone by user:ada"]);
-    assert!(
-        sets.wait_reason("app", "Undone")
-            .await
-            .contains("was undone by user:ada")
-    );
+    assert_contains(&sets.wait_reason("app", "Undone").await, "was undone by user:ada");
     let status = sets.must_get("app").await.status.expect("a status");
-    assert_eq!(
-        (status.request, status.drifted_keys),
-        (Some(name), vec!["limit".to_owned(), "new".to_owned()])
-    );
+    assert_eq!(status.request, Some(name));
+    assert_eq!(status.drifted_keys, ["limit", "new"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn approved_requests_wait_for_schedule_and_freeze() {
     let cluster = Cluster::serving().await;
-    let terminal = Terminal::new(&cluster.world.namespace, cluster.nodes.http_url(0));
+    let terminal = cluster.terminal();
     let run = |line: &str| terminal.capture(line);
     let confirm = |command: &str| terminal.capture_confirmed(&format!("kubectl confman {command}"));
     let requests = cluster.world.api::<PublishRequest>("admin").await;
@@ -131,36 +107,24 @@ async fn approved_requests_wait_for_schedule_and_freeze() {
     let tomorrow = Timestamp::now() + SignedDuration::from_hours(24);
     let later = submit(&terminal, &format!("payments/later 1 --publish-at {tomorrow}"));
     assert_shows(&confirm("approve --context bob"), 0, &["approved; it is scheduled for"]);
-    assert_shows(
-        &run("kubectl confman review --context cleo"),
-        0,
-        &["No request awaits your review"],
-    );
-    assert_shows(
-        &confirm(&format!("publish {later} --context cleo")),
-        3,
-        &["it is scheduled for"],
-    );
+    let output = run("kubectl confman review --context cleo");
+    assert_shows(&output, 0, &["No request awaits your review"]);
+    let output = confirm(&format!("publish {later} --context cleo"));
+    assert_shows(&output, 3, &["it is scheduled for"]);
 
     tighten(&cluster, json!({"freeze": {"reason": "sale"}})).await;
     assert!(namespaces.wait_reason("payments", "Frozen").await.ends_with("sale"));
     requests.wait_reason(&later, "Frozen").await;
     let held = submit(&terminal, "payments/held 1");
-    assert_shows(
-        &confirm("approve --context bob"),
-        0,
-        &["approved; /teams/payments is frozen"],
-    );
+    let output = confirm("approve --context bob");
+    assert_shows(&output, 0, &["approved; /teams/payments is frozen"]);
 
     // Lifting the freeze needs another admin. The leader then publishes, and the statuses follow.
     let lifted = namespaces.merge("payments", &json!({"spec": {"freeze": null}})).await;
     lifted.expect("platform governs");
     namespaces.wait_condition("payments", "GovernancePending", "True").await;
-    assert_shows(
-        &confirm("approve namespace/payments --context bob"),
-        0,
-        &["@ /governance/freeze", "its spec is applied"],
-    );
+    let output = confirm("approve namespace/payments --context bob");
+    assert_shows(&output, 0, &["@ /governance/freeze", "its spec is applied"]);
     requests.wait_reason(&held, "Published").await;
     requests.wait_reason(&later, "Scheduled").await;
 }

@@ -26,10 +26,8 @@ pub(crate) struct Compare {
 
 /// For a sensitive key, only says that the values differ.
 pub(crate) async fn run(connection: &Connection, args: &Compare) -> Result<(), Failure> {
-    let (first, second) = (
-        EffectiveView::read(connection, &args.a).await?,
-        EffectiveView::read(connection, &args.b).await?,
-    );
+    let first = EffectiveView::read(connection, &args.a).await?;
+    let second = EffectiveView::read(connection, &args.b).await?;
     let keys: BTreeSet<_> = first.values.keys().chain(second.values.keys()).collect();
     let (mut items, mut lines) = (Vec::new(), vec![format!("--- {}\n+++ {}\n", first.path, second.path)]);
     for key in keys {

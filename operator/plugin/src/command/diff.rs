@@ -56,11 +56,7 @@ async fn diff_manifests(connection: &Connection, args: &Diff) -> Result<(), Fail
             report::text(&plans)
         }
     })?;
-    match plans
-        .iter()
-        .filter(|object_plan| !object_plan.errors.is_empty())
-        .count()
-    {
+    match plans.iter().filter(|it| !it.errors.is_empty()).count() {
         0 if args.exit_code && plans.iter().any(|object_plan| !object_plan.diff.is_empty()) => {
             Err(FailureKind::DiffFound.with_message(""))
         }

@@ -25,10 +25,7 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     let (install, rbac, admission, (identity, inheritance)) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found)),
-        Box::pin(check_with_cluster(found, async |cluster| admission::check(
-            connection, cluster, &user
-        )
-        .await)),
+        Box::pin(check_admission(connection, found, &user)),
         Box::pin(check_with_nodes(connection, found)),
     );
     let sections = [
@@ -50,12 +47,13 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     }
 }
 
-async fn check_with_cluster(
+async fn check_admission(
+    connection: &Connection,
     cluster: Option<&ConfmanCluster>,
-    check: impl AsyncFnOnce(&ConfmanCluster) -> Vec<Finding>,
+    user: &KubernetesUser,
 ) -> Vec<Finding> {
     match cluster {
-        Some(cluster) => check(cluster).await,
+        Some(cluster) => admission::check(connection, cluster, user).await,
         None => skipped_without_cluster(),
     }
 }

@@ -63,12 +63,9 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
         EffectiveView::read(&Connection::open(options)?, &args.name).await?
     };
     let (mut values, mut is_sensitive) = (Values::new(), false);
-    for live in view
-        .values
-        .values()
-        .filter(|live| args.effective || live.origin == view.path)
-    {
-        if args.key.as_ref().is_none_or(|key| *key == live.key) {
+    for live in view.values.values() {
+        let is_included = args.effective || live.origin == view.path;
+        if is_included && args.key.as_ref().is_none_or(|key| *key == live.key) {
             values.insert(live.key.clone(), parse_value(live.value.get(), live.value_type)?);
             is_sensitive |= live.sensitive;
         }

@@ -26,10 +26,8 @@ pub(crate) struct Promote {
 }
 
 pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), Failure> {
-    let (from, to) = (
-        EffectiveView::read(connection, &args.from).await?,
-        EffectiveView::read(connection, &args.to).await?,
-    );
+    let from = EffectiveView::read(connection, &args.from).await?;
+    let to = EffectiveView::read(connection, &args.to).await?;
     let named = |key| {
         let missing = || FailureKind::NotFound.with_message(format!("{} has no value", from.path.join(key)));
         from.values.get(key).ok_or_else(missing)
@@ -42,11 +40,8 @@ pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), F
     for source in values {
         let (key, target) = (&source.key, to.values.get(&source.key));
         let value = Some(parse_value(source.value.get(), source.value_type)?);
-        if value
-            == target
-                .map(|it| parse_value(it.value.get(), it.value_type))
-                .transpose()?
-        {
+        let current = target.map(|it| parse_value(it.value.get(), it.value_type));
+        if value == current.transpose()? {
             continue;
         }
         if source.sensitive || target.is_some_and(|target| target.sensitive) {
@@ -63,13 +58,8 @@ pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), F
         print_notice(&format!("nothing to promote to {}", to.path));
         return Ok(());
     }
-    let request_args = args
-        .change_set
-        .to_request_args(Some(&format!("promote from {}", from.path)));
-    submit(
-        connection,
-        to.build_request(connection, &changes, &request_args).await?,
-        args.change_set.wait,
-    )
-    .await
+    let reason = format!("promote from {}", from.path);
+    let request_args = args.change_set.to_request_args(Some(&reason));
+    let request = to.build_request(connection, &changes, &request_args).await?;
+    submit(connection, request, args.change_set.wait).await
 }

@@ -83,29 +83,16 @@ async fn plan_and_submit(
     let plan = plan.map_err(|error| nodes.to_failure(action, &error))?;
     let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": planned_changes(&plan),
         "expectedRevision": plan.expected_revision});
-    submit(
-        connection,
-        args.to_request_args(Some(action)).build_request(spec)?,
-        args.wait,
-    )
-    .await
+    let request = args.to_request_args(Some(action)).build_request(spec)?;
+    submit(connection, request, args.wait).await
 }
 
 /// Converts the rollbacks and deletions in `plan` to `spec.changes`, each pinned to the key version that the plan saw.
 pub(super) fn planned_changes(plan: &PublishRequestView) -> Vec<Value> {
-    let only = plan
-        .key
-        .iter()
-        .map(|key| (key, plan.operation, plan.to_version, plan.expected_version));
+    let single = |key| (key, plan.operation, plan.to_version, plan.expected_version);
     let set = plan.changes.iter();
-    let all = only.chain(set.map(|change| {
-        (
-            &change.key,
-            change.operation,
-            change.to_version,
-            change.expected_version,
-        )
-    }));
+    let set = set.map(|it| (&it.key, it.operation, it.to_version, it.expected_version));
+    let all = plan.key.iter().map(single).chain(set);
     all.map(|(key, operation, to, live)| json!({"key": key, "operation": operation, "toVersion": to, "expectedVersion": live}))
         .collect()
 }

@@ -50,11 +50,8 @@ pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure>
     requests.retain(|request| !is_final(request) && (args.all || awaits_user(request, &user)));
     requests.sort_by_key(|request| request.creation_timestamp().map(|created| created.0));
     let mut governance = pending_loosenings(&connection.list::<ConfmanCluster>().await?, &user, args.all);
-    governance.extend(pending_loosenings(
-        &connection.list::<ConfigNamespace>().await?,
-        &user,
-        args.all,
-    ));
+    let namespaces = connection.list::<ConfigNamespace>().await?;
+    governance.extend(pending_loosenings(&namespaces, &user, args.all));
     connection.print(&json!({"items": requests, "governance": governance}), || {
         let mut parts = vec![governance::table(&governance)];
         if !requests.is_empty() || governance.is_empty() {

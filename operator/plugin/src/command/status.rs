@@ -110,15 +110,11 @@ fn cluster_table(cluster: &ConfmanCluster) -> String {
     let status = cluster.status.clone().unwrap_or_default();
     let mut table = Table::new(&["CLUSTER", "READY", "NODES", "LEADER", "TERM", "REASON"]);
     let [ready, reason] = ready_cells(&status.conditions);
+    let ready_replicas = status.ready_replicas.unwrap_or_default();
     table.add_row([
         cluster.name_any().into(),
         ready,
-        format!(
-            "{} of {}",
-            status.ready_replicas.unwrap_or_default(),
-            cluster.spec.replicas
-        )
-        .into(),
+        format!("{ready_replicas} of {}", cluster.spec.replicas).into(),
         status.leader.unwrap_or_else(|| "none".to_owned()).into(),
         Cell::optional(status.term),
         reason,
@@ -130,16 +126,11 @@ fn cluster_table(cluster: &ConfmanCluster) -> String {
 fn ready_cells(conditions: &[Condition]) -> [Cell; 2] {
     let found = conditions.iter().find(|condition| condition.type_ == "Ready");
     let is_pending = |condition: &&Condition| condition.type_ == "GovernancePending" && condition.status == "True";
-    let pending = conditions
-        .iter()
-        .find(is_pending)
-        .map(|condition| condition.message.as_str());
+    let pending = conditions.iter().find(is_pending).map(|it| it.message.as_str());
     match found {
         Some(condition) if condition.status == "True" => {
-            let frozen = conditions
-                .iter()
-                .find(|it| it.type_ == "Frozen")
-                .map(|it| it.message.as_str());
+            let frozen = conditions.iter().find(|it| it.type_ == "Frozen");
+            let frozen = frozen.map(|it| it.message.as_str());
             let notes: Vec<_> = frozen.into_iter().chain(pending).collect();
             [Cell::styled("True", GOOD), notes.join("; ").into()]
         }
@@ -158,11 +149,8 @@ fn node_table(cluster: &ClusterReport) -> String {
     let mut table = Table::new(&["NODE", "ROLE", "LAG", "DISK FREE", "VERSION"]);
     let status = cluster.object.status.as_ref();
     for member in status.iter().flat_map(|status| &status.members) {
-        let view = cluster
-            .nodes
-            .iter()
-            .flat_map(|nodes| &nodes.members)
-            .find(|view| view.node_id == member.id);
+        let mut views = cluster.nodes.iter().flat_map(|nodes| &nodes.members);
+        let view = views.find(|view| view.node_id == member.id);
         let report = view.and_then(|view| view.report.as_ref());
         let lag = match report.map(|report| report.lag) {
             Some(0) => Cell::styled("0", GOOD),

@@ -69,17 +69,9 @@ fn format_change(change: &ChangeView) -> String {
     } else {
         WAITING
     };
-    let version = change
-        .version
-        .map(|version| format!(" version {version}"))
-        .unwrap_or_default();
-    let value = change
-        .value
-        .as_ref()
-        .map(|value| format!(": {}", sanitize(&excerpt(value.get(), 80))));
-    let time = change.time;
-    format!(
-        "{DIM}{time}{DIM:#} {style}{action}{style:#} {location}{version}{}\n",
-        value.unwrap_or_default()
-    )
+    let version = change.version.map(|version| format!(" version {version}"));
+    let value = change.value.as_ref();
+    let value = value.map(|value| format!(": {}", sanitize(&excerpt(value.get(), 80))));
+    let (time, version, value) = (change.time, version.unwrap_or_default(), value.unwrap_or_default());
+    format!("{DIM}{time}{DIM:#} {style}{action}{style:#} {location}{version}{value}\n")
 }

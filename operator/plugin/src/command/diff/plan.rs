@@ -127,21 +127,17 @@ async fn resulting_request(
         let written = config_set::classify_write(stored.as_ref(), &set, "", now).map_err(|error| error.to_string())?;
         let spec = match written {
             WriteEffect::Edit(spec) => {
-                let keys = stored
-                    .as_ref()
-                    .map(|stored| config_set::overwritten_keys(stored, &set.spec));
-                let keys = keys
-                    .filter(|keys| !keys.is_empty())
-                    .map(|keys| code_span(&keys.join(", ")));
-                planned
-                    .notes
-                    .extend(keys.map(|keys| format!("It overwrites changes from elsewhere: {keys}")));
-                let expired = stored
-                    .as_ref()
-                    .and_then(|stored| config_set::expired_schedule(stored, &set.spec, now));
-                planned.notes.extend(
-                    expired.map(|at| format!("It is published on approval: spec.publishAt, {at}, has passed.")),
-                );
+                if let Some(stored) = &stored {
+                    let keys = config_set::overwritten_keys(stored, &set.spec);
+                    if !keys.is_empty() {
+                        let note = format!("It overwrites changes from elsewhere: {}", code_span(&keys.join(", ")));
+                        planned.notes.push(note);
+                    }
+                    if let Some(at) = config_set::expired_schedule(stored, &set.spec, now) {
+                        let note = format!("It is published on approval: spec.publishAt, {at}, has passed.");
+                        planned.notes.push(note);
+                    }
+                }
                 Some(*spec)
             }
             WriteEffect::Empty => None,
@@ -168,11 +164,8 @@ async fn dry_run(
         let mut objects = objects.iter();
         if objects.any(|object| object["kind"] == "ConfigNamespace" && object["metadata"]["name"] == **name) {
             let added = |change: KeyChange| {
-                format!(
-                    " /{}\n{}",
-                    change.key,
-                    changes::render_between(None, change.value.as_ref())
-                )
+                let lines = changes::render_between(None, change.value.as_ref());
+                format!(" /{}\n{lines}", change.key)
             };
             planned.diff = spec.changes().map(added).collect();
             planned
@@ -237,14 +230,9 @@ async fn plan_on_nodes(
 }
 
 fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut ObjectPlan) {
-    let sensitive_in_set = request
-        .changes
-        .iter()
-        .filter(|change| change.sensitive)
-        .map(|change| &change.key);
-    let sensitive: BTreeSet<_> = sensitive_in_set
-        .chain(request.key.iter().filter(|_| request.sensitive))
-        .collect();
+    let in_set = request.changes.iter().filter(|change| change.sensitive);
+    let single = request.key.iter().filter(|_| request.sensitive);
+    let sensitive: BTreeSet<_> = in_set.map(|change| &change.key).chain(single).collect();
     // The nodes accept a sensitive value over HTTP, but not from a Kubernetes object.
     for KeyChange { key, value, .. } in spec.changes() {
         if sensitive.contains(&key) && value.is_some_and(|value| value.value_type() != ValueType::SecretRef) {

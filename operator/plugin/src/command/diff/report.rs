@@ -35,20 +35,13 @@ impl ObjectPlan {
 pub(super) fn text(plans: &[ObjectPlan]) -> String {
     let render_one = |planned: &ObjectPlan| {
         let mut parts = vec![format!("{BOLD}{}{BOLD:#}: {}\n", planned.title(), planned.summary())];
-        parts.extend(
-            planned
-                .errors
-                .iter()
-                .map(|error| format!("{BAD}  {}{BAD:#}\n", sanitize(error))),
-        );
+        let errors = planned.errors.iter();
+        parts.extend(errors.map(|error| format!("{BAD}  {}{BAD:#}\n", sanitize(error))));
         parts.push(colorize_diff(&planned.diff));
         parts.push(effective_text(&planned.effective));
         parts.push(warnings::render(&warnings::from_response(&planned.warnings)));
-        parts.extend(
-            planned
-                .affected_namespaces()
-                .map(|names| format!("Also changes: {names}\n")),
-        );
+        let affected = planned.affected_namespaces();
+        parts.extend(affected.map(|names| format!("Also changes: {names}\n")));
         parts.extend(planned.notes.iter().map(|note| format!("{note}\n")));
         parts.concat()
     };
@@ -64,11 +57,8 @@ pub(super) fn markdown(plans: &[ObjectPlan]) -> String {
         parts.extend(code_block("text", &warnings.join("\n"), &mut budget));
         parts.extend(code_block("text", &planned.effective.join("\n"), &mut budget));
         parts.extend(code_block("diff", &planned.diff, &mut budget));
-        parts.extend(
-            planned
-                .affected_namespaces()
-                .map(|names| format!("Also changes: `{names}`\n")),
-        );
+        let affected = planned.affected_namespaces();
+        parts.extend(affected.map(|names| format!("Also changes: `{names}`\n")));
         parts.extend(planned.notes.iter().map(|note| format!("{note}\n")));
     }
     parts.join("\n")

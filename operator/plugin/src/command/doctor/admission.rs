@@ -51,10 +51,8 @@ async fn probe(provider: &Provider) -> Vec<Finding> {
         }
         // The other sections report why the caller cannot log in.
         Err(_) => {
-            return vec![Finding::skipped(
-                "webhook",
-                "webhook and policies: you cannot create a ConfmanLogin",
-            )];
+            let why = "webhook and policies: you cannot create a ConfmanLogin";
+            return vec![Finding::skipped("webhook", why)];
         }
     }
     // Only the admission policy denies a finalizer, so this probe tests the policy rather than the webhook.

@@ -65,14 +65,9 @@ impl Finding {
 
     /// The condition's message already contains the advice.
     pub(super) fn from_condition(check: &'static str, status: Status, condition: &Condition) -> Self {
-        let Condition {
-            type_, reason, message, ..
-        } = condition;
-        Self::new(
-            check,
-            status,
-            format!("{type_} is {} ({reason}): {message}", condition.status),
-        )
+        let (type_, reason, message) = (&condition.type_, &condition.reason, &condition.message);
+        let message = format!("{type_} is {} ({reason}): {message}", condition.status);
+        Self::new(check, status, message)
     }
 
     pub(super) fn with_fix(self, fix: impl Into<String>) -> Self {

@@ -22,21 +22,17 @@ fn check_caller(view: &WhoamiView) -> Vec<Finding> {
     let mut findings = vec![if view.credential == CredentialKind::KubernetesLogin {
         Finding::ok("login", format!("the nodes accept your Kubernetes login as {subject}"))
     } else {
-        Finding::warning(
-            "login",
-            format!("you read as {subject}, not with your Kubernetes login"),
-        )
-        .with_fix("unset CONFMAN_API_KEY and CONFMAN_TOKEN, and fix any failure above")
+        let message = format!("you read as {subject}, not with your Kubernetes login");
+        Finding::warning("login", message)
+            .with_fix("unset CONFMAN_API_KEY and CONFMAN_TOKEN, and fix any failure above")
     }];
     findings.extend(view.person.map(|is_person| {
         if is_person {
             return Finding::ok("person", format!("{subject} counts as a person"));
         }
         let reason = view.not_a_person_because.as_deref().unwrap_or_default();
-        Finding::warning(
-            "person",
-            format!("{subject} counts as a machine and cannot approve\n{reason}"),
-        )
+        let message = format!("{subject} counts as a machine and cannot approve\n{reason}");
+        Finding::warning("person", message)
     }));
     if view.roles.is_empty() {
         let fix = format!("ask an admin to add {subject}, or one of your groups, to spec.roles of a ConfigNamespace");

@@ -40,10 +40,8 @@ fn findings(namespaces: &[NamespaceView]) -> Vec<Finding> {
     });
     let readable: ReadableNamespaces<'_> = readable.collect();
     if readable.is_empty() {
-        return vec![Finding::skipped(
-            CHECK_NAME,
-            "protecting inherited values needs cluster version 3",
-        )];
+        let why = "protecting inherited values needs cluster version 3";
+        return vec![Finding::skipped(CHECK_NAME, why)];
     }
     let mut findings = Vec::from_iter(check_cluster_default(&readable));
     findings.extend(check_unprotected(&readable));
@@ -83,10 +81,8 @@ fn check_unprotected(readable: &ReadableNamespaces<'_>) -> Vec<Finding> {
     if findings.len() > MAX_WARNINGS {
         let message = format!("the same applies to {} more namespaces", findings.len() - MAX_WARNINGS);
         findings.truncate(MAX_WARNINGS);
-        findings.push(
-            Finding::warning(CHECK_NAME, message)
-                .with_fix("set workflow.protectInherited to true at a common ancestor"),
-        );
+        let fix = "set workflow.protectInherited to true at a common ancestor";
+        findings.push(Finding::warning(CHECK_NAME, message).with_fix(fix));
     }
     findings
 }

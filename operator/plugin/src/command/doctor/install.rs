@@ -61,10 +61,8 @@ async fn check_deployments(connection: &Connection) -> Vec<Finding> {
             return vec![Finding::skipped("deployments", why)];
         }
         Err(error) => {
-            return vec![Finding::from_failure(
-                "deployments",
-                &kube_failure("list Deployments", &error),
-            )];
+            let failure = kube_failure("list Deployments", &error);
+            return vec![Finding::from_failure("deployments", &failure)];
         }
     };
     let check = |name: &'static str| {

@@ -85,10 +85,8 @@ async fn findings(connection: &Connection, cluster: Option<&ConfmanCluster>) -> 
     let Some(cluster) = cluster else {
         return Ok(findings);
     };
-    let (namespace, pod) = (
-        cluster.namespace().unwrap_or_default(),
-        format!("{}-0", cluster.name_any()),
-    );
+    let namespace = cluster.namespace().unwrap_or_default();
+    let pod = format!("{}-0", cluster.name_any());
     if connection.options.url.is_empty() {
         findings.push(PORT_FORWARD.check(connection, &namespace, Some(&pod)).await?);
     }

@@ -17,11 +17,8 @@ use super::reply::{self, Reply};
 use crate::delivery;
 
 pub(super) fn applies_to(request: &Request<Bytes>) -> bool {
-    let id = request
-        .uri()
-        .path()
-        .strip_prefix(REQUESTS_PATH)
-        .and_then(|rest| rest.strip_prefix('/'));
+    let rest = request.uri().path().strip_prefix(REQUESTS_PATH);
+    let id = rest.and_then(|rest| rest.strip_prefix('/'));
     request.method() == Method::GET && id.is_some_and(|id| !id.contains('/'))
 }
 

@@ -194,12 +194,8 @@ async fn review_target(backend: &Backend, request: &PublishRequestView) -> Resul
         // An object that adopts a namespace does not manage it until this change is approved.
         Some(GovernanceChange::Settings(change)) => match &change.claim {
             Some(claim) => {
-                let found = governance_target::<ConfigNamespace>(
-                    backend,
-                    &claim.kubernetes_namespace,
-                    &claim.name,
-                    &request.id,
-                );
+                let namespace = &claim.kubernetes_namespace;
+                let found = governance_target::<ConfigNamespace>(backend, namespace, &claim.name, &request.id);
                 found.await.map(Some)
             }
             None => Ok(None),
@@ -222,23 +218,14 @@ async fn governance_target<K: Governed>(
     name: &str,
     id: &RequestId,
 ) -> Result<(String, String), Problem> {
-    let object = backend
-        .connection_in(namespace)
-        .get::<K>(name)
-        .await
-        .map_err(failure_to_problem)?;
-    let is_pending = object
-        .governance_state()
-        .pending
-        .is_some_and(|pending| pending.request_id == id.as_str());
-    if !is_pending {
-        let detail = format!(
-            "{id} is not pending in the status of {}; read it again",
-            object.qualified_name()
-        );
+    let found = backend.connection_in(namespace).get::<K>(name).await;
+    let object = found.map_err(failure_to_problem)?;
+    let (address, pending) = (object.qualified_name(), object.governance_state().pending);
+    if pending.is_none_or(|pending| pending.request_id != id.as_str()) {
+        let detail = format!("{id} is not pending in the status of {address}; read it again");
         return Err(Problem::new(ProblemType::Conflict, detail));
     }
-    Ok((namespace.to_owned(), object.qualified_name()))
+    Ok((namespace.to_owned(), address))
 }
 
 /// Lists the `ConfigSet` objects of the config namespace in the query string, with their keys.
