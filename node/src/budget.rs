@@ -121,10 +121,8 @@ mod tests {
         assert_eq!(limit("0::/pod/node\n", &nested), Some(7));
         let v1 = "5:cpu:/x\n4:memory:/kubepods/pod/node\n0::/\n";
         assert_eq!(limit(v1, &[("memory/memory.limit_in_bytes", "9\n")]), Some(9));
-        assert_eq!(
-            limit(v1, &[("memory/memory.limit_in_bytes", "9223372036854771712\n")]),
-            None
-        );
+        let unlimited = [("memory/memory.limit_in_bytes", "9223372036854771712\n")];
+        assert_eq!(limit(v1, &unlimited), None);
     }
 
     #[test]

@@ -24,8 +24,7 @@ const PASSWORD_VAR: &str = "CONFMAN_EGRESS_PROXY_PASSWORD";
 const NO_PROXY_VAR: &str = "CONFMAN_EGRESS_NO_PROXY";
 const WEBHOOK_HOSTS_VAR: &str = "CONFMAN_EGRESS_PROXY_WEBHOOK_HOSTS";
 
-/// Destinations that a proxy cannot reach on the node's behalf: localhost, cloud metadata endpoints and Kubernetes
-/// Services.
+/// Destinations that a proxy cannot reach for the node: localhost, cloud metadata endpoints and Kubernetes Services.
 const ALWAYS_DIRECT: &str = "localhost,127.0.0.0/8,::1,169.254.0.0/16,fe80::/10,fd00:ec2::/32,fd20:ce::254,\
                              metadata.google.internal,.svc,.cluster.local";
 
@@ -99,8 +98,7 @@ impl EgressProxy {
         self.intercept(authority).is_some()
     }
 
-    /// Whether the proxy is configured to resolve this webhook host itself. The node then cannot check the host's
-    /// addresses.
+    /// Whether the proxy is configured to resolve this webhook host, so that the node cannot check its addresses.
     pub fn resolves(&self, name: &str) -> bool {
         let matches = |host: &String| {
             host.strip_prefix('*')
@@ -225,10 +223,8 @@ pub(crate) mod tests {
             assert_eq!(parse(&[(URL_VAR, url)]).err(), Some(EgressError::Url), "{url}");
         }
         let url = (URL_VAR, "http://proxy:3128");
-        assert_eq!(
-            parse(&[url, (PASSWORD_VAR, "secret")]).err(),
-            Some(EgressError::Username)
-        );
+        let without_username = parse(&[url, (PASSWORD_VAR, "secret")]);
+        assert_eq!(without_username.err(), Some(EgressError::Username));
         for host in ["*", "*test", "https://hooks.test", "10.0.0.1"] {
             assert!(parse(&[url, (WEBHOOK_HOSTS_VAR, host)]).is_err(), "{host}");
         }

@@ -47,8 +47,7 @@ use crate::tasks::watch::Feed;
 use crate::telemetry::metrics::Metrics;
 use crate::validate::Validator;
 
-/// The node's components and limits, shared by all handlers. Hidden fields keep their released names; use their
-/// accessors.
+/// The node's components and limits, shared by all handlers. Hidden fields keep released names; use their accessors.
 pub struct App {
     pub reader: Reader,
     /// The change feed for watches and long polls.
@@ -128,12 +127,7 @@ impl App {
             let read_point = self.reader.wait_for(consistency).await;
             read_point.map_err(|error| read_problem(&error))
         };
-        let reached = |index| {
-            self.reader
-                .state()
-                .applied()
-                .is_some_and(|applied| applied.index >= index)
-        };
+        let reached = |index| self.reader.state().applied().is_some_and(|at| at.index >= index);
         let read_point = match requested {
             // The caller's role may have been granted by an entry that this node has not applied yet.
             Consistency::AtLeast(_) if !may_read() => {
@@ -162,8 +156,7 @@ impl App {
         Ok(self.schemas(namespace)?.key_rules(key.as_str()))
     }
 
-    /// Returns the namespace's schemas if they deprecate any key. Errors are only logged, so that they never block a
-    /// read.
+    /// Returns the namespace's schemas if they deprecate any key. Errors are only logged, and never block a read.
     pub(crate) fn deprecation_schemas(&self, namespace: &NamespacePath) -> SchemaSet {
         self.validator().deprecation_schemas(namespace).unwrap_or_else(|error| {
             tracing::error!(%error, "it is not known which keys are deprecated");
@@ -174,10 +167,8 @@ impl App {
     pub(crate) fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
         self.validator().schemas(namespace).map_err(|error| {
             tracing::error!(error = with_causes(&error), "the schemas of a namespace cannot be read");
-            Problem::new(
-                ProblemType::Internal,
-                "the schemas cannot be read; the log of the node says why",
-            )
+            let detail = "the schemas cannot be read; the log of the node says why";
+            Problem::new(ProblemType::Internal, detail)
         })
     }
 

@@ -32,18 +32,12 @@ const MAX_FILE_BYTES: u64 = 64 * 1024;
 #[derive(Debug, thiserror::Error)]
 pub enum KeysError {
     #[error("the sealing keys cannot be read from {path}")]
-    Read {
-        path: String,
-        #[source]
-        source: std::io::Error,
-    },
+    Read { path: String, source: std::io::Error },
+    /// `line` starts at 1.
     #[error(
         "line {line} of the sealing keys must be NAME:BASE64 with a name of 1 to 64 of [A-Za-z0-9._-] and 32 bytes"
     )]
-    Line {
-        /// 1-based line number.
-        line: usize,
-    },
+    Line { line: usize },
     /// The file is empty, too large, has too many keys or repeats a name.
     #[error("the sealing keys must be 1 to {MAX_KEYS} lines with different names")]
     Count,
@@ -148,10 +142,7 @@ impl Secrets {
 
     /// In file order.
     pub fn names(&self) -> Vec<String> {
-        self.keys
-            .load()
-            .as_ref()
-            .map_or_else(Vec::new, |keys| keys.names.clone())
+        self.keys().map(|keys| keys.names.clone()).unwrap_or_default()
     }
 
     fn keys(&self) -> Result<Arc<EncryptionKeySet>, SecretError> {
@@ -247,21 +238,14 @@ fn parse_line(line: &str) -> Option<(String, EncryptionKey)> {
     let key = STANDARD.decode(text).ok()?;
     // Derive a separate digest key, so that the encryption key is never used for two purposes.
     let derived = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &key), b"confman.io/digest-key/v1");
-    Some((
-        name.to_owned(),
-        EncryptionKey {
-            cipher: LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).ok()?),
-            digest_key: hmac::Key::new(hmac::HMAC_SHA256, derived.as_ref()),
-        },
-    ))
+    let cipher = LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key).ok()?);
+    let digest_key = hmac::Key::new(hmac::HMAC_SHA256, derived.as_ref());
+    Some((name.to_owned(), EncryptionKey { cipher, digest_key }))
 }
 
 fn associated_data(key_path: KeyPath<'_>, value_type: ValueType) -> Vec<u8> {
-    format!(
-        "confman.io/sealed/v1\n{}\n{value_type}",
-        key_path.namespace.join(key_path.key)
-    )
-    .into_bytes()
+    let path = key_path.namespace.join(key_path.key);
+    format!("confman.io/sealed/v1\n{path}\n{value_type}").into_bytes()
 }
 
 fn keyed_digest(key: &EncryptionKey, value: &ConfigValue) -> Digest {
@@ -282,11 +266,9 @@ mod tests {
     const NEW: &str = "new:HxwdGhsYGRYXFBUSExAREA8ODQwLCgkIBwYFBAMCAQA=";
 
     fn secrets(text: &str) -> Secrets {
-        let secrets = Secrets::default();
-        secrets
-            .keys
-            .store(Some(Arc::new(EncryptionKeySet::parse(text).expect("keys"))));
-        secrets
+        let keys = EncryptionKeySet::parse(text).expect("keys");
+        let keys = Arc::new(ArcSwapOption::from(Some(Arc::new(keys))));
+        Secrets { keys }
     }
 
     fn namespace_and_key(key: &str) -> (NamespacePath, ConfigKey) {
@@ -297,33 +279,20 @@ mod tests {
     #[test]
     fn encrypted_value_decrypts_only_at_its_key_path() {
         let secrets = secrets(OLD);
-        let (namespace, key) = namespace_and_key("token");
-        let at = KeyPath {
-            namespace: &namespace,
-            key: &key,
-        };
+        let (namespace, key) = &namespace_and_key("token");
+        let at = KeyPath { namespace, key };
         let plain = ConfigValue::from_text("hunter2").expect("a value");
-        let sealed = secrets.encrypt(at, plain.clone()).expect("it seals");
+        let sealed = secrets.encrypt(at, plain.clone()).expect("it encrypts");
         let bytes = sealed.canonical_bytes();
-        assert!(
-            !bytes.windows(7).any(|window| window == b"hunter2"),
-            "nothing of it is left"
-        );
+        assert!(!bytes.windows(7).any(|window| window == b"hunter2"));
         assert_eq!(secrets.decrypt(at, &sealed), Ok(plain.clone()));
         let (_, other) = namespace_and_key("other");
-        let elsewhere = KeyPath {
-            namespace: &namespace,
-            key: &other,
-        };
+        let elsewhere = KeyPath { key: &other, ..at };
         assert_eq!(secrets.decrypt(elsewhere, &sealed), Err(SecretError::Damaged));
-        let again = secrets.encrypt(at, plain.clone()).expect("it seals");
-        assert_ne!(again.canonical_bytes(), bytes, "each time another envelope");
-        assert_eq!(again.digest(), sealed.digest(), "of the same value");
-        assert_ne!(
-            sealed.digest(),
-            plain.digest(),
-            "which nobody can guess by trying values"
-        );
+        let again = secrets.encrypt(at, plain.clone()).expect("it encrypts");
+        assert_ne!(again.canonical_bytes(), bytes, "the nonce is random");
+        assert_eq!(again.digest(), sealed.digest(), "the digest is deterministic");
+        assert_ne!(sealed.digest(), plain.digest(), "the digest is keyed");
     }
 
     #[test]
@@ -331,17 +300,14 @@ mod tests {
         let before = secrets(OLD);
         let both = secrets(&format!("{NEW}\n{OLD}\n"));
         let after = secrets(NEW);
-        let (namespace, key) = namespace_and_key("token");
-        let at = KeyPath {
-            namespace: &namespace,
-            key: &key,
-        };
+        let (namespace, key) = &namespace_and_key("token");
+        let at = KeyPath { namespace, key };
         let plain = ConfigValue::from_json_text("{\"a\":1}").expect("a value");
-        let sealed = before.encrypt(at, plain.clone()).expect("it seals");
+        let sealed = before.encrypt(at, plain.clone()).expect("it encrypts");
         assert_eq!(both.decrypt(at, &sealed), Ok(plain.clone()));
         assert_eq!(after.decrypt(at, &sealed), Err(SecretError::UnknownKey));
         assert_eq!(Secrets::default().decrypt(at, &sealed), Err(SecretError::NoKey));
-        let renewed = both.encrypt(at, plain.clone()).expect("it seals");
+        let renewed = both.encrypt(at, plain.clone()).expect("it encrypts");
         assert_eq!(after.decrypt(at, &renewed), Ok(plain));
     }
 

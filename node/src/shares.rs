@@ -145,14 +145,11 @@ mod tests {
         let shares = Shares::new(1024);
         let held: Vec<_> = (1..=9).map(|holder| take_all(&shares, holder)).collect();
         assert_eq!(held[0].len(), 512);
-        assert!(
-            held.iter().all(|held| !held.is_empty()),
-            "eight more of the same kind get some"
-        );
-        assert!(shares.take(10, 1).is_some(), "and somebody modest");
+        assert!(held.iter().all(|held| !held.is_empty()));
+        assert!(shares.take(10, 1).is_some(), "capacity remains");
         drop(held);
         assert_eq!(shares.taken(), 0);
-        assert!(shares.0.lock().by_holder.is_empty(), "nobody is remembered");
+        assert!(shares.0.lock().by_holder.is_empty(), "no holder remains");
         assert_eq!(take_all(&shares, 1).len(), 512);
     }
 

@@ -86,7 +86,7 @@ mod tests {
         strongest_role(
             namespaces,
             &AuthenticatedCaller::unlimited(actor),
-            &NamespacePath::parse(path).expect("a valid path"),
+            &builders::path(path),
         )
     }
 
@@ -98,29 +98,18 @@ mod tests {
             namespace("/teams/open", true, Role::Viewer, "key:bot"),
             namespace("/teams/closed", false, Role::Viewer, "key:reader"),
         ]);
-        assert_eq!(
-            role_at(&all, "key:bot", "/teams/open"),
-            Some(Role::Publisher),
-            "roles add up"
-        );
-        assert_eq!(
-            role_at(&all, "key:bot", "/teams/open/new"),
-            Some(Role::Publisher),
-            "nearest ancestor"
-        );
-        assert_eq!(
-            role_at(&all, "key:bot", "/teams/closed"),
-            None,
-            "inherit: false cuts roles"
-        );
-        assert_eq!(role_at(&all, "key:reader", "/teams/closed"), Some(Role::Viewer));
-        assert_eq!(role_at(&all, "key:reader", "/teams"), None, "roles do not go up");
-        assert_eq!(
-            role_at(&all, "user:root", "/teams/closed"),
-            Some(Role::Admin),
-            "never cuts root admins"
-        );
-        assert_eq!(role_at(&all, "key:nobody", "/"), None);
+        for (subject, path, expected) in [
+            ("key:bot", "/teams/open", Some(Role::Publisher)),
+            ("key:bot", "/teams/open/new", Some(Role::Publisher)),
+            ("key:bot", "/teams/closed", None),
+            ("key:reader", "/teams/closed", Some(Role::Viewer)),
+            ("key:reader", "/teams", None),
+            // Root admins keep their role despite `inherit: false`.
+            ("user:root", "/teams/closed", Some(Role::Admin)),
+            ("key:nobody", "/", None),
+        ] {
+            assert_eq!(role_at(&all, subject, path), expected, "{subject} at {path}");
+        }
     }
 
     #[test]
@@ -129,31 +118,20 @@ mod tests {
             namespace("/", true, Role::Admin, "key:bot"),
             namespace("/teams", true, Role::Viewer, "key:other"),
         ]);
-        let path = |text: &str| NamespacePath::parse(text).expect("a valid path");
         let scoped = |name: &str, read_only| AuthenticatedCaller {
             scope: KeyScope {
-                namespace: Some(path("/teams")),
+                namespace: Some(builders::path("/teams")),
                 read_only,
             },
             ..AuthenticatedCaller::unlimited(Actor::new(Principal::api_key(name)))
         };
-        let bot = scoped("bot", false);
-        assert!(is_allowed(&all, &bot, Action::Publish, &path("/teams/a")));
-        assert!(
-            !is_allowed(&all, &bot, Action::ReadPublished, &path("/")),
-            "outside of the scope"
-        );
-        let reader = scoped("bot", true);
-        assert!(is_allowed(&all, &reader, Action::ReadDrafts, &path("/teams")));
-        assert!(
-            !is_allowed(&all, &reader, Action::EditDraft, &path("/teams")),
-            "for reading only"
-        );
-        let other = scoped("other", false);
-        assert!(
-            !is_allowed(&all, &other, Action::EditDraft, &path("/teams")),
-            "the role does not allow it"
-        );
+        let (bot, reader, other) = (scoped("bot", false), scoped("bot", true), scoped("other", false));
+        let allowed = |caller, action, path: &str| is_allowed(&all, caller, action, &builders::path(path));
+        assert!(allowed(&bot, Action::Publish, "/teams/a"));
+        assert!(!allowed(&bot, Action::ReadPublished, "/"), "out of scope");
+        assert!(allowed(&reader, Action::ReadDrafts, "/teams"));
+        assert!(!allowed(&reader, Action::EditDraft, "/teams"), "read-only key");
+        assert!(!allowed(&other, Action::EditDraft, "/teams"), "only a viewer");
     }
 
     #[test]

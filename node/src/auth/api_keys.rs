@@ -56,8 +56,7 @@ impl ApiKeys {
 
     /// Returns the caller that owns the key with this digest.
     pub fn holder(&self, digest: &Digest) -> Option<Arc<AuthenticatedCaller>> {
-        // The lookup is not constant-time, but it uses a digest of 256 random bits, so timing reveals nothing about the
-        // key.
+        // The lookup is not constant-time, but timing on a digest of 256 random bits reveals nothing about the key.
         let table = self.table.load();
         let (stored, caller) = table.get_key_value(digest)?;
         require_equal(stored, digest).ok().map(|()| Arc::clone(caller))
@@ -76,9 +75,9 @@ impl ApiKeys {
     pub async fn watch(self, dir: PathBuf, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(RELOAD_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
-        let mut last_fingerprint = None;
+        let mut previous = None;
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
-            last_fingerprint = self.reload(&dir, last_fingerprint).await;
+            previous = self.reload(&dir, previous).await;
         }
     }
 
@@ -88,8 +87,8 @@ impl ApiKeys {
     }
 
     /// Reloads the keys if the directory has changed, and returns the fingerprint of the keys now loaded.
-    async fn reload(&self, dir: &Path, last_fingerprint: Option<Fingerprint>) -> Option<Fingerprint> {
-        let (path, before) = (dir.to_owned(), last_fingerprint.clone());
+    async fn reload(&self, dir: &Path, previous: Option<Fingerprint>) -> Option<Fingerprint> {
+        let (path, before) = (dir.to_owned(), previous.clone());
         let read = tokio::task::spawn_blocking(move || read_if_changed(&path, before.as_ref()));
         match read.await {
             Ok(Ok(Some((fingerprint, table)))) => {
@@ -101,7 +100,7 @@ impl ApiKeys {
             Ok(Err(error)) => tracing::warn!(folder = %dir.display(), %error, "API keys cannot be read"),
             Err(_) => tracing::warn!("API keys are not read: the process is stopping"),
         }
-        last_fingerprint
+        previous
     }
 }
 
@@ -118,12 +117,9 @@ pub fn require_equal(stored: &Digest, presented: &Digest) -> Result<(), KeyError
 /// Name, size and modification time of every file.
 type Fingerprint = Vec<(String, u64, Option<SystemTime>)>;
 
-fn read_if_changed(
-    dir: &Path,
-    last_fingerprint: Option<&Fingerprint>,
-) -> std::io::Result<Option<(Fingerprint, KeyTable)>> {
+fn read_if_changed(dir: &Path, previous: Option<&Fingerprint>) -> std::io::Result<Option<(Fingerprint, KeyTable)>> {
     let fingerprint = fingerprint(dir)?;
-    if last_fingerprint == Some(&fingerprint) {
+    if previous == Some(&fingerprint) {
         return Ok(None);
     }
     let (accepted, ignored) = fingerprint.split_at(fingerprint.len().min(limits::API_KEYS.value));
@@ -189,19 +185,17 @@ mod tests {
 
     #[test]
     fn only_configured_key_is_found_by_digest() {
-        let key = generate("test").expect("randomness is there");
+        let key = generate("test").expect("a random key");
         let keys = ApiKeys::fixed([("reader", key.as_str())]);
-        let who = keys
-            .holder(&digest_of(&key))
-            .map(|caller| caller.person.principal.to_string());
-        assert_eq!(who, Some("key:reader".to_owned()));
-        let other = generate("test").expect("randomness is there");
+        let caller = keys.holder(&digest_of(&key)).expect("a known key");
+        assert_eq!(caller.person.principal.to_string(), "key:reader");
+        let other = generate("test").expect("a random key");
         assert_eq!(keys.holder(&digest_of(&other)), None);
     }
 
     #[test]
     fn key_format_requires_environment_and_random_digits() {
-        let key = generate("test").expect("randomness is there");
+        let key = generate("test").expect("a random key");
         assert!(is_well_formed(&key), "{key}");
         let long = format!("{key}{}", "a".repeat(300));
         for bad in [
@@ -220,7 +214,7 @@ mod tests {
 
     #[test]
     fn keys_over_limit_are_dropped_by_name() {
-        let dir = tempfile::tempdir().expect("a temporary folder");
+        let dir = tempfile::tempdir().expect("a temporary directory");
         let write = |number: usize| {
             let digest = Digest::of(&number.to_le_bytes());
             std::fs::write(dir.path().join(format!("{number:05}")), digest.to_string()).expect("it can be written");
@@ -235,23 +229,21 @@ mod tests {
 
     #[test]
     fn directory_is_reloaded_only_after_change() {
-        let dir = tempfile::tempdir().expect("a temporary folder");
-        let key = generate("test").expect("randomness is there");
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let key = generate("test").expect("a random key");
         let path = dir.path().join("reader");
         std::fs::write(&path, format!("{}\n", digest_of(&key))).expect("the file can be written");
         std::fs::write(dir.path().join("broken"), "no digest").expect("the file can be written");
         std::fs::create_dir(dir.path().join("..data")).expect("the folder can be made");
 
-        let (last_fingerprint, table) = read_if_changed(dir.path(), None).expect("readable").expect("new");
+        let read = |previous: Option<&Fingerprint>| read_if_changed(dir.path(), previous).expect("readable");
+        let (previous, table) = read(None).expect("new");
         assert_eq!(table.len(), 1);
         assert!(table.contains_key(&digest_of(&key)));
-        let again = read_if_changed(dir.path(), Some(&last_fingerprint)).expect("readable");
-        assert!(again.is_none(), "nothing changed");
+        assert!(read(Some(&previous)).is_none(), "nothing changed");
 
         std::fs::remove_file(&path).expect("the file can be removed");
-        let (_, table) = read_if_changed(dir.path(), Some(&last_fingerprint))
-            .expect("readable")
-            .expect("changed");
+        let (_, table) = read(Some(&previous)).expect("changed");
         assert!(table.is_empty());
     }
 }

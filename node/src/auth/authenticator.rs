@@ -297,11 +297,8 @@ impl Authenticator {
 }
 
 fn caller_for_login(identity: &Identity, verified: VerifiedLogin) -> Arc<AuthenticatedCaller> {
-    Arc::new(AuthenticatedCaller::person(
-        identity,
-        verified.login,
-        verified.expires_at,
-    ))
+    let VerifiedLogin { login, expires_at } = verified;
+    Arc::new(AuthenticatedCaller::person(identity, login, expires_at))
 }
 
 /// Builds the throttling key for a login. The last argument of `LoginAttempt::new` must include the credential's secret
@@ -311,12 +308,7 @@ fn login_attempt(credential: &Credential, address: IpAddr) -> LoginAttempt {
         Credential::ApiKey(text) => LoginAttempt::new(address, "key", text.as_bytes()),
         Credential::Bearer(text) => {
             let token = Token::parse(text).ok();
-            let unverified_claim = |claim| {
-                token
-                    .as_ref()
-                    .and_then(|token| token.unverified(claim))
-                    .and_then(Value::as_str)
-            };
+            let unverified_claim = |claim| token.as_ref()?.unverified(claim).and_then(Value::as_str);
             let claimed = format!("{:?} {:?}", unverified_claim("iss"), unverified_claim("sub"));
             LoginAttempt::new(address, &claimed, text.as_bytes())
         }

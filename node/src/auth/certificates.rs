@@ -112,21 +112,18 @@ fn login_from_certificate(leaf: &CertificateDer<'_>) -> Option<VerifiedLogin> {
         realm: CERTIFICATE_REALM.to_owned(),
         name: name.to_owned(),
     };
+    let group = |name: &str| principal(PrincipalKind::Group, name);
     is_valid.then(|| VerifiedLogin {
         login: Actor {
             principal: principal(PrincipalKind::User, name),
-            groups: organisations
-                .iter()
-                .map(|name| principal(PrincipalKind::Group, name))
-                .collect(),
+            groups: organisations.iter().copied().map(group).collect(),
             ip: None,
         },
         expires_at: Timestamp::from_millis(parsed.validity().not_after.timestamp().saturating_mul(1000)),
     })
 }
 
-/// A TLS verifier that requests a client certificate if a client CA is configured, but also accepts clients without
-/// one.
+/// A TLS verifier that requests a client certificate if a client CA is configured, but does not require one.
 pub struct OptionalClientCertVerifier {
     client_ca: Arc<ClientCa>,
     provider: Arc<rustls::crypto::CryptoProvider>,

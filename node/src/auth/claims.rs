@@ -16,13 +16,9 @@ const MAX_AUDIENCES: usize = 64;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClaimError {
-    /// A claim is missing or has the wrong type.
+    /// A claim, named as configured, is missing or has the wrong type.
     #[error("the claim {claim} of the token must be {expected}")]
-    Shape {
-        /// The claim's name, as configured.
-        claim: String,
-        expected: &'static str,
-    },
+    Shape { claim: String, expected: &'static str },
     #[error("the token is for another audience")]
     Audience,
     #[error("the token has expired")]

@@ -42,8 +42,7 @@ impl Credential {
     ) -> Result<Command, CredentialError> {
         self.check_permits(&command)?;
         if let Some(text) = self.login_token() {
-            // The HTTP request that the proof covers stayed on the forwarding node, so only check that the token is
-            // fresh.
+            // The HTTP request that the proof covers stayed on the forwarding node, so only check freshness.
             let fresh = LoginToken::parse(text).and_then(|token| token.check_fresh(now()));
             fresh.map_err(LoginError::from)?;
         }
@@ -108,7 +107,7 @@ mod tests {
 
     #[tokio::test]
     async fn api_key_overrides_claimed_actor() {
-        let key = generate("test").expect("randomness is there");
+        let key = generate("test").expect("a random key");
         let credential = Credential::ApiKey(key.as_str().into());
         let ip = Some("10.0.0.1".to_owned());
         let claimed = Actor {
@@ -120,23 +119,19 @@ mod tests {
             ip,
             ..Actor::new(Principal::api_key("reader"))
         };
-        let named = credential
-            .authenticate(&authenticator_with_key(&key), put(claimed))
-            .await;
-        assert_eq!(named, Ok(put(expected)));
-        let other = generate("test").expect("randomness is there");
+        let authenticator = authenticator_with_key(&key);
+        let authenticated = credential.authenticate(&authenticator, put(claimed)).await;
+        assert_eq!(authenticated, Ok(put(expected)));
+        let other = authenticator_with_key(&generate("test").expect("a random key"));
         let reader = put(Actor::new(Principal::api_key("reader")));
         let unknown = Err(CredentialError::Login(LoginError::Key(KeyError::Unknown)));
-        assert_eq!(
-            credential.authenticate(&authenticator_with_key(&other), reader).await,
-            unknown
-        );
+        assert_eq!(credential.authenticate(&other, reader).await, unknown);
         assert!(!format!("{credential:?}").contains(&key), "credentials are not logged");
     }
 
     #[tokio::test]
     async fn kubernetes_login_cannot_review_or_write_directly() {
-        let authenticator = authenticator_with_key(&generate("test").expect("randomness is there"));
+        let authenticator = authenticator_with_key(&generate("test").expect("a random key"));
         let actor = Actor::new(Principal::user("bob"));
         let review = ReviewRequest {
             request_id: RequestId::parse("request-1").expect("an id"),
@@ -161,7 +156,7 @@ mod tests {
 
     #[tokio::test]
     async fn credential_kind_must_match_command_kind() {
-        let key = generate("test").expect("randomness is there");
+        let key = generate("test").expect("a random key");
         let authenticator = authenticator_with_key(&key);
         let reader = put(Actor::new(Principal::api_key("reader")));
         let operator = Credential::Courier;

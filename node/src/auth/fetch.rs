@@ -127,21 +127,11 @@ mod tests {
         let plain = get(&url.replace("https", "http"), &tls, None).await;
         assert!(matches!(plain, Err(FetchError::Url(_))), "{plain:?}");
         server.set_behavior(Behavior::OversizedBody);
-        assert!(matches!(
-            get(&url, &tls, None).await,
-            Err(FetchError::InvalidResponse { .. })
-        ));
+        let oversized = get(&url, &tls, None).await;
+        assert!(matches!(oversized, Err(FetchError::InvalidResponse { .. })));
         server.set_behavior(Behavior::Redirecting);
         let moved = get(&url, &tls, None).await;
-        assert!(
-            matches!(
-                moved,
-                Err(FetchError::Status {
-                    status: StatusCode::FOUND,
-                    ..
-                })
-            ),
-            "{moved:?}"
-        );
+        let is_found = matches!(moved, Err(FetchError::Status { status, .. }) if status == StatusCode::FOUND);
+        assert!(is_found, "{moved:?}");
     }
 }

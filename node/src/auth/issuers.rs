@@ -99,16 +99,13 @@ impl Issuers {
 
     /// Verifies a token and returns its login. Waits for a key fetch only if the signing key is not cached.
     pub async fn authenticate(&self, text: &str, now: Timestamp) -> Result<VerifiedLogin, TokenError> {
-        if let Some(verified_login) = self.cached_login(text, now) {
-            return Ok(verified_login);
+        if let Some(login) = self.cached_login(text, now) {
+            return Ok(login);
         }
         let token = &Token::parse(text)?;
         let url = token.unverified("iss").and_then(Value::as_str);
-        let issuer = self
-            .list
-            .iter()
-            .find(|trusted| Some(trusted.settings.url.as_str()) == url);
-        let issuer = issuer.ok_or(TokenError::UnknownIssuer)?;
+        let has_url = |trusted: &&Arc<TrustedIssuer>| Some(trusted.settings.url.as_str()) == url;
+        let issuer = self.list.iter().find(has_url).ok_or(TokenError::UnknownIssuer)?;
         match issuer.verify(text, token, now) {
             Err(TokenError::KeysUnavailable { .. } | TokenError::Jws(JwsError::UnknownKey)) => {
                 // Ignore a timeout: verify with whichever keys are cached by then.
@@ -122,10 +119,8 @@ impl Issuers {
     /// Call this periodically.
     pub async fn refresh_due(&self) {
         // Skip issuers with inline keys until a token has triggered their first fetch.
-        let fetching = self
-            .list
-            .iter()
-            .filter(|issuer| !issuer.is_inline() || issuer.keys.load().is_some());
+        let is_fetched = |issuer: &&Arc<TrustedIssuer>| !issuer.is_inline() || issuer.keys.load().is_some();
+        let fetching = self.list.iter().filter(is_fetched);
         let due = fetching.map(|issuer| issuer.refresh(issuer.policy.refresh_after));
         futures::future::join_all(due).await;
     }
@@ -193,11 +188,9 @@ impl TrustedIssuer {
     fn verify(&self, text: &str, token: &Token<'_>, now: Timestamp) -> Result<VerifiedLogin, TokenError> {
         let usable = self.usable_keys()?;
         let claims = token.verify(&self.settings.algorithms, &usable.keys)?;
-        let verified_login = claims::validate_claims(claims, &self.settings, now)?;
-        usable
-            .verified
-            .insert(Digest::of(text.as_bytes()), verified_login.clone());
-        Ok(verified_login)
+        let login = claims::validate_claims(claims, &self.settings, now)?;
+        usable.verified.insert(Digest::of(text.as_bytes()), login.clone());
+        Ok(login)
     }
 
     /// Fetches the keys if they are older than `max_age`, but at most once per `min_fetch_interval`.

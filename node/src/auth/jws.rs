@@ -177,12 +177,8 @@ impl KeySet {
     /// Parses a JWKS, skipping encryption keys, symmetric keys and unknown key types.
     pub fn parse(text: &str) -> Result<Self, KeySetError> {
         let jwks: Jwks = serde_json::from_str(text).map_err(|_| KeySetError)?;
-        let keys: Vec<_> = jwks
-            .keys
-            .into_iter()
-            .filter_map(parse_public_key)
-            .take(MAX_KEYS)
-            .collect();
+        let usable = jwks.keys.into_iter().filter_map(parse_public_key);
+        let keys: Vec<_> = usable.take(MAX_KEYS).collect();
         if keys.is_empty() {
             return Err(KeySetError);
         }
@@ -224,10 +220,8 @@ fn parse_public_key(mut value: Value) -> Option<PublicKey> {
         AlgorithmParameters::OctetKeyPair(pair) if pair.curve == EllipticCurve::Ed25519 => {
             // `jsonwebtoken` panics on a shorter key and truncates a longer one.
             let is_valid = length(&pair.x)? == 32;
-            (
-                &[Algorithm::EdDSA],
-                DecodingKey::from_jwk(&jwk).ok().filter(|_| is_valid),
-            )
+            let key = DecodingKey::from_jwk(&jwk).ok().filter(|_| is_valid);
+            (&[Algorithm::EdDSA], key)
         }
         AlgorithmParameters::OctetKeyPair(_) | AlgorithmParameters::OctetKey(_) | AlgorithmParameters::Other(_) | _ => {
             return None;
@@ -243,13 +237,8 @@ fn parse_public_key(mut value: Value) -> Option<PublicKey> {
 
 /// Decodes a big-endian integer and strips its leading zeros.
 fn decode_unsigned(part: &str) -> Option<Vec<u8>> {
-    Some(
-        decode_base64url(part)
-            .ok()?
-            .into_iter()
-            .skip_while(|byte| *byte == 0)
-            .collect(),
-    )
+    let bytes = decode_base64url(part).ok()?;
+    Some(bytes.into_iter().skip_while(|byte| *byte == 0).collect())
 }
 
 impl PublicKey {
@@ -277,10 +266,7 @@ mod tests {
             "RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA",
         ] {
             let signer = Signer::new(algorithm, "one");
-            let (token, other) = (
-                signer.token(&json!({"sub": "ada"})),
-                signer.token(&json!({"sub": "root"})),
-            );
+            let [token, other] = ["ada", "root"].map(|name| signer.token(&json!({"sub": name})));
             assert_eq!(verify(&token, &signer.jwk()), Ok(()), "{algorithm}");
             let signature = token.rsplit_once('.').expect("parts").1;
             let message = other.rsplit_once('.').expect("parts").0;

@@ -11,15 +11,15 @@ use super::source::AuthSource;
 /// Verifies a login token and returns its user. Does not check that the token's proof matches the request.
 pub(super) fn authenticate(
     text: &str,
-    directory: &dyn AuthSource,
+    source: &dyn AuthSource,
     now: Timestamp,
 ) -> Result<VerifiedLogin, LoginTokenError> {
     if text.len() > limits::TOKEN.value {
         return Err(LoginTokenError::Malformed);
     }
     let token = LoginToken::parse(text)?;
-    let cluster_id = directory.cluster_id().ok_or(LoginTokenError::OtherCluster)?;
-    let key = directory.stamp_key(&token.stamp.key_id);
+    let cluster_id = source.cluster_id().ok_or(LoginTokenError::OtherCluster)?;
+    let key = source.stamp_key(&token.stamp.key_id);
     Ok(VerifiedLogin {
         login: token.verify(&cluster_id, key.as_ref(), now)?,
         expires_at: token.stamp.statement.expires_at(),

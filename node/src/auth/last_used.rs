@@ -27,10 +27,8 @@ impl LastUsed {
 
     /// Returns when the key was last used on this node since it started.
     pub fn get(&self, name: &str) -> Option<Timestamp> {
-        let times = self.times.read();
-        times
-            .get(name)
-            .map(|time| Timestamp::from_millis(time.load(Ordering::Relaxed)))
+        let millis = self.times.read().get(name)?.load(Ordering::Relaxed);
+        Some(Timestamp::from_millis(millis))
     }
 }
 

@@ -11,6 +11,7 @@ use confman_core::causes::with_causes;
 use confman_core::identity::{Identity, IdentityError, Issuer, IssuerKeys, IssuerSubjects, SigningAlgorithm};
 use confman_core::principal::KUBERNETES_REALM;
 use reqwest::Url;
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::jws::{KeySet, KeySetError};
@@ -103,15 +104,10 @@ impl ServiceAccountIssuer {
         }
     }
 
-    /// Polls the directory until `stop` is cancelled. Invalid contents are logged, and the previous issuer stays
-    /// trusted.
+    /// Polls the directory until `stop` is cancelled. On invalid contents, logs them and keeps the previous issuer.
     pub async fn follow(self, dir: PathBuf, stop: CancellationToken) {
         let mut last_logged = None;
-        while stop
-            .run_until_cancelled(tokio::time::sleep(RELOAD_INTERVAL))
-            .await
-            .is_some()
-        {
+        while stop.run_until_cancelled(sleep(RELOAD_INTERVAL)).await.is_some() {
             let path = dir.clone();
             let Ok(found) = tokio::task::spawn_blocking(move || read(&path)).await else {
                 return;
@@ -199,7 +195,7 @@ pub(super) mod tests {
     const URL: &str = "https://kubernetes.default.svc.cluster.local";
 
     pub(in crate::auth) fn mounted(url: &str, jwks: &str) -> Issuer {
-        let dir = tempfile::tempdir().expect("a temporary folder");
+        let dir = tempfile::tempdir().expect("a temporary directory");
         write(dir.path(), url, jwks);
         read(dir.path()).expect("it can be used").expect("an issuer")
     }
@@ -211,7 +207,7 @@ pub(super) mod tests {
 
     #[test]
     fn invalid_mount_keeps_previous_issuer() {
-        let dir = tempfile::tempdir().expect("a temporary folder");
+        let dir = tempfile::tempdir().expect("a temporary directory");
         let accounts = ServiceAccountIssuer::default();
         let load_url = |url: &str, jwks: &str| {
             write(dir.path(), url, jwks);
@@ -230,31 +226,31 @@ pub(super) mod tests {
             assert_eq!(load_url(url, jwks).as_deref(), Some(URL), "{url} {jwks}");
         }
         assert_eq!(load_url("https://next", KEYS).as_deref(), Some("https://next"));
-        std::fs::remove_file(dir.path().join(JWKS_FILE)).expect("it is there");
+        std::fs::remove_file(dir.path().join(JWKS_FILE)).expect("the file exists");
         accounts.load(dir.path());
-        assert!(accounts.issuer().is_some(), "half of it is a mistake");
-        std::fs::remove_file(dir.path().join(ISSUER_FILE)).expect("it is there");
+        assert!(accounts.issuer().is_some(), "an incomplete mount is ignored");
+        std::fs::remove_file(dir.path().join(ISSUER_FILE)).expect("the file exists");
         accounts.load(dir.path());
-        assert_eq!(accounts.issuer(), None, "nobody is trusted any more");
+        assert_eq!(accounts.issuer(), None, "an empty mount removes the issuer");
     }
 
     #[test]
     fn auto_discovery_allows_only_cloud_provider_issuers() {
-        for (url, is_allowed) in [
-            ("https://oidc.eks.us-west-2.amazonaws.com/id/8EBD", true),
-            ("https://oidc.eks.cn-north-1.amazonaws.com.cn/id/8EBD", true),
-            (
-                "https://container.googleapis.com/v1/projects/p/locations/l/clusters/c",
-                true,
-            ),
-            ("https://eastus.oic.prod-aks.azure.com/tenant/cluster/", true),
-            (URL, false),
-            ("https://example.com", false),
-            ("https://oidc.eks.s3.amazonaws.com/id/8EBD", false),
-            ("https://container.googleapis.com.example.com", false),
-            ("https://container.googleapis.com@example.com", false),
-        ] {
-            assert_eq!(KeyDiscovery::Auto.allows(url), is_allowed, "{url}");
+        let hosted = [
+            "https://oidc.eks.us-west-2.amazonaws.com/id/8EBD",
+            "https://oidc.eks.cn-north-1.amazonaws.com.cn/id/8EBD",
+            "https://container.googleapis.com/v1/projects/p/locations/l/clusters/c",
+            "https://eastus.oic.prod-aks.azure.com/tenant/cluster/",
+        ];
+        let others = [
+            URL,
+            "https://example.com",
+            "https://oidc.eks.s3.amazonaws.com/id/8EBD",
+            "https://container.googleapis.com.example.com",
+            "https://container.googleapis.com@example.com",
+        ];
+        for url in hosted.into_iter().chain(others) {
+            assert_eq!(KeyDiscovery::Auto.allows(url), hosted.contains(&url), "{url}");
             assert!(KeyDiscovery::Always.allows(url) && !KeyDiscovery::Never.allows(url));
         }
     }
@@ -266,10 +262,8 @@ pub(super) mod tests {
             issuers,
             ..Identity::default()
         };
-        assert_eq!(
-            add_mounted_issuer(with(vec![]), Some(&mounted)),
-            with(vec![mounted.clone()])
-        );
+        let merged = |approved| add_mounted_issuer(with(approved), Some(&mounted));
+        assert_eq!(merged(vec![]), with(vec![mounted.clone()]));
         let own = Issuer {
             url: "https://other".to_owned(),
             ..mounted.clone()
@@ -280,10 +274,7 @@ pub(super) mod tests {
             ..mounted.clone()
         };
         for approved in [own, people] {
-            assert_eq!(
-                add_mounted_issuer(with(vec![approved.clone()]), Some(&mounted)).issuers,
-                [approved]
-            );
+            assert_eq!(merged(vec![approved.clone()]).issuers, [approved]);
         }
     }
 }

@@ -95,16 +95,11 @@ impl AuthSource for StateAuthSource {
     }
 
     fn api_key(&self, hash: &Digest) -> Option<Arc<ApiKeyRecord>> {
-        match self.state.api_key_by_hash(*hash) {
-            Ok(found) => found,
-            Err(error) => {
-                tracing::error!(
-                    error = with_causes(&error),
-                    "an API key cannot be read; authentication is refused"
-                );
-                None
-            }
-        }
+        self.state.api_key_by_hash(*hash).unwrap_or_else(|error| {
+            let error = with_causes(&error);
+            tracing::error!(error, "an API key cannot be read; authentication is refused");
+            None
+        })
     }
 
     fn cluster_id(&self) -> Option<ClusterId> {
@@ -113,10 +108,8 @@ impl AuthSource for StateAuthSource {
 
     fn stamp_key(&self, key_id: &str) -> Option<StampKey> {
         self.state.read(|view| view.stamp_key(key_id)).unwrap_or_else(|error| {
-            tracing::error!(
-                error = with_causes(&error),
-                "a stamp key cannot be read; the login is refused"
-            );
+            let error = with_causes(&error);
+            tracing::error!(error, "a stamp key cannot be read; the login is refused");
             None
         })
     }

@@ -119,8 +119,7 @@ impl Throttle {
         }
     }
 
-    /// Returns `true` if this credential failed moments ago, so that a retry loop does not cost a signature check each
-    /// time.
+    /// Whether this credential failed moments ago, so that a retry loop does not cost a signature check each time.
     pub fn just_failed(&self, attempt: &LoginAttempt, now: Instant) -> bool {
         let failed = self.failures.get(&attempt.credential);
         failed.is_some_and(|time| now.saturating_duration_since(time) < REFILL_INTERVAL)
@@ -177,30 +176,24 @@ impl ThrottleState {
 
     fn take_token(&mut self, id: Digest, now: Instant) {
         let capacity = self.capacity;
+        let full = |tokens| Bucket {
+            tokens,
+            refilled_at: now,
+        };
         if let Some(bucket) = self.buckets.get_mut(&id) {
             *bucket = bucket.refill(now, capacity).take_token();
         } else if self.buckets.len() < MAX_ENTRIES {
-            let full = Bucket {
-                tokens: capacity,
-                refilled_at: now,
-            };
-            self.buckets.insert(id, full.take_token());
+            self.buckets.insert(id, full(capacity).take_token());
         } else {
-            let full = Bucket {
-                tokens: OVERFLOW_CAPACITY,
-                refilled_at: now,
-            };
-            let bucket = self.overflow.unwrap_or(full).refill(now, OVERFLOW_CAPACITY);
-            self.overflow = Some(bucket.take_token());
+            let bucket = self.overflow.unwrap_or(full(OVERFLOW_CAPACITY));
+            self.overflow = Some(bucket.refill(now, OVERFLOW_CAPACITY).take_token());
         }
     }
 
     /// Drops full buckets and expired successes. Scans everything, so it runs at most once per `REFILL_INTERVAL`.
     fn sweep(&mut self, now: Instant) {
-        if self
-            .last_sweep
-            .is_some_and(|time| now.saturating_duration_since(time) < REFILL_INTERVAL)
-        {
+        let is_recent = |time| now.saturating_duration_since(time) < REFILL_INTERVAL;
+        if self.last_sweep.is_some_and(is_recent) {
             return;
         }
         self.last_sweep = Some(now);
@@ -241,10 +234,6 @@ impl Bucket {
 mod tests {
     use super::*;
 
-    fn throttle() -> Throttle {
-        Throttle::new(20)
-    }
-
     fn attempt(address: &str, claimed: &str, credential: &str) -> LoginAttempt {
         LoginAttempt::new(address.parse().expect("an address"), claimed, credential.as_bytes())
     }
@@ -265,38 +254,23 @@ mod tests {
 
     #[test]
     fn repeated_failures_are_throttled_with_retry_after() {
-        let (throttle, now) = (self::throttle(), Instant::now());
+        let (throttle, now) = (Throttle::new(20), Instant::now());
         let guess = |count| attempt("10.0.0.1", &format!("claimed-{count}"), &format!("guess-{count}"));
         assert_eq!(fail_until_throttled(&throttle, now, guess), 20);
-        let rejected = throttle.check(&guess(77), now).expect_err("slowed");
+        let rejected = throttle.check(&guess(77), now).expect_err("throttled");
         assert!(rejected.retry_after <= REFILL_INTERVAL && !rejected.retry_after.is_zero());
-        assert_eq!(
-            throttle.check(&attempt("10.0.0.2", "other", "x"), now),
-            Ok(()),
-            "another address"
-        );
-        let later = now + REFILL_INTERVAL;
-        assert_eq!(
-            fail_until_throttled(&throttle, later, guess),
-            1,
-            "one more failure is forgiven"
-        );
-        let much_later = now + REFILL_INTERVAL * 1_000;
-        assert_eq!(
-            fail_until_throttled(&throttle, much_later, guess),
-            20,
-            "and not more than all"
-        );
+        assert_eq!(throttle.check(&attempt("10.0.0.2", "other", "x"), now), Ok(()));
+        let allowed_after = |intervals: u32| fail_until_throttled(&throttle, now + REFILL_INTERVAL * intervals, guess);
+        assert_eq!(allowed_after(1), 1, "one token per interval");
+        assert_eq!(allowed_after(1_000), 20, "capped at the capacity");
     }
 
     #[test]
     fn failures_elsewhere_do_not_lock_out_user() {
-        let (throttle, now) = (self::throttle(), Instant::now());
+        let (throttle, now) = (Throttle::new(20), Instant::now());
         for count in 0..1_000 {
-            throttle.record_failure(
-                &attempt(&format!("10.0.{}.{}", count / 200, count % 200), "ada", "x"),
-                now,
-            );
+            let address = format!("10.0.{}.{}", count / 200, count % 200);
+            throttle.record_failure(&attempt(&address, "ada", "x"), now);
         }
         let first = attempt("10.1.0.1", "ada", "her first token");
         assert_eq!(throttle.check(&first, now), Ok(()));
@@ -304,7 +278,7 @@ mod tests {
 
     #[test]
     fn successful_caller_is_unaffected_by_others_failures() {
-        let (throttle, now) = (self::throttle(), Instant::now());
+        let (throttle, now) = (Throttle::new(20), Instant::now());
         let ada = attempt("10.0.0.1", "ada", "her token");
         throttle.record_success(&ada, now);
         fail_until_throttled(&throttle, now, |count| {
@@ -317,11 +291,7 @@ mod tests {
         let elsewhere = attempt("10.1.0.1", "ada", "her token");
         assert_eq!(throttle.check(&elsewhere, now), Ok(()), "wherever it comes from");
         let renewed = attempt("10.0.0.1", "ada", "her next token");
-        assert_eq!(
-            throttle.check(&renewed, now),
-            Ok(()),
-            "and her next one from the same place"
-        );
+        assert_eq!(throttle.check(&renewed, now), Ok(()), "a new one at the same address");
         let own = |count: usize| attempt("10.0.0.1", "ada", &format!("wrong-{count}"));
         assert_eq!(fail_until_throttled(&throttle, now, own), 20, "which has a limit too");
         assert!(throttle.check(&attempt("10.0.0.1", "bob", "his token"), now).is_err());
@@ -329,7 +299,7 @@ mod tests {
 
     #[test]
     fn expired_credential_is_throttled_then_rechecked() {
-        let (throttle, now) = (self::throttle(), Instant::now());
+        let (throttle, now) = (Throttle::new(20), Instant::now());
         let ada = attempt("10.0.0.1", "ada", "her token");
         throttle.record_success(&ada, now);
         assert!(!throttle.just_failed(&ada, now));
@@ -341,20 +311,16 @@ mod tests {
 
     #[test]
     fn ipv6_addresses_share_bucket_per_network() {
-        let (throttle, now) = (self::throttle(), Instant::now());
+        let (throttle, now) = (Throttle::new(20), Instant::now());
         let guess = |count: usize| attempt(&format!("2001:db8::{count:x}"), &format!("c{count}"), "x");
         assert_eq!(fail_until_throttled(&throttle, now, guess), 20);
         let mapped = attempt("::ffff:10.0.0.1", "a", "b");
-        assert_eq!(
-            mapped.address,
-            attempt("10.0.0.1", "c", "d").address,
-            "an IPv4 address in IPv6 form"
-        );
+        assert_eq!(mapped.address, attempt("10.0.0.1", "c", "d").address);
     }
 
     #[test]
     fn memory_is_bounded_with_many_addresses() {
-        let (throttle, now) = (self::throttle(), Instant::now());
+        let (throttle, now) = (Throttle::new(20), Instant::now());
         for count in 0..40_000_u32 {
             let address = std::net::Ipv4Addr::from(count);
             let attempt = LoginAttempt::new(address.into(), &format!("claimed-{count}"), &count.to_be_bytes());
@@ -364,21 +330,13 @@ mod tests {
         assert!(throttle.failures.len() <= 2 * MAX_ENTRIES);
         let state = throttle.state.lock();
         assert!(state.buckets.len() <= MAX_ENTRIES && state.successes.len() <= MAX_ENTRIES);
-        assert!(
-            state.overflow.is_some_and(|bucket| bucket.tokens == 0),
-            "the rest shares one bucket"
-        );
+        assert!(state.overflow.is_some_and(|bucket| bucket.tokens == 0));
         drop(state);
-        assert!(
-            throttle.check(&attempt("11.0.0.1", "new", "new"), now).is_err(),
-            "and is slowed together"
-        );
+        let newcomer = attempt("11.0.0.1", "new", "new");
+        assert!(throttle.check(&newcomer, now).is_err(), "shares the overflow bucket");
         let later = now + SUCCESS_TTL + REFILL_INTERVAL * OVERFLOW_CAPACITY;
-        assert_eq!(throttle.check(&attempt("11.0.0.1", "new", "new"), later), Ok(()));
+        assert_eq!(throttle.check(&newcomer, later), Ok(()));
         let state = throttle.state.lock();
-        assert!(
-            state.buckets.is_empty() && state.successes.is_empty(),
-            "everything is forgotten"
-        );
+        assert!(state.buckets.is_empty() && state.successes.is_empty());
     }
 }

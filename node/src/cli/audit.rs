@@ -30,11 +30,7 @@ pub struct VerifiedExport {
 #[derive(Debug, thiserror::Error)]
 pub enum VerifyError {
     #[error("line {line} cannot be read")]
-    Read {
-        line: u64,
-        #[source]
-        source: io::Error,
-    },
+    Read { line: u64, source: io::Error },
     #[error("line {line} is longer than {}", limits::AUDIT_LINE.text())]
     TooLong { line: u64 },
     /// The line cannot be parsed, or is truncated.
@@ -45,35 +41,21 @@ pub enum VerifyError {
     Misplaced { line: u64, detail: &'static str },
     #[error("line {line}: {error}")]
     Chain { line: u64, error: ChainError },
+    /// The end line counts `expected` hidden events, but the export has `given`.
     #[error("line {line} says that {expected} events are hidden, {given} are")]
-    HiddenCount {
-        line: u64,
-        /// The count in the end line.
-        expected: u64,
-        /// The count found in the export.
-        given: u64,
-    },
+    HiddenCount { line: u64, expected: u64, given: u64 },
     /// The anchored event has a different hash, so everything up to it may have been rewritten.
     #[error("line {line}: event number {} has the hash {given}, the head given is {}", anchor.count, anchor.hash)]
     OtherHead { line: u64, anchor: Anchor, given: Digest },
     /// The export has fewer events than the anchor.
     #[error("the export has {given} events, the head given says that there were {expected}")]
-    BeforeHead {
-        /// The number of events in the export.
-        given: u64,
-        /// The anchor's count.
-        expected: u64,
-    },
+    BeforeHead { given: u64, expected: u64 },
 }
 
 pub fn run(args: &AuditArgs) -> anyhow::Result<()> {
-    match &args.command {
-        AuditCommand::Verify { file, head } => {
-            let verified = verify(open(file)?, *head)?;
-            report(&verified)?;
-        }
-    }
-    Ok(())
+    let AuditCommand::Verify { file, head } = &args.command;
+    let verified = verify(open(file)?, *head)?;
+    Ok(report(&verified)?)
 }
 
 fn open(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
@@ -85,24 +67,15 @@ fn open(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
 }
 
 fn report(verified: &VerifiedExport) -> io::Result<()> {
-    let VerifiedExport {
-        events,
-        hidden,
-        hash,
-        has_end,
-    } = verified;
+    let (events, hidden, hash) = (verified.events, verified.hidden, verified.hash);
     let mut out = io::stdout().lock();
-    writeln!(
-        out,
-        "verified: {events} events, {hidden} of them hidden\nhead: {events}:{hash}"
-    )?;
-    if *hidden > 0 {
-        writeln!(
-            out,
-            "note: what hidden events say is not covered, only that they are in their place"
-        )?;
+    writeln!(out, "verified: {events} events, {hidden} of them hidden")?;
+    writeln!(out, "head: {events}:{hash}")?;
+    if hidden > 0 {
+        let note = "note: what hidden events say is not covered, only that they are in their place";
+        writeln!(out, "{note}")?;
     }
-    if !has_end {
+    if !verified.has_end {
         writeln!(out, "note: the export has no last line; truncation cannot be excluded")?;
     }
     Ok(())
@@ -152,25 +125,17 @@ struct ExportVerifier {
 }
 
 impl ExportVerifier {
-    fn push_line(&mut self, line: &[u8]) -> Result<(), VerifyError> {
+    fn push_line(&mut self, bytes: &[u8]) -> Result<(), VerifyError> {
         self.lines += 1;
-        let line_number = self.lines;
-        let malformed = |detail: String| VerifyError::Malformed {
-            line: line_number,
-            detail,
-        };
-        let misplaced = |detail| {
-            Err(VerifyError::Misplaced {
-                line: line_number,
-                detail,
-            })
-        };
+        let line = self.lines;
+        let malformed = |detail: String| VerifyError::Malformed { line, detail };
+        let misplaced = |detail| Err(VerifyError::Misplaced { line, detail });
         if self.end.is_some() {
             return misplaced("the line before is the last of an export");
         }
-        let text = std::str::from_utf8(line).map_err(|error| malformed(error.to_string()))?;
+        let text = std::str::from_utf8(bytes).map_err(|error| malformed(error.to_string()))?;
         let pushed = match AuditLine::parse(text).map_err(|error| malformed(error.to_string()))? {
-            AuditLine::Begin(_) if line_number == 1 => return Ok(()),
+            AuditLine::Begin(_) if line == 1 => return Ok(()),
             AuditLine::Begin(_) => return misplaced("it begins an export"),
             AuditLine::End(end) => return self.check_end_line(end),
             AuditLine::Event(event) => self.chain.push(&event),
@@ -179,10 +144,7 @@ impl ExportVerifier {
                 self.chain.push_hidden(&stub)
             }
         };
-        pushed.map_err(|error| VerifyError::Chain {
-            line: line_number,
-            error,
-        })?;
+        pushed.map_err(|error| VerifyError::Chain { line, error })?;
         self.compare_with_anchor()
     }
 

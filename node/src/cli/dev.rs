@@ -66,9 +66,8 @@ async fn serve(dir: &Path, port: u16, with_samples: bool, webhooks: webhooks::Op
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let exporter = spans::start("dev").context("spans cannot be exported")?;
-    let key = read_or_create(dir, "api-key", || {
-        Ok(api_keys::generate("dev").context("no randomness")?.into_bytes())
-    })?;
+    let generate = || Ok(api_keys::generate("dev").context("no randomness")?.into_bytes());
+    let key = read_or_create(dir, "api-key", generate)?;
     let key = String::from_utf8(key).context("the file api-key is damaged")?;
     let node = start(dir, port, &key, webhooks).await?;
     let users = DevUsers::load(dir)?;

@@ -17,16 +17,14 @@ pub fn run(args: &HealthcheckArgs) -> anyhow::Result<()> {
     let mut stream = TcpStream::connect_timeout(&args.address, TIMEOUT).context("no connection")?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.set_write_timeout(Some(TIMEOUT))?;
+    let host = args.address;
     write!(
         stream,
-        "GET {path} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n\r\n",
-        args.address
+        "GET {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n\r\n"
     )?;
     let mut response = String::new();
-    stream
-        .take(MAX_RESPONSE_BYTES)
-        .read_to_string(&mut response)
-        .context("no answer")?;
+    let read = stream.take(MAX_RESPONSE_BYTES).read_to_string(&mut response);
+    read.context("no answer")?;
     let status = response.lines().next().unwrap_or("");
     anyhow::ensure!(status.starts_with("HTTP/1.1 200"), "the node answered {status:?}");
     Ok(())

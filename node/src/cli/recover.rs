@@ -1,7 +1,7 @@
 //! Disaster recovery commands. `restore` (from a backup) and `recover` (from a surviving volume) prepare the volume of
 //! a new cluster's first node; `backups` lists and verifies backups.
 
-use std::io::Write as _;
+use std::io::{Write as _, stdout};
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -20,7 +20,7 @@ use crate::time::now;
 /// Lists the backups at `--backup-url`. With `--verify-in`, also test-restores each one.
 pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
     block_on(async {
-        let mut out = std::io::stdout();
+        let mut out = stdout();
         let mut unrestorable = 0;
         for backup in crate::tasks::backup::list_all(&args.backup_url).await? {
             writeln!(
@@ -123,7 +123,7 @@ fn skip_reason(args: &RestoreArgs) -> Option<&'static str> {
 }
 
 fn report_skipped(reason: &str) -> anyhow::Result<()> {
-    writeln!(std::io::stdout(), "there is nothing to do: {reason}")?;
+    writeln!(stdout(), "there is nothing to do: {reason}")?;
     Ok(())
 }
 
@@ -134,12 +134,7 @@ pub fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
         let options = confman_store::Options::default();
         if args.inspect {
             let end = confman_store::end_of_log(&args.new.data_dir, &options, &args.lost_cluster_id).await?;
-            writeln!(
-                std::io::stdout(),
-                "the log ends at term {}, index {}",
-                end.term,
-                end.index
-            )?;
+            writeln!(stdout(), "the log ends at term {}, index {}", end.term, end.index)?;
             return Ok(());
         }
         if args.once_at.as_ref().is_some_and(|first| *first != args.new.advertise) {
@@ -163,17 +158,14 @@ fn start_empty(args: &RecoverArgs) -> anyhow::Result<()> {
         return report_skipped("the volume is not of the lost cluster");
     }
     writeln!(
-        std::io::stdout(),
+        stdout(),
         "this node starts empty; its data of cluster {lost} is in before-recovery-{lost}"
     )?;
     Ok(())
 }
 
 fn report_resumed() -> anyhow::Result<()> {
-    writeln!(
-        std::io::stdout(),
-        "what an interrupted run had made is in its place now"
-    )?;
+    writeln!(stdout(), "what an interrupted run had made is in its place now")?;
     Ok(())
 }
 
@@ -195,7 +187,7 @@ fn read_stamp_keys(file: &Path) -> anyhow::Result<Vec<StampKey>> {
 }
 
 fn report(args: &NewClusterArgs, rebuilt: &RebuildSummary) -> anyhow::Result<()> {
-    let mut out = std::io::stdout();
+    let mut out = stdout();
     writeln!(
         out,
         "{} is the volume of the first node of cluster {}:\n  kept:    everything up to log index {} of cluster {}\n  goes on: at log index {}, as node {}\nopen \

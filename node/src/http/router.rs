@@ -134,12 +134,8 @@ async fn unknown_route(State(app): State<SharedApp>, request: Request<Body>) -> 
 }
 
 async fn wrong_method(State(app): State<SharedApp>, request: Request<Body>) -> Response<Body> {
-    reject_unrouted(
-        &app,
-        ProblemType::MethodNotAllowed,
-        "the route does not take this method",
-        &request,
-    )
+    let detail = "the route does not take this method";
+    reject_unrouted(&app, ProblemType::MethodNotAllowed, detail, &request)
 }
 
 fn reject_unrouted(app: &App, kind: ProblemType, detail: &str, request: &Request<Body>) -> Response<Body> {

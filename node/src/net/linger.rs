@@ -28,8 +28,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct UnreadBody(Option<oneshot::Receiver<Body>>);
 
 impl UnreadBody {
-    /// Reads and discards the remainder, within size and time limits. Call it after the handler has dropped the
-    /// request.
+    /// Discards the remainder, within size and time limits. Call it after the handler has dropped the request.
     pub async fn discard(self) {
         let Some(body) = self.0.and_then(|mut left| left.try_recv().ok()) else {
             return;
@@ -109,7 +108,7 @@ mod tests {
 
     fn unread_body(frames: impl futures::Stream<Item = Result<Bytes, axum::Error>> + Send + 'static) -> UnreadBody {
         let (sender, receiver) = oneshot::channel();
-        sender.send(Body::from_stream(frames)).expect("somebody waits for it");
+        sender.send(Body::from_stream(frames)).expect("the receiver is open");
         UnreadBody(Some(receiver))
     }
 
@@ -125,7 +124,7 @@ mod tests {
         let stopped = stream::iter([Ok(Bytes::from_static(b"x"))]).chain(stream::pending());
         let both = futures::future::join(unread_body(slow).discard(), unread_body(stopped).discard());
         let ended = timeout(DRAIN_TIMEOUT, both).await;
-        assert!(ended.is_ok(), "nobody waits for a client that has stopped");
-        assert_eq!(sent.load(Ordering::SeqCst), 5, "the slow one was heard to its end");
+        assert!(ended.is_ok(), "a stalled client is abandoned");
+        assert_eq!(sent.load(Ordering::SeqCst), 5, "the slow client is drained");
     }
 }

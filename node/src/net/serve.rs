@@ -19,6 +19,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use rustls::ServerConfig;
+use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
@@ -180,11 +181,8 @@ fn connection_builder(stall_timeout: Duration, windows: FlowControlWindows) -> B
 
 /// Leaf first.
 fn peer_certificates(connection: &rustls::ServerConnection) -> Option<PeerCertificates> {
-    let certificates = connection.peer_certificates()?;
-    let chain: CertificateChain = certificates
-        .iter()
-        .map(|certificate| certificate.clone().into_owned())
-        .collect();
+    let certificates = connection.peer_certificates()?.iter().cloned();
+    let chain: CertificateChain = certificates.map(CertificateDer::into_owned).collect();
     Some(PeerCertificates(chain))
 }
 
@@ -220,12 +218,8 @@ async fn serve_tls(
     mut client: ClientInfo,
     stop: CancellationToken,
 ) {
-    let TlsHandshake {
-        port,
-        acceptor,
-        metrics,
-    } = handshake;
-    match tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
+    let (port, metrics) = (handshake.port, handshake.metrics);
+    match tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake.acceptor.accept(stream)).await {
         Ok(Ok(stream)) => {
             client.certificates = peer_certificates(stream.get_ref().1);
             serve_http(stream, builder, router, client, stop).await;

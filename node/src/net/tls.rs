@@ -44,12 +44,9 @@ pub enum TlsError {
     /// rustls rejected the CA.
     #[error("cannot use the CA")]
     Verifier(#[from] rustls::server::VerifierBuilderError),
-    /// This node's certificate does not identify it as a node of this cluster.
+    /// This node's certificate lacks the URI SAN that identifies it as a node of this cluster.
     #[error("the certificate of this node does not name {expected}")]
-    WrongName {
-        /// The missing URI SAN.
-        expected: String,
-    },
+    WrongName { expected: String },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,8 +94,7 @@ impl NodeTls {
         })
     }
 
-    /// Client side of the peer port: the server must be a node of this cluster, with a certificate for the dialled
-    /// host.
+    /// Client side of the peer port: the server must be a node of this cluster, certified for the dialled host.
     fn peer_client(&self) -> Result<Arc<ClientConfig>, TlsError> {
         let web_pki =
             WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&self.provider)).build()?;

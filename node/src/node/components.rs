@@ -89,14 +89,8 @@ impl Components {
         let stats = volume.stats.clone();
         let checks = LeaderChecks::new(validator.clone(), disk_space.clone(), clock.clone(), stats.clone());
         let proposer = Proposer::start(raft.clone(), forwarder, checks, metrics.clone(), applies);
-        let stop = background.stop.clone();
-        let (reader, read_index_task) = Reader::new(
-            raft.clone(),
-            volume.reader.clone(),
-            freshness.clone(),
-            peers.clone(),
-            stop,
-        );
+        let (local, stop) = (volume.reader.clone(), background.stop.clone());
+        let (reader, read_index_task) = Reader::new(raft.clone(), local, freshness.clone(), peers.clone(), stop);
         background.tracker.spawn(read_index_task);
         let secrets = validator.secrets().clone();
         let reporter = Reporter::new(raft.clone(), peers.clone(), stats, disk_space.clone(), secrets);

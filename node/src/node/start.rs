@@ -1,5 +1,4 @@
-//! The startup sequence: open the store, bind the ports, build Raft, start serving, check the log with the peers, run
-//! Raft.
+//! The startup sequence: open the store, bind the ports, build Raft, serve, check the log with the peers, run Raft.
 
 use std::sync::Arc;
 
@@ -66,31 +65,20 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     if persisted.check(&known_peers).await? {
         components.vote_gate.open();
     } else {
-        let checking = persisted.check_before_voting(
-            components.raft.clone(),
-            log.clone(),
-            known_peers,
-            components.vote_gate.clone(),
-        );
+        let (raft, vote_gate) = (components.raft.clone(), components.vote_gate.clone());
+        let checking = persisted.check_before_voting(raft, log.clone(), known_peers, vote_gate);
         let TaskGroup { tracker, stop } = &components.background;
         tracker.spawn(stop.clone().run_until_cancelled_owned(checking));
     }
     components.raft.run();
-    let Components {
-        raft,
-        app,
-        clients,
-        background,
-        ..
-    } = components;
     Ok(Node {
         addresses,
-        app,
-        raft,
+        app: components.app,
+        raft: components.raft,
         log,
         fault,
-        clients,
-        background,
+        clients: components.clients,
+        background: components.background,
     })
 }
 

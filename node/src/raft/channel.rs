@@ -72,12 +72,9 @@ impl Connector {
 type PeerIo = TokioIo<Either<TcpStream, tokio_rustls::client::TlsStream<TcpStream>>>;
 
 async fn connect(uri: Uri, tls: Option<Arc<ClientConfig>>) -> io::Result<PeerIo> {
-    let host = uri
-        .host()
-        .ok_or_else(|| io::Error::other("the peer's address has no host"))?;
-    let port = uri
-        .port_u16()
-        .ok_or_else(|| io::Error::other("the peer's address has no port"))?;
+    let missing = |part: &str| io::Error::other(format!("the peer's address has no {part}"));
+    let host = uri.host().ok_or_else(|| missing("host"))?;
+    let port = uri.port_u16().ok_or_else(|| missing("port"))?;
     let host = without_brackets(host);
     let tcp = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await??;
     tcp.set_nodelay(true)?;

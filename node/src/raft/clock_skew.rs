@@ -81,8 +81,7 @@ impl CheckedClock {
         }
     }
 
-    /// Compares the clock with the median of all reports. If it is too far ahead, returns the nodes whose clocks are
-    /// not.
+    /// Compares the clock with the median of all reports. If it is too far ahead, returns the nodes that are not.
     fn check_skew(&self, others: impl Iterator<Item = MemberReport>) -> Result<(), BTreeSet<NodeId>> {
         let now = time::now();
         let others: BTreeMap<_, _> = others
@@ -102,11 +101,8 @@ impl CheckedClock {
                 "clock skew: this node's clock is ahead of the others; it does not lead until the clock is corrected"
             );
         }
-        Err(others
-            .into_iter()
-            .filter(|(_, time)| is_in_sync(*time))
-            .map(|(id, _)| id)
-            .collect())
+        let in_sync = others.into_iter().filter(|(_, time)| is_in_sync(*time));
+        Err(in_sync.map(|(id, _)| id).collect())
     }
 }
 
@@ -138,17 +134,14 @@ mod tests {
             time: offset_now(*seconds).as_millis(),
             ..MemberReport::default()
         });
-        clock
-            .check_skew(reports)
-            .err()
-            .map(|in_sync| in_sync.into_iter().collect())
+        clock.check_skew(reports).err().map(Vec::from_iter)
     }
 
     #[test]
     fn clock_is_trusted_unless_ahead_of_majority() {
         let clock = CheckedClock::default();
-        assert_eq!(clock.trusted_now(), None, "nobody has looked yet");
-        assert_eq!(check_against(&clock, &[]), None, "there is no other");
+        assert_eq!(clock.trusted_now(), None, "never compared");
+        assert_eq!(check_against(&clock, &[]), None, "a sole voter");
         for (others, in_sync) in [
             (&[0, 0][..], None),
             (&[-7200, -7200], Some(vec![1, 2])),
@@ -172,6 +165,6 @@ mod tests {
         assert_eq!(check_against(&clock, &[0]), None);
         assert!(clock.trusted_now().is_some());
         *clock.inner.verified_at.lock() = Some((offset_now(3600), Instant::now()));
-        assert!(clock.trusted_now().is_some(), "one that goes back ends nothing early");
+        assert!(clock.trusted_now().is_some(), "a backward jump expires nothing");
     }
 }

@@ -100,10 +100,8 @@ fn tally<'r>(own: &'r MemberReport, others: &'r [Option<MemberReport>]) -> BTree
 /// Returns `true` once a majority of voters has applied the last checkpoint, so that it can be evaluated.
 fn has_majority(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
     let voters = others.len() + 1;
-    let reached = others
-        .iter()
-        .flatten()
-        .filter(|other| other.checkpoint_index == own.checkpoint_index);
+    let has_reached = |other: &&MemberReport| other.checkpoint_index == own.checkpoint_index;
+    let reached = others.iter().flatten().filter(has_reached);
     reached.count() + 1 > voters / 2
 }
 
@@ -155,45 +153,37 @@ mod tests {
     #[test]
     fn majority_of_voters_decides_checkpoint() {
         let (one, other) = (report(7, b"one"), report(7, b"other"));
-        let both = [Some(one.clone()), Some(one.clone())];
-        assert_eq!(majority_checkpoint(&one, &both), Some(checkpoint(7, b"one")));
-        assert_eq!(
-            majority_checkpoint(&other, &both),
-            Some(checkpoint(7, b"one")),
-            "the leader may be wrong"
-        );
-        assert_eq!(
-            majority_checkpoint(&one, &[Some(one.clone()), None]),
-            Some(checkpoint(7, b"one"))
-        );
-        assert_eq!(majority_checkpoint(&one, &[Some(other.clone()), None]), None);
-        assert_eq!(majority_checkpoint(&one, &[None, None]), None);
-        assert_eq!(
-            majority_checkpoint(&one, &[Some(other), Some(report(7, b"third"))]),
-            None
-        );
-        assert_eq!(majority_checkpoint(&one, &[]), Some(checkpoint(7, b"one")));
+        let third = report(7, b"third");
+        for (own, others, has_agreed) in [
+            (&one, vec![Some(&one), Some(&one)], true),
+            // The leader may be the one that diverged.
+            (&other, vec![Some(&one), Some(&one)], true),
+            (&one, vec![Some(&one), None], true),
+            (&one, vec![Some(&other), None], false),
+            (&one, vec![None, None], false),
+            (&one, vec![Some(&other), Some(&third)], false),
+            (&one, vec![], true),
+        ] {
+            let others: Vec<_> = others.into_iter().map(Option::<&MemberReport>::cloned).collect();
+            let expected = has_agreed.then(|| checkpoint(7, b"one"));
+            assert_eq!(majority_checkpoint(own, &others), expected, "{others:?}");
+        }
     }
 
     #[test]
     fn no_majority_without_checkpoint_or_common_version() {
-        assert_eq!(
-            majority_checkpoint(&report(0, b""), &[Some(report(0, b"")), None]),
-            None
-        );
         let with_version = |version: &str| MemberReport {
             checkpoint_version: version.to_owned(),
             ..report(7, b"one")
         };
-        assert_eq!(
-            majority_checkpoint(&with_version("1"), &[Some(with_version("2")), None]),
-            None
-        );
-        assert_eq!(
-            majority_checkpoint(&with_version(""), &[Some(with_version("")), Some(with_version(""))]),
-            None,
-            "several wrote it"
-        );
+        for (own, others) in [
+            (report(0, b""), [Some(report(0, b"")), None]),
+            (with_version("1"), [Some(with_version("2")), None]),
+            // Written by a mix of releases.
+            (with_version(""), [Some(with_version("")), Some(with_version(""))]),
+        ] {
+            assert_eq!(majority_checkpoint(&own, &others), None, "{others:?}");
+        }
     }
 
     #[test]

@@ -58,21 +58,16 @@ pub(crate) fn serve(
             // membership yet is not the leader, so `NotLeader` is right for that case too.
             if handler.membership.contains(from) {
                 let bytes: usize = request.items.iter().map(|item| item.proposal.len()).sum();
-                let share = handler
-                    .budget
-                    .take_when_free(from, bytes.min(handler.budget.total()))
-                    .await;
+                let budget = &handler.budget;
+                let share = budget.take_when_free(from, bytes.min(budget.total())).await;
                 let task = handle_frame(handler.clone(), request, responses.clone());
                 tokio::spawn(async move {
                     task.await;
                     drop(share);
                 });
             } else {
-                let rejected = request
-                    .items
-                    .iter()
-                    .map(|item| encode_failure(item.id, ForwardFailure::NotLeader, String::new()));
-                send_results(&responses, rejected.collect()).await;
+                let reject = |item: &ForwardItem| encode_failure(item.id, ForwardFailure::NotLeader, String::new());
+                send_results(&responses, request.items.iter().map(reject).collect()).await;
             }
         }
     });
@@ -126,10 +121,8 @@ impl ForwardHandler {
 }
 
 async fn send_results(responses: &mpsc::Sender<Result<Frame, Status>>, items: Vec<ForwardAnswer>) -> bool {
-    responses
-        .send(Ok(Frame::from_message(&ForwardResponse { items })))
-        .await
-        .is_ok()
+    let frame = Frame::from_message(&ForwardResponse { items });
+    responses.send(Ok(frame)).await.is_ok()
 }
 
 fn encode_result(id: u64, result: WriteAttempt) -> ForwardAnswer {

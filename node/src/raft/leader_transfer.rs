@@ -10,6 +10,7 @@ use confman_store::{StoreStats, TypeConfig};
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::Notify;
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::Raft;
@@ -77,11 +78,7 @@ pub fn is_disk_behind(stats: &StoreStats) -> bool {
 /// disk, so this node would otherwise keep leading while it rejects writes.
 pub async fn when_disk_hangs(raft: Raft, stats: StoreStats, stop: CancellationToken) {
     let mut was_behind = false;
-    while stop
-        .run_until_cancelled(tokio::time::sleep(LIVENESS_WINDOW))
-        .await
-        .is_some()
-    {
+    while stop.run_until_cancelled(sleep(LIVENESS_WINDOW)).await.is_some() {
         let is_behind = is_disk_behind(&stats);
         if is_behind && was_behind {
             tracing::error!("the disk of this node is stalled");
@@ -94,11 +91,7 @@ pub async fn when_disk_hangs(raft: Raft, stats: StoreStats, stop: CancellationTo
 /// Transfers leadership while this node's volume is almost full and a majority has space, until `stop` is cancelled.
 /// Without such a majority no leader would accept writes, so this one stays.
 pub(crate) async fn when_disk_is_low(raft: Raft, disk_space: DiskSpace, reporter: Reporter, stop: CancellationToken) {
-    while stop
-        .run_until_cancelled(tokio::time::sleep(LIVENESS_WINDOW))
-        .await
-        .is_some()
-    {
+    while stop.run_until_cancelled(sleep(LIVENESS_WINDOW)).await.is_some() {
         if !disk_space.is_low_locally() || !raft.server_metrics().borrow_watched().state.is_leader() {
             continue;
         }
@@ -106,7 +99,7 @@ pub(crate) async fn when_disk_is_low(raft: Raft, disk_space: DiskSpace, reporter
         if let Some(successor) = best_voter(&raft, |id| successors.contains(&id)) {
             tracing::warn!(successor, "the leader is short of disk space, and a majority is not");
             transfer_leadership_to(&raft, successor).await;
-            stop.run_until_cancelled(tokio::time::sleep(TRANSFER_COOLDOWN)).await;
+            stop.run_until_cancelled(sleep(TRANSFER_COOLDOWN)).await;
         }
     }
 }
@@ -116,7 +109,7 @@ pub(crate) async fn when_disk_is_low(raft: Raft, disk_space: DiskSpace, reporter
 pub async fn when_snapshot_is_unreadable(raft: Raft, unreadable: Arc<Notify>, stop: CancellationToken) {
     while stop.run_until_cancelled(unreadable.notified()).await.is_some() {
         transfer_leadership(&raft, |_| true).await;
-        stop.run_until_cancelled(tokio::time::sleep(TRANSFER_COOLDOWN)).await;
+        stop.run_until_cancelled(sleep(TRANSFER_COOLDOWN)).await;
     }
 }
 

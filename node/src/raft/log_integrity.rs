@@ -167,22 +167,16 @@ impl PersistedRaftState {
         self.membership.nodes().count()
     }
 
-    /// Sends `Hello` to every other member and collects the responses. Includes learners, since one may be the leader
-    /// by now.
+    /// Sends `Hello` to every other member and collects the responses. Includes learners, since one may lead by now.
     async fn query_members(&self, peers: &Peers) -> BTreeMap<NodeId, HelloResponse> {
-        let others = self
-            .membership
-            .nodes()
-            .filter(|(id, _)| **id != peers.local_node().node_id);
+        let own = peers.local_node().node_id;
+        let others = self.membership.nodes().filter(|(id, _)| **id != own);
         let requests = others.map(async |(id, member)| {
             let response = send_hello(peers, &member.address, Bytes::new()).await.ok()?;
             Some((*id, response))
         });
-        futures::future::join_all(requests)
-            .await
-            .into_iter()
-            .flatten()
-            .collect()
+        let responses = futures::future::join_all(requests).await;
+        responses.into_iter().flatten().collect()
     }
 
     /// Returns `true` if the responders and this node, `own`, are a majority of the voters. In a joint configuration
@@ -195,12 +189,7 @@ impl PersistedRaftState {
         }
         // A non-empty node that has replaced a member counts for it; otherwise a member that missed the change could
         // never vote.
-        let vouches = |id: NodeId| {
-            id == own
-                || responses
-                    .get(&id)
-                    .is_some_and(|response| response.node_id == id || !response.empty)
-        };
+        let vouches = |id: NodeId| id == own || responses.get(&id).is_some_and(|it| it.node_id == id || !it.empty);
         let has_majority =
             |voters: &BTreeSet<NodeId>| voters.iter().filter(|id| vouches(**id)).count() > voters.len() / 2;
         Ok(self.member_count() == 0 || self.membership.get_joint_config().iter().any(has_majority))
@@ -244,7 +233,7 @@ mod tests {
             ..HelloResponse::default()
         };
         let responses = responding.iter().map(|id| (*id, response(*id))).collect();
-        persisted.is_confirmed(1, &responses).expect("nothing is forgotten")
+        persisted.is_confirmed(1, &responses).expect("no entries are lost")
     }
 
     #[test]

@@ -262,10 +262,8 @@ impl MembershipManager {
         view: &MembershipSnapshot,
         change: ChangeMembers<NodeId, Member>,
     ) -> Result<(), MembershipError> {
-        let change = self
-            .inner
-            .raft
-            .change_membership_if(change, false, [plan::unchanged_precondition(view)]);
+        let preconditions = [plan::unchanged_precondition(view)];
+        let change = self.inner.raft.change_membership_if(change, false, preconditions);
         match tokio::time::timeout(CHANGE_TIMEOUT, change).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(RaftError::APIError(error))) => Err(self.classify_interrupted(view, from_raft_error(error))),
@@ -276,13 +274,8 @@ impl MembershipManager {
 
     /// A change takes two steps. If leadership was lost between them, turns `NoLeader` into an unknown outcome.
     fn classify_interrupted(&self, view: &MembershipSnapshot, error: MembershipError) -> MembershipError {
-        let current = *self
-            .inner
-            .raft
-            .server_metrics()
-            .borrow_watched()
-            .membership_config
-            .log_id();
+        let metrics = self.inner.raft.server_metrics();
+        let current = *metrics.borrow_watched().membership_config.log_id();
         if error == MembershipError::NoLeader && current != view.log_id {
             return MembershipError::Unknown("the leader changed during the operation".to_owned());
         }

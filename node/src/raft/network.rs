@@ -1,5 +1,4 @@
-//! Implements openraft's network traits over gRPC: the client side of appends, votes, snapshots and leadership
-//! transfers.
+//! Implements openraft's network traits over gRPC: the client side of appends, votes, snapshots and leader transfers.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -302,13 +301,9 @@ fn snapshot_frames(
 }
 
 async fn with_timeout<T>(limit: Duration, call: impl Future<Output = Result<T, Status>>) -> Result<T, PeerCallError> {
-    match tokio::time::timeout(limit, call).await {
-        Ok(result) => result.map_err(PeerCallError::from),
-        Err(_) => Err(PeerCallError::Broken(format!(
-            "no answer within {} ms",
-            limit.as_millis()
-        ))),
-    }
+    let timed_out = |_| PeerCallError::Broken(format!("no answer within {} ms", limit.as_millis()));
+    let result = tokio::time::timeout(limit, call).await.map_err(timed_out)?;
+    result.map_err(PeerCallError::from)
 }
 
 #[cfg(test)]

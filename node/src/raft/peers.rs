@@ -97,7 +97,7 @@ impl Peers {
     pub fn acked_index(&self, id: NodeId) -> u64 {
         let entries = self.entries.lock();
         let matching = entries.iter().filter(|((peer, _), _)| *peer == id);
-        let acked = matching.map(|(_, entries)| entries.health.acked_index.load(Ordering::Relaxed));
+        let acked = matching.map(|(_, entry)| entry.health.acked_index.load(Ordering::Relaxed));
         acked.max().unwrap_or(0)
     }
 
@@ -133,8 +133,7 @@ pub struct PeerHealth {
     acked_index: AtomicU64,
 }
 
-/// Sends a `Hello` RPC, which returns the ID of the node at `address`, whether it is empty, and whether it has this
-/// token.
+/// Sends a `Hello` RPC, which returns the ID of the node at `address`, and whether it is empty and has this token.
 pub(super) async fn send_hello(peers: &Peers, address: &str, token_sha256: Bytes) -> Result<HelloResponse, String> {
     let channel = peers.connector().channel(address).map_err(|error| error.to_string())?;
     let headers = CallHeaders::new(peers.local_node(), 0);
@@ -143,14 +142,10 @@ pub(super) async fn send_hello(peers: &Peers, address: &str, token_sha256: Bytes
         token_sha256,
         node_id: peers.local_node().node_id,
     });
-    match tokio::time::timeout(HELLO_TIMEOUT, client.hello(frame)).await {
-        Ok(Ok(response)) => response
-            .into_inner()
-            .read()
-            .map_err(|status| status.message().to_owned()),
-        Ok(Err(status)) => Err(status.message().to_owned()),
-        Err(_) => Err(format!("no answer within {} ms", HELLO_TIMEOUT.as_millis())),
-    }
+    let result = tokio::time::timeout(HELLO_TIMEOUT, client.hello(frame)).await;
+    let result = result.map_err(|_| format!("no answer within {} ms", HELLO_TIMEOUT.as_millis()))?;
+    let response = result.and_then(|frame| frame.into_inner().read());
+    response.map_err(|status| status.message().to_owned())
 }
 
 impl PeerHealth {

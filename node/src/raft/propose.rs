@@ -198,8 +198,7 @@ impl Proposer {
         }
     }
 
-    /// Proposes a command from one of this node's own background tasks. Tries once, and fails if this node does not
-    /// lead.
+    /// Proposes a command from this node's own background tasks. Tries once, and fails if this node does not lead.
     pub async fn propose_as_leader(&self, command: Command) -> Result<WriteResult, ProposeError> {
         let name = metrics::command_name(&command);
         let started = Instant::now();

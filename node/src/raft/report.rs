@@ -136,11 +136,8 @@ impl Reporter {
             return Some(self.local_report());
         }
         let mut client = self.peers.member(id, member)?.control;
-        let response = timeout(REPORT_TIMEOUT, client.report(Frame::default()))
-            .await
-            .ok()?
-            .ok()?;
-        response.into_inner().read().ok()
+        let response = timeout(REPORT_TIMEOUT, client.report(Frame::default())).await;
+        response.ok()?.ok()?.into_inner().read().ok()
     }
 }
 

@@ -72,7 +72,7 @@ impl Peer for PeerService {
             decoded_appends(request.into_inner(), Arc::clone(&pending), freshness.clone()).take_until(stopped());
         let responses = self.raft.stream_append(requests).map(move |response| {
             let message = pending.lock().pop_front();
-            let result = response.map_err(|fatal| Status::unavailable(fatal.to_string()))?;
+            let result = response.map_err(unavailable)?;
             if let (Ok(_), Some(message)) = (&result, message) {
                 freshness.record_accepted(message.commit, message.received_at, applied_index(&reader));
             }
@@ -144,11 +144,7 @@ impl Peer for PeerService {
     }
 
     async fn read_index(&self, _request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        let linearizer = self
-            .raft
-            .get_read_linearizer(read::POLICY)
-            .await
-            .map_err(|error| Status::unavailable(error.to_string()))?;
+        let linearizer = self.raft.get_read_linearizer(read::POLICY).await.map_err(unavailable)?;
         let body = wire::encode_log_id(linearizer.read_log_id().log_id());
         Ok(Response::new(Frame::new(body)))
     }
@@ -201,8 +197,7 @@ impl PeerService {
         ))
     }
 
-    /// Returns this node's vote if it is higher than the sender's, to avoid receiving a large snapshot from a deposed
-    /// leader.
+    /// Returns this node's vote if it is higher than the sender's, to avoid receiving a deposed leader's snapshot.
     fn higher_vote(&self, vote: &Vote) -> Option<Vote> {
         let ours = self.raft.metrics().borrow_watched().vote;
         (ours > *vote).then_some(ours)

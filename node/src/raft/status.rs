@@ -28,11 +28,8 @@ const RAFT_QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 /// Returns this node's Raft status. The caller fills in the backup and encryption key fields.
 pub async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStatus {
     let term = raft.with_raft_state(|state| state.log_ids.last().map(|last| last.leader_id.term));
-    let last_log_term = tokio::time::timeout(RAFT_QUERY_TIMEOUT, term)
-        .await
-        .ok()
-        .and_then(Result::ok)
-        .flatten();
+    let response = tokio::time::timeout(RAFT_QUERY_TIMEOUT, term).await;
+    let last_log_term = response.ok().and_then(Result::ok).flatten();
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
     let membership = metrics.membership_config.membership();

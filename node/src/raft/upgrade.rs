@@ -82,15 +82,8 @@ mod tests {
                 ..MemberReport::default()
             })
         };
-        assert_eq!(
-            common_version(&[with_version(3), with_version(2), with_version(4)]),
-            Some(2)
-        );
-        assert_eq!(
-            common_version(&[with_version(3), with_version(0)]),
-            Some(1),
-            "a program that does not say it is of the first version"
-        );
+        assert_eq!(common_version(&[3, 2, 4].map(with_version)), Some(2));
+        assert_eq!(common_version(&[3, 0].map(with_version)), Some(1), "0 is unreported");
         assert_eq!(common_version(&[with_version(3), None, with_version(3)]), None);
         assert_eq!(common_version(&[]), None);
     }

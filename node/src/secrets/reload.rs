@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman_core::causes::with_causes;
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{EncryptionKeySet, Secrets};
@@ -35,11 +36,7 @@ impl Secrets {
     /// Reloads the key file periodically until `stop` is cancelled. On error, logs it and keeps the previous keys.
     pub async fn reload_periodically(self, path: PathBuf, voters: impl Voters, stop: CancellationToken) {
         let mut last_error = None;
-        while stop
-            .run_until_cancelled(tokio::time::sleep(RELOAD_INTERVAL))
-            .await
-            .is_some()
-        {
+        while stop.run_until_cancelled(sleep(RELOAD_INTERVAL)).await.is_some() {
             let file = path.clone();
             let Ok(loaded) = tokio::task::spawn_blocking(move || EncryptionKeySet::read(&file)).await else {
                 return;
@@ -104,8 +101,8 @@ mod tests {
         let key = |name: &str| format!("{name}:AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n");
         let keys = EncryptionKeySet::parse(&(key("new") + &key("old"))).expect("keys");
         assert!(keys.is_demoted("old"));
-        assert!(!keys.is_demoted("new"), "it seals already");
-        assert!(!keys.is_demoted("gone"), "it can seal no more");
+        assert!(!keys.is_demoted("new"), "already first");
+        assert!(!keys.is_demoted("gone"), "no longer listed");
         let (both, old) = (["new".to_owned(), "old".to_owned()], ["old".to_owned()]);
         assert!(keys.is_known_to_all([]));
         assert!(keys.is_known_to_all([both.as_slice(), &both]));

@@ -85,12 +85,8 @@ pub(super) fn find(
 ) -> Result<Vec<PlainSecret>, ReadError> {
     let found = find_unprotected(state, layers, schema_set, |rules| rules.encrypted)?;
     let described = found.into_iter().take(Warning::MAX_LISTED).map(|(owner, key)| {
-        let history = state
-            .versions(&owner, &key, None, MAX_VERSIONS)?
-            .items
-            .into_iter()
-            .rev();
-        let plain = history.filter(|version| version.value.as_ref().is_some_and(is_plain));
+        let history = state.versions(&owner, &key, None, MAX_VERSIONS)?.items.into_iter();
+        let plain = history.rev().filter(|it| it.value.as_ref().is_some_and(is_plain));
         let versions = plain.map(|version| version.number).collect();
         Ok(PlainSecret { key, owner, versions })
     });

@@ -60,12 +60,8 @@ impl Validator {
     ) -> Result<Vec<Warning>, ReadError> {
         let mut warnings = Vec::new();
         if let Some(effect) = effect {
-            warnings.extend(advisory::unprotected_descendant_warning(
-                view,
-                effect,
-                request.required_approvals,
-                may_read,
-            )?);
+            let warning = advisory::unprotected_descendant_warning(view, effect, request.required_approvals, may_read)?;
+            warnings.extend(warning);
         }
         let advisory = match (&request.subject, effect) {
             (Subject::Key(_), Some(effect)) => {
@@ -243,17 +239,10 @@ fn changed_type(key: &ConfigKey, old: ComparedValue<'_>, new: ComparedValue<'_>,
         Some(b'[') => "array".to_owned(),
         Some(_) | None => "object".to_owned(),
     };
-    let inherited = |side: ComparedValue<'_>| {
-        side.origin
-            .map(|origin| format!(" (inherited from {origin})"))
-            .unwrap_or_default()
-    };
+    let inherited = |side: ComparedValue<'_>| side.origin.map(|origin| format!(" (inherited from {origin})"));
+    let [old_origin, new_origin] = [old, new].map(|side| inherited(side).unwrap_or_default());
     let (was, becomes) = (name(old), name(new));
-    let message = format!(
-        "the type changes from {was}{} to {becomes}{}",
-        inherited(old),
-        inherited(new)
-    );
+    let message = format!("the type changes from {was}{old_origin} to {becomes}{new_origin}");
     (was != becomes).then(|| Warning::new(Warning::TYPE_CHANGED, key, message))
 }
 
@@ -261,14 +250,9 @@ fn changed_type(key: &ConfigKey, old: ComparedValue<'_>, new: ComparedValue<'_>,
 fn truncate_warnings(mut warnings: Vec<Warning>) -> Vec<Warning> {
     if warnings.len() > Warning::MAX_LISTED {
         let rest = warnings.split_off(Warning::MAX_LISTED - 1);
-        let message = format!(
-            "{} more warnings are not listed; the first is about this key",
-            rest.len()
-        );
-        warnings.extend(
-            rest.first()
-                .map(|first| Warning::new(Warning::TOO_MANY, &first.key, message)),
-        );
+        let (count, key) = (rest.len(), rest.first().map(|first| &first.key));
+        let message = format!("{count} more warnings are not listed; the first is about this key");
+        warnings.extend(key.map(|key| Warning::new(Warning::TOO_MANY, key, message)));
     }
     warnings
 }

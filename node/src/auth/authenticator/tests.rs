@@ -36,7 +36,7 @@ fn key(text: &str) -> Credential {
 }
 
 fn new_key() -> String {
-    generate("test").expect("randomness is there")
+    generate("test").expect("a random key")
 }
 
 #[tokio::test]
@@ -54,10 +54,8 @@ async fn replicated_key_has_scope_expiry_and_last_use() {
     };
     let authenticator = authenticator_with(Identity::default(), [record]);
     assert_eq!(authenticator.last_used("reader"), None);
-    let caller = authenticator
-        .log_in(&key(&text), CLIENT_ADDRESS)
-        .await
-        .expect("a good key");
+    let logged_in = authenticator.log_in(&key(&text), CLIENT_ADDRESS).await;
+    let caller = logged_in.expect("a valid key");
     assert_eq!(caller.person.principal.to_string(), "key:reader");
     assert_eq!((&caller.scope, caller.expires_at), (&scope, Some(expiry)));
     assert!(authenticator.last_used("reader").is_some());
@@ -67,30 +65,18 @@ async fn replicated_key_has_scope_expiry_and_last_use() {
 async fn expired_or_revoked_key_is_rejected_with_reason() {
     let (expired, revoked) = (new_key(), new_key());
     let at = Timestamp::from_millis(1_000);
-    let authenticator = authenticator_with(
-        Identity::default(),
-        [
-            ApiKeyRecord {
-                expires_at: Some(at),
-                ..record("expired", &expired)
-            },
-            ApiKeyRecord {
-                revoked_at: Some(at),
-                ..record("revoked", &revoked)
-            },
-        ],
-    );
+    let mut records = [record("expired", &expired), record("revoked", &revoked)];
+    records[0].expires_at = Some(at);
+    records[1].revoked_at = Some(at);
+    let authenticator = authenticator_with(Identity::default(), records);
     let rejected = async |text: &str| authenticator.log_in(&key(text), CLIENT_ADDRESS).await;
     let ended = |state| Err(LoginError::Key(KeyError::Ended(state)));
     assert_eq!(rejected(&expired).await, ended(InactiveKeyError::Expired(at)));
     assert_eq!(rejected(&revoked).await, ended(InactiveKeyError::Revoked(at)));
     assert_eq!(authenticator.last_used("expired"), None);
+    // An expired key is not a guess, so it is never throttled.
     for _ in 0..=MAX_FAILURES {
-        assert_eq!(
-            rejected(&expired).await,
-            ended(InactiveKeyError::Expired(at)),
-            "it is no guess"
-        );
+        assert_eq!(rejected(&expired).await, ended(InactiveKeyError::Expired(at)));
     }
 }
 
@@ -173,8 +159,6 @@ async fn identity_change_applies_to_next_request() {
 #[tokio::test]
 async fn operator_certificate_is_rejected_as_login() {
     let authenticator = authenticator_with(Identity::default(), []);
-    assert_eq!(
-        authenticator.authenticate(&Credential::Courier).await,
-        Err(LoginError::Courier)
-    );
+    let rejected = authenticator.authenticate(&Credential::Courier).await;
+    assert_eq!(rejected, Err(LoginError::Courier));
 }

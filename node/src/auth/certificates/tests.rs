@@ -11,7 +11,7 @@ use crate::time::now;
 pub(crate) type Authority = CertifiedIssuer<'static, KeyPair>;
 
 pub(crate) fn authority() -> Authority {
-    let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
+    let mut params = CertificateParams::new(Vec::<String>::new()).expect("default parameters");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
     let key = KeyPair::generate().expect("a key can be made");
@@ -19,7 +19,7 @@ pub(crate) fn authority() -> Authority {
 }
 
 fn user_params(name: &str, organisations: &[&str]) -> CertificateParams {
-    let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
+    let mut params = CertificateParams::new(Vec::<String>::new()).expect("default parameters");
     params.distinguished_name = rcgen::DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
     for organisation in organisations {
@@ -45,9 +45,8 @@ fn client_ca_trusting(authority: &Authority) -> ClientCa {
 fn trusted_certificate_yields_user_and_groups() {
     let authority = authority();
     let chain = signed_chain(&user_params("ada", &["team-a"]), &authority);
-    let verified = client_ca_trusting(&authority)
-        .authenticate(&chain, now())
-        .expect("a good certificate");
+    let client_ca = client_ca_trusting(&authority);
+    let verified = client_ca.authenticate(&chain, now()).expect("a valid certificate");
     assert_eq!(verified.login.principal.to_string(), "user:mtls/ada");
     let groups: Vec<_> = verified.login.groups.iter().map(ToString::to_string).collect();
     assert_eq!(groups, ["group:mtls/team-a"]);
@@ -73,24 +72,18 @@ fn invalid_or_non_user_certificate_is_rejected() {
     let mut server = user_params("ada", &[]);
     server.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     assert_rejected("for servers", signed_chain(&server, &authority));
-    assert_rejected("with an empty name", signed_chain(&user_params("", &[]), &authority));
-    assert_rejected(
-        "with a line break in its name",
-        signed_chain(&user_params("a\nb", &[]), &authority),
-    );
-    assert_rejected(
-        "with a long name",
-        signed_chain(&user_params(&"a".repeat(257), &[]), &authority),
-    );
+    for name in ["", "a\nb", "a".repeat(257).as_str()] {
+        assert_rejected(name, signed_chain(&user_params(name, &[]), &authority));
+    }
     let mut nameless = user_params("ada", &[]);
     nameless.distinguished_name = rcgen::DistinguishedName::new();
     assert_rejected("without a name", signed_chain(&nameless, &authority));
     let mut operator = user_params("ada", &[]);
     let uri = "spiffe://confman.io/some-cluster/courier".try_into().expect("ASCII");
     operator.subject_alt_names = vec![SanType::URI(uri)];
-    assert_rejected("of a part of a cluster", signed_chain(&operator, &authority));
-    assert_rejected("that is none", Arc::new([CertificateDer::from(vec![0; 64])]));
-    assert_rejected("that is not there", Arc::new([]));
+    assert_rejected("of a cluster component", signed_chain(&operator, &authority));
+    assert_rejected("malformed", Arc::new([CertificateDer::from(vec![0; 64])]));
+    assert_rejected("empty chain", Arc::new([]));
 }
 
 #[test]
@@ -98,18 +91,10 @@ fn certificates_are_rejected_without_client_ca() {
     let authority = authority();
     let chain = signed_chain(&user_params("ada", &[]), &authority);
     let client_ca = ClientCa::default();
-    assert_eq!(
-        client_ca.authenticate(&chain, now()),
-        Err(ClientCertificateError::NotConfigured)
-    );
+    let error = || client_ca.authenticate(&chain, now()).err();
+    assert_eq!(error(), Some(ClientCertificateError::NotConfigured));
     client_ca.set(Some(&authority.pem()));
-    assert!(
-        client_ca.authenticate(&chain, now()).is_ok(),
-        "as soon as it is trusted"
-    );
+    assert_eq!(error(), None);
     client_ca.set(None);
-    assert_eq!(
-        client_ca.authenticate(&chain, now()),
-        Err(ClientCertificateError::NotConfigured)
-    );
+    assert_eq!(error(), Some(ClientCertificateError::NotConfigured));
 }

@@ -21,8 +21,12 @@ fn issuers(settings: Issuer, policy: RefreshPolicy) -> Issuers {
 }
 
 async fn log_in(issuers: &Issuers, token: &str) -> Result<String, TokenError> {
-    let verified_login = issuers.authenticate(token, now()).await?;
-    Ok(verified_login.login.principal.to_string())
+    let verified = issuers.authenticate(token, now()).await?;
+    Ok(verified.login.principal.to_string())
+}
+
+async fn expect_login(issuers: &Issuers, token: &str) -> VerifiedLogin {
+    issuers.authenticate(token, now()).await.expect("a valid token")
 }
 
 #[tokio::test]
@@ -32,23 +36,12 @@ async fn trusted_token_yields_user_groups_and_expiry() {
     let trusted = issuers(server.settings(), DEFAULT_POLICY);
     for signer in [&elliptic, &rsa] {
         let claims = server.claims();
-        let verified_login = trusted
-            .authenticate(&signer.token(&claims), now())
-            .await
-            .expect("a good token");
-        assert_eq!(verified_login.login.principal.to_string(), "user:corp/ada");
-        assert!(
-            verified_login
-                .login
-                .groups
-                .contains(&Principal::parse("group:corp/team-a").expect("a group"))
-        );
-        let expiry = claims["exp"].as_i64().expect("a number");
-        assert_eq!(
-            verified_login.expires_at.as_millis(),
-            (expiry + 60) * 1000,
-            "with the skew"
-        );
+        let verified = expect_login(&trusted, &signer.token(&claims)).await;
+        assert_eq!(verified.login.principal.to_string(), "user:corp/ada");
+        let group = Principal::parse("group:corp/team-a").expect("a group");
+        assert!(verified.login.groups.contains(&group));
+        let expiry_with_skew = claims["exp"].as_i64().expect("a number") + 60;
+        assert_eq!(verified.expires_at.as_millis(), expiry_with_skew * 1000);
     }
     assert_eq!(server.jwks_request_count(), 1, "keys are kept");
 }
@@ -73,18 +66,14 @@ async fn token_is_cached_until_expiry_or_key_refresh() {
     let trusted = issuers(server.settings(), UNTHROTTLED);
     let token = signer.token(&server.claims());
     assert_eq!(trusted.cached_login(&token, now()), None);
-    let verified_login = trusted.authenticate(&token, now()).await.expect("a good token");
-    assert_eq!(trusted.cached_login(&token, now()).as_ref(), Some(&verified_login));
-    let last = Timestamp::from_millis(verified_login.expires_at.as_millis() - 1);
+    let verified = expect_login(&trusted, &token).await;
+    assert_eq!(trusted.cached_login(&token, now()).as_ref(), Some(&verified));
+    let last = Timestamp::from_millis(verified.expires_at.as_millis() - 1);
     assert!(trusted.cached_login(&token, last).is_some());
-    assert_eq!(trusted.cached_login(&token, verified_login.expires_at), None);
+    assert_eq!(trusted.cached_login(&token, verified.expires_at), None);
     assert_eq!(trusted.cached_login(&format!("{token}A"), now()), None);
     trusted.list[0].refresh(Duration::ZERO).await;
-    assert_eq!(
-        trusted.cached_login(&token, now()),
-        None,
-        "it may be signed with a withdrawn key"
-    );
+    assert_eq!(trusted.cached_login(&token, now()), None, "its key may be withdrawn");
 }
 
 #[tokio::test]
@@ -94,20 +83,16 @@ async fn cached_keys_work_while_issuer_is_broken() {
     let trusted = issuers(server.settings(), UNTHROTTLED);
     let token = known.token(&server.claims());
     assert!(log_in(&trusted, &token).await.is_ok());
-    for mood in [
+    for behavior in [
         Behavior::Disconnect,
         Behavior::InvalidJson,
         Behavior::WrongIssuer,
         Behavior::OversizedBody,
     ] {
-        server.set_behavior(mood);
-        let unknown = other.token(&server.claims());
-        assert_eq!(
-            log_in(&trusted, &unknown).await,
-            Err(JwsError::UnknownKey.into()),
-            "{mood:?}"
-        );
-        assert!(log_in(&trusted, &token).await.is_ok(), "{mood:?}");
+        server.set_behavior(behavior);
+        let rejected = log_in(&trusted, &other.token(&server.claims())).await;
+        assert_eq!(rejected, Err(JwsError::UnknownKey.into()), "{behavior:?}");
+        assert!(log_in(&trusted, &token).await.is_ok(), "{behavior:?}");
     }
 }
 
@@ -123,28 +108,24 @@ async fn unreachable_issuer_reports_keys_unavailable() {
         ..UNTHROTTLED
     };
     let token = signer.token(&server.claims());
-    for mood in [
+    for behavior in [
         Behavior::Disconnect,
         Behavior::InvalidJson,
         Behavior::WrongIssuer,
         Behavior::OversizedBody,
         Behavior::Hang,
     ] {
-        server.set_behavior(mood);
+        server.set_behavior(behavior);
         let trusted = issuers(server.settings(), short_wait);
         let started = std::time::Instant::now();
-        assert_eq!(log_in(&trusted, &token).await, Err(unavailable.clone()), "{mood:?}");
-        assert!(started.elapsed() < Duration::from_secs(4), "nobody waits for {mood:?}");
+        assert_eq!(log_in(&trusted, &token).await, Err(unavailable.clone()), "{behavior:?}");
+        assert!(started.elapsed() < Duration::from_secs(4), "{behavior:?}");
     }
     server.set_behavior(Behavior::Serving);
     let mut settings = server.settings();
     settings.ca_pem = Some(Server::start(&[]).await.ca_pem);
     let foreign = issuers(settings, UNTHROTTLED);
-    assert_eq!(
-        log_in(&foreign, &token).await,
-        Err(unavailable),
-        "a server of another CA"
-    );
+    assert_eq!(log_in(&foreign, &token).await, Err(unavailable), "untrusted CA");
 }
 
 #[tokio::test]
@@ -170,10 +151,8 @@ async fn cached_keys_expire_after_max_age() {
     };
     let trusted = issuers(server.settings(), no_caching);
     let rejected = log_in(&trusted, &signer.token(&server.claims())).await;
-    assert!(
-        matches!(rejected, Err(TokenError::KeysUnavailable { .. })),
-        "{rejected:?}"
-    );
+    let realm = "corp".to_owned();
+    assert_eq!(rejected, Err(TokenError::KeysUnavailable { realm }));
 }
 
 #[tokio::test]
@@ -183,19 +162,14 @@ async fn background_refresh_fetches_only_stale_keys() {
     let trusted = issuers(server.settings(), UNTHROTTLED);
     trusted.refresh_due().await;
     trusted.refresh_due().await;
-    assert_eq!(server.jwks_request_count(), 1, "young keys are not fetched again");
+    assert_eq!(server.jwks_request_count(), 1, "fresh keys are not fetched again");
     let unchanged = Issuers::with_discovery(&[server.settings()], None, &trusted);
     unchanged.refresh_due().await;
-    assert_eq!(
-        server.jwks_request_count(),
-        1,
-        "an issuer that did not change keeps its keys"
-    );
+    assert_eq!(server.jwks_request_count(), 1, "an unchanged issuer keeps its keys");
 }
 
 /// Each token has exactly one defect.
 #[tokio::test]
-#[expect(clippy::too_many_lines, reason = "a table of cases")]
 async fn invalid_tokens_are_rejected_with_specific_reason() {
     let (signer, rsa, stranger) = (Signer::es256("one"), Signer::rs256("two"), Signer::es256("one"));
     let server = Server::start(&[&signer, &rsa]).await;
@@ -212,125 +186,77 @@ async fn invalid_tokens_are_rejected_with_specific_reason() {
         claims.as_object_mut().expect("an object").remove(name);
         signer.token(&claims)
     };
-    let header = |header: serde_json::Value| signer.sign(&header.to_string(), &good.to_string());
+    let assert_rejected = async |case: &str, token: &str, expected: &str| {
+        let error = log_in(&trusted, token).await.expect_err(case);
+        assert!(error.to_string().contains(expected), "{case}: {error}");
+    };
     let text = good.to_string();
+    for (header, expected) in [
+        (r#"{"alg":"none"}"#, "algorithm"),
+        (r#"{"alg":"None","kid":"one"}"#, "algorithm"),
+        // A public key as a shared secret, an algorithm that is not listed, and a key of another kind.
+        (r#"{"alg":"HS256","kid":"two"}"#, "algorithm"),
+        (r#"{"alg":"ES384","kid":"one"}"#, "algorithm"),
+        (r#"{"alg":"RS256","kid":"one"}"#, "algorithm"),
+        (r#"{"kid":"one"}"#, "no algorithm"),
+        (r#"{"alg":["ES256"],"kid":"one"}"#, "no algorithm"),
+        (r#"{"alg":"ES256","kid":"one","crit":["exp"]}"#, "extension"),
+        (r#"{"alg":"ES256","kid":"three"}"#, "does not publish"),
+        (r#"{"alg":"ES256","alg":"none"}"#, "twice"),
+    ] {
+        assert_rejected(header, &signer.sign(header, &text), expected).await;
+    }
+    for (claim, value, expected) in [
+        ("iss", json!("https://other"), "issuer"),
+        ("iss", json!(format!("{}/", server.url())), "issuer"),
+        ("aud", json!("other"), "audience"),
+        ("aud", json!(["confman2"]), "audience"),
+        ("exp", json!(seconds - 61), "expired"),
+        ("exp", json!("9999999999"), "exp"),
+        ("exp", json!(-1), "exp"),
+        ("nbf", json!(seconds + 120), "not valid yet"),
+        ("nbf", json!("0"), "nbf"),
+        ("iat", json!(seconds + 120), "not valid yet"),
+        ("sub", json!(""), "sub"),
+        ("sub", json!(1), "sub"),
+        ("sub", json!("ada\nroot"), "sub"),
+        ("sub", json!("a".repeat(257)), "sub"),
+        ("groups", (0..201).map(|n| n.to_string()).collect(), "201 groups"),
+        ("groups", json!([["a"]]), "groups"),
+    ] {
+        assert_rejected(&format!("{claim}: {value}"), &with(claim, value), expected).await;
+    }
+    for (claim, expected) in [("iss", "issuer"), ("aud", "aud"), ("exp", "exp"), ("sub", "sub")] {
+        assert_rejected(&format!("no {claim}"), &without(claim), expected).await;
+    }
+    let with_payload = |payload: &str| signer.sign(r#"{"alg":"ES256","kid":"one"}"#, payload);
     let twice = text.replacen('{', "{\"sub\":\"root\",", 1);
+    let self_signed = stranger.sign(&json!({"alg": "ES256", "jwk": stranger.jwk()}).to_string(), &text);
     let unsigned = signer.token(&good);
     let unsigned = unsigned.rsplit_once('.').expect("parts").0;
-    let cases = [
-        ("alg none", header(json!({"alg": "none"})), "algorithm"),
-        ("alg None", header(json!({"alg": "None", "kid": "one"})), "algorithm"),
-        (
-            "public key as a shared secret",
-            header(json!({"alg": "HS256", "kid": "two"})),
-            "algorithm",
-        ),
-        (
-            "not in the list",
-            header(json!({"alg": "ES384", "kid": "one"})),
-            "algorithm",
-        ),
-        (
-            "key of another kind",
-            header(json!({"alg": "RS256", "kid": "one"})),
-            "algorithm",
-        ),
-        ("no alg", header(json!({"kid": "one"})), "no algorithm"),
-        (
-            "alg is a list",
-            header(json!({"alg": ["ES256"], "kid": "one"})),
-            "no algorithm",
-        ),
-        (
-            "extension",
-            header(json!({"alg": "ES256", "kid": "one", "crit": ["exp"]})),
-            "extension",
-        ),
-        (
-            "unknown key",
-            header(json!({"alg": "ES256", "kid": "three"})),
-            "does not publish",
-        ),
-        (
-            "own key in the header",
-            stranger.sign(&json!({"alg": "ES256", "jwk": stranger.jwk()}).to_string(), &text),
-            "does not verify",
-        ),
+    for (case, token, expected) in [
+        ("own key in the header", self_signed, "does not verify"),
         ("signed by a stranger", stranger.token(&good), "does not verify"),
         ("no signature", format!("{unsigned}."), "does not verify"),
         ("two parts", unsigned.to_owned(), "three parts"),
         ("four parts", format!("{unsigned}.a.b"), "three parts"),
         ("not base64url", format!("{unsigned}.+/="), "base64url"),
-        (
-            "claims twice",
-            signer.sign(&json!({"alg": "ES256", "kid": "one"}).to_string(), &twice),
-            "twice",
-        ),
-        (
-            "alg twice",
-            signer.sign("{\"alg\":\"ES256\",\"alg\":\"none\"}", &text),
-            "twice",
-        ),
-        (
-            "claims are a list",
-            signer.sign(&json!({"alg": "ES256", "kid": "one"}).to_string(), "[]"),
-            "object",
-        ),
-        ("other issuer", with("iss", json!("https://other")), "issuer"),
-        (
-            "issuer with a slash",
-            with("iss", json!(format!("{}/", server.url()))),
-            "issuer",
-        ),
-        ("no issuer", without("iss"), "issuer"),
-        ("other audience", with("aud", json!("other")), "audience"),
-        (
-            "audience that begins like ours",
-            with("aud", json!(["confman2"])),
-            "audience",
-        ),
-        ("no audience", without("aud"), "aud"),
-        ("expired", with("exp", json!(seconds - 61)), "expired"),
-        ("no end", without("exp"), "exp"),
-        ("end as text", with("exp", json!("9999999999")), "exp"),
-        ("end before time began", with("exp", json!(-1)), "exp"),
-        ("not yet", with("nbf", json!(seconds + 120)), "not valid yet"),
-        ("begin as text", with("nbf", json!("0")), "nbf"),
-        ("made in the future", with("iat", json!(seconds + 120)), "not valid yet"),
-        ("nobody", without("sub"), "sub"),
-        ("empty name", with("sub", json!("")), "sub"),
-        ("name is a number", with("sub", json!(1)), "sub"),
-        ("name with a line break", with("sub", json!("ada\nroot")), "sub"),
-        ("name of 257 bytes", with("sub", json!("a".repeat(257))), "sub"),
-        (
-            "201 groups",
-            with("groups", json!((0..201).map(|n| n.to_string()).collect::<Vec<_>>())),
-            "201 groups",
-        ),
-        ("group is a list", with("groups", json!([["a"]])), "groups"),
+        ("claims twice", with_payload(&twice), "twice"),
+        ("claims are a list", with_payload("[]"), "object"),
         ("huge", "a".repeat(1 << 20), "longer"),
         ("empty", String::new(), "no parts"),
         ("dots", "..".to_owned(), "JSON"),
-    ];
-    for (name, token, expected) in cases {
-        match log_in(&trusted, &token).await {
-            Ok(who) => unreachable!("{name}: let in as {who}"),
-            Err(error) => assert!(error.to_string().contains(expected), "{name}: {error}"),
-        }
+    ] {
+        assert_rejected(case, &token, expected).await;
     }
-    assert!(
-        log_in(&trusted, &with("exp", json!(seconds - 50))).await.is_ok(),
-        "within the skew"
-    );
-    assert!(
-        log_in(&trusted, &with("nbf", json!(seconds + 50))).await.is_ok(),
-        "within the skew"
-    );
-    assert!(
-        log_in(&trusted, &with("aud", json!(["x", "confman"]))).await.is_ok(),
-        "one of several"
-    );
-    assert!(log_in(&trusted, &without("groups")).await.is_ok(), "no groups");
+    for (case, token) in [
+        ("exp within the skew", with("exp", json!(seconds - 50))),
+        ("nbf within the skew", with("nbf", json!(seconds + 50))),
+        ("one of several audiences", with("aud", json!(["x", "confman"]))),
+        ("no groups", without("groups")),
+    ] {
+        assert!(log_in(&trusted, &token).await.is_ok(), "{case}");
+    }
 }
 
 #[tokio::test]
@@ -347,12 +273,9 @@ async fn custom_claims_resolve_and_email_must_be_verified() {
     let rejected = log_in(&trusted, &signer.token(&claims)).await;
     assert_eq!(rejected, Err(ClaimError::NoEmailVerified.into()));
     claims["email_verified"] = json!(true);
-    let verified_login = trusted
-        .authenticate(&signer.token(&claims), now())
-        .await
-        .expect("verified");
-    assert_eq!(verified_login.login.principal.to_string(), "user:corp/ada@example.com");
-    assert_eq!(verified_login.login.groups.len(), 2);
+    let verified = expect_login(&trusted, &signer.token(&claims)).await;
+    assert_eq!(verified.login.principal.to_string(), "user:corp/ada@example.com");
+    assert_eq!(verified.login.groups.len(), 2);
 }
 
 #[tokio::test]
@@ -363,16 +286,10 @@ async fn mounted_issuer_authenticates_only_service_accounts() {
     let trusted = issuers(mounted(&server.url(), &jwks), DEFAULT_POLICY);
     let mut claims = server.claims();
     claims["sub"] = json!("system:serviceaccount:apps:web");
-    let verified_login = trusted
-        .authenticate(&signer.token(&claims), now())
-        .await
-        .expect("a service account");
-    assert_eq!(verified_login.login.principal.to_string(), "serviceaccount:apps/web");
-    assert!(
-        verified_login.login.groups.is_empty(),
-        "groups of such tokens mean nothing here"
-    );
-    assert_eq!(server.jwks_request_count(), 0, "keys that are given are never fetched");
+    let verified = expect_login(&trusted, &signer.token(&claims)).await;
+    assert_eq!(verified.login.principal.to_string(), "serviceaccount:apps/web");
+    assert!(verified.login.groups.is_empty(), "its groups are ignored");
+    assert_eq!(server.jwks_request_count(), 0, "inline keys are never fetched");
     for name in [
         "ada",
         "system:admin",
@@ -402,11 +319,7 @@ async fn only_discoverable_issuer_fetches_beyond_inline_keys() {
     let trusted = Issuers::with_discovery(std::slice::from_ref(&settings), Some(&settings), &pinned);
     trusted.refresh_due().await;
     assert!(log_in(&trusted, &by_old).await.is_ok());
-    assert_eq!(
-        server.jwks_request_count(),
-        0,
-        "nothing is fetched while the inline keys suffice"
-    );
+    assert_eq!(server.jwks_request_count(), 0, "the inline keys suffice");
     assert!(log_in(&trusted, &by_new).await.is_ok());
     assert!(log_in(&trusted, &by_old).await.is_ok(), "inline keys stay");
 }

@@ -42,8 +42,7 @@ pub(crate) fn to_utf8(headers: &HeaderMap, bytes: Bytes) -> Result<Bytes, Proble
     match confman_formats::decode(&bytes, charset(headers)).map(|decoded| decoded.text) {
         Ok(Cow::Borrowed(text)) => Ok(bytes.slice_ref(text.as_bytes())),
         Ok(Cow::Owned(text)) => Ok(text.into()),
-        // Tolerate an unknown charset if the body is ASCII, which reads the same in any charset the client may have
-        // meant.
+        // Tolerate an unknown charset if the body is ASCII, which reads the same in whichever one was meant.
         Err(DecodeError::UnknownCharset(_)) if bytes.is_ascii() && !bytes.contains(&0) => Ok(bytes.clone()),
         Err(error @ DecodeError::UnknownCharset(_)) => {
             Err(Problem::new(ProblemType::UnsupportedMediaType, error.to_string())
@@ -65,20 +64,16 @@ fn charset(headers: &HeaderMap) -> Option<&str> {
 
 async fn receive(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
     let headers = ctx.headers();
-    if headers
-        .get(CONTENT_ENCODING)
-        .is_some_and(|encoding| encoding != "identity")
-    {
+    let encoding = headers.get(CONTENT_ENCODING);
+    if encoding.is_some_and(|encoding| encoding != "identity") {
         let detail = "compressed bodies are not supported";
         return Err(Problem::new(ProblemType::UnsupportedMediaType, detail)
             .field("Content-Encoding")
             .limit("identity"));
     }
     let content_length = headers.get(CONTENT_LENGTH).and_then(|value| value.to_str().ok());
-    if content_length
-        .and_then(|text| text.parse::<u64>().ok())
-        .is_some_and(|length| length > limits::BODY.value as u64)
-    {
+    let content_length = content_length.and_then(|text| text.parse::<u64>().ok());
+    if content_length.is_some_and(|length| length > limits::BODY.value as u64) {
         return Err(too_large());
     }
     if body.is_end_stream() {
@@ -346,23 +341,17 @@ mod tests {
 
     #[test]
     fn parse_error_names_invalid_field() {
-        let invalid_field = |text: &str| {
-            parse_json::<InitialiseRequest>(text.as_bytes())
-                .expect_err("invalid")
-                .field
-        };
-        assert_eq!(invalid_field("{\"token\":7}").as_deref(), Some("token"));
-        assert_eq!(
-            invalid_field("{\"token\":\"t\",\"surprise\":1}").as_deref(),
-            Some("surprise")
-        );
-        assert_eq!(invalid_field("{").as_deref(), Some("body"));
-        assert_eq!(invalid_field("").as_deref(), Some("body"));
-        assert_eq!(invalid_field(" [\"t\"]").as_deref(), Some("body"), "fields have names");
-        assert_eq!(
-            invalid_field("{}").as_deref(),
-            Some("body"),
-            "a missing field is named in the detail"
-        );
+        for (text, field) in [
+            (r#"{"token":7}"#, "token"),
+            (r#"{"token":"t","surprise":1}"#, "surprise"),
+            ("{", "body"),
+            ("", "body"),
+            (r#" ["t"]"#, "body"),
+            // A missing field is named in the detail.
+            ("{}", "body"),
+        ] {
+            let problem = parse_json::<InitialiseRequest>(text.as_bytes()).expect_err(text);
+            assert_eq!(problem.field.as_deref(), Some(field), "{text}");
+        }
     }
 }

@@ -107,7 +107,7 @@ mod tests {
         let greedy: Vec<_> = std::iter::from_fn(|| begin(Quota::Fair, 1).ok()).collect();
         assert_eq!(greedy.len(), ConcurrencyLimiter::HALF + ConcurrencyLimiter::HALF / 2);
         assert_eq!(limiter.taken(), greedy.len());
-        assert!(begin(Quota::Fair, 2).is_ok(), "others are not in the way");
+        assert!(begin(Quota::Fair, 2).is_ok(), "another address still gets a slot");
         greedy.iter().for_each(RequestSlot::pause);
         assert_eq!(limiter.taken(), 0);
         assert!(greedy[0].resume().is_ok());

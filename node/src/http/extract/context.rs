@@ -110,11 +110,8 @@ impl RequestContext {
 
     /// The same path as [`Self::path`], followed by the original query string.
     pub fn path_and_query(&self) -> String {
-        self.head
-            .uri
-            .path_and_query()
-            .map(ToString::to_string)
-            .unwrap_or_default()
+        let target = self.head.uri.path_and_query();
+        target.map(ToString::to_string).unwrap_or_default()
     }
 
     pub fn head(&self) -> &Parts {
@@ -126,10 +123,8 @@ impl RequestContext {
     }
 
     pub fn parameter(&self, name: &str) -> Option<&str> {
-        self.query
-            .iter()
-            .find(|(given, _)| given == name)
-            .map(|(_, value)| value.as_str())
+        let (_, value) = self.query.iter().find(|(given, _)| given == name)?;
+        Some(value.as_str())
     }
 
     /// All query parameters, for binding a cursor to them.
@@ -211,9 +206,7 @@ impl RequestContext {
     pub fn actor(&self) -> Result<&AuthenticatedCaller, Problem> {
         match &self.caller {
             Caller::Known(caller, _) | Caller::Anonymous(caller) => Ok(caller),
-            Caller::Anyone | Caller::Courier => {
-                Err(Problem::new(ProblemType::Unauthorized, "this route needs a credential"))
-            }
+            Caller::Anyone | Caller::Courier => Err(missing_credential()),
         }
     }
 
@@ -232,10 +225,7 @@ impl RequestContext {
         let credential = match &self.caller {
             Caller::Known(_, credential) => credential.clone(),
             Caller::Courier => Credential::Courier,
-            Caller::Anyone | Caller::Anonymous(_) => {
-                let detail = "this route needs a credential";
-                return Err(Problem::new(ProblemType::Unauthorized, detail));
-            }
+            Caller::Anyone | Caller::Anonymous(_) => return Err(missing_credential()),
         };
         Ok(WriteOrigin {
             credential,
@@ -309,6 +299,15 @@ pub fn reject_parameters(ctx: &RequestContext, names: &[&str], reason: &str) -> 
     }
 }
 
+/// Rejects the parameters in `names`, which are for namespaces, on a path that names a key.
+pub(crate) fn reject_namespace_parameters(ctx: &RequestContext, names: &[&str]) -> Result<(), Problem> {
+    reject_parameters(ctx, names, "is for namespaces; the path does not name one")
+}
+
+pub(crate) fn missing_credential() -> Problem {
+    Problem::new(ProblemType::Unauthorized, "this route needs a credential")
+}
+
 /// The 404 for both missing and unreadable resources, so that callers cannot tell them apart.
 pub fn not_found() -> Problem {
     Problem::new(ProblemType::NotFound, "the path names nothing that the caller may read")
@@ -343,10 +342,8 @@ pub fn propose_problem(error: &ProposeError) -> Problem {
 /// Logs a storage read error and returns a 500. The node is about to stop.
 pub fn storage_problem(error: &dyn std::error::Error) -> Problem {
     tracing::error!(error = with_causes(error), "the state cannot be read");
-    Problem::new(
-        ProblemType::Internal,
-        "the state cannot be read; the log of the node says why",
-    )
+    let detail = "the state cannot be read; the log of the node says why";
+    Problem::new(ProblemType::Internal, detail)
 }
 
 #[cfg(test)]
@@ -356,10 +353,8 @@ mod tests {
     #[test]
     fn only_path_separators_are_decoded_once() {
         let read = |uri: &'static str| decode_separators(&Uri::from_static(uri)).map(|uri| uri.to_string());
-        assert_eq!(
-            read("/config/a%2Fb%2fc?from=1%2F2"),
-            Some("/config/a/b/c?from=1%2F2".to_owned())
-        );
+        let decoded = read("/config/a%2Fb%2fc?from=1%2F2");
+        assert_eq!(decoded.as_deref(), Some("/config/a/b/c?from=1%2F2"));
         assert_eq!(read("/namespaces/%3Aroles"), Some("/namespaces/:roles".to_owned()));
         assert_eq!(read("/config/a%2F%2e%2e%2Fb"), Some("/config/a/%2e%2e/b".to_owned()));
         for plain in ["/config/a/b?from=1%2F2", "/config/a%252Fb", "/config/%2e%2e"] {
@@ -372,19 +367,9 @@ mod tests {
         assert_eq!(parse_duration("500ms"), Some(Duration::from_millis(500)));
         assert_eq!(parse_duration("5s"), Some(Duration::from_secs(5)));
         assert_eq!(parse_duration("0s"), Some(Duration::ZERO));
-        for bad in [
-            "",
-            "5",
-            "s",
-            "5 s",
-            "-5s",
-            "1.5s",
-            "5m",
-            "5sec",
-            "99999999999999999999s",
-            "86401s",
-            "\u{e9}s",
-        ] {
+        let malformed = ["", "5", "s", "5 s", "-5s", "1.5s", "5m", "5sec", "\u{e9}s"];
+        let too_long = ["99999999999999999999s", "86401s"];
+        for bad in malformed.into_iter().chain(too_long) {
             assert_eq!(parse_duration(bad), None, "{bad:?}");
         }
     }

@@ -38,16 +38,8 @@ pub fn invalid_cursor() -> Problem {
 
 /// Hashes the path and query, except for parameters that may change between pages.
 pub(crate) fn fingerprint(ctx: &RequestContext) -> String {
-    let mut query: Vec<_> = ctx
-        .query()
-        .iter()
-        .filter(|(name, _)| {
-            !matches!(
-                name.as_str(),
-                "cursor" | "limit" | "consistency" | "maxAge" | "wait" | "index"
-            )
-        })
-        .collect();
+    let may_change = |name: &str| matches!(name, "cursor" | "limit" | "consistency" | "maxAge" | "wait" | "index");
+    let mut query: Vec<_> = ctx.query().iter().filter(|(name, _)| !may_change(name)).collect();
     query.sort_unstable();
     let mut hasher = Sha256::new();
     hasher.update(ctx.path().trim_end_matches('/'));

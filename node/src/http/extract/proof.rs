@@ -7,8 +7,7 @@ use http::request::Parts;
 use super::context::Caller;
 use crate::time::now;
 
-/// Checks the proof's time, method, target and headers. Call it once, on arrival: watches and long polls outlast the
-/// proof.
+/// Checks the proof's time, method, target and headers. Call it once, on arrival: watches and long polls outlast it.
 pub fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
     check(caller, |token| {
         token.check_fresh(now())?;

@@ -40,11 +40,8 @@ impl BodyReservation {
 
     /// Reserves `bytes`, or rejects the request after [`RESERVE_TIMEOUT`].
     pub(super) async fn take(&self, bytes: usize) -> Result<(), Problem> {
-        let share = timeout(
-            RESERVE_TIMEOUT,
-            self.budget.take_when_free(self.principal.clone(), bytes),
-        )
-        .await;
+        let reserving = self.budget.take_when_free(self.principal.clone(), bytes);
+        let share = timeout(RESERVE_TIMEOUT, reserving).await;
         *self.share.lock() = Some(share.map_err(|_| self.exhausted())?);
         Ok(())
     }

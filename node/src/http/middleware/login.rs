@@ -96,13 +96,11 @@ fn basic_password(encoded: &str) -> Result<String, Problem> {
     let decoded = STANDARD.decode(encoded).unwrap_or_default();
     // An API key has no colon; a user name such as `key:orders` may.
     let text = String::from_utf8_lossy(&decoded);
-    text.rsplit_once(':')
-        .map(|(_, key)| key.trim().to_owned())
-        .ok_or_else(|| {
-            let detail =
-                "Basic credentials must be USER:API_KEY in base64; set spring.cloud.config.password to the key";
-            Problem::new(ProblemType::Unauthorized, detail).field(BEARER_FIELD)
-        })
+    let Some((_, key)) = text.rsplit_once(':') else {
+        let detail = "Basic credentials must be USER:API_KEY in base64; set spring.cloud.config.password to the key";
+        return Err(Problem::new(ProblemType::Unauthorized, detail).field(BEARER_FIELD));
+    };
+    Ok(key.trim().to_owned())
 }
 
 fn bearer_token(value: &HeaderValue) -> Result<&str, Problem> {
@@ -170,17 +168,11 @@ mod tests {
     fn certificate_with_api_key_is_rejected() {
         let mut both = head(&[("x-api-key", "k")]);
         both.extensions.insert(PeerCertificates(Arc::new([])));
-        assert!(
-            extract_credential(&both, false)
-                .expect_err("refused")
-                .detail
-                .contains("exactly one")
-        );
+        let problem = extract_credential(&both, false).expect_err("two credentials");
+        assert!(problem.detail.contains("exactly one"));
         let mut alone = head(&[]);
         alone.extensions.insert(PeerCertificates(Arc::new([])));
-        assert_eq!(
-            extract_credential(&alone, false),
-            Ok(Some(Credential::ClientCertificate(Arc::new([]))))
-        );
+        let expected = Credential::ClientCertificate(Arc::new([]));
+        assert_eq!(extract_credential(&alone, false), Ok(Some(expected)));
     }
 }

@@ -34,12 +34,8 @@ impl RequestObserver {
     }
 
     pub(in crate::http) fn record_problem(&self, metrics: &Metrics, problem: &Problem) {
-        tracing::debug!(
-            status = problem.status,
-            kind = problem.type_uri,
-            route = self.route,
-            "request refused"
-        );
+        let (status, route) = (problem.status, self.route);
+        tracing::debug!(status, kind = problem.type_uri, route, "request refused");
         if let Some(kind) = problem.kind() {
             metrics.problem(kind);
             if problem.status >= 500 {
@@ -48,23 +44,17 @@ impl RequestObserver {
         }
     }
 
-    /// Records the finished request and adds the trace headers to `response`. Time `waited` in a long poll is not
-    /// counted.
+    /// Records the finished request, less the time `waited` in a long poll, and adds the trace headers to `response`.
     pub(in crate::http) fn end(self, metrics: &Metrics, waited: Duration, response: &mut Response<Body>) {
         let elapsed = self.started.elapsed().saturating_sub(waited);
         let status = response.status().as_u16();
         self.trace.add_response_headers(response.headers_mut());
         self.trace.span().set("http.response.status_code", i64::from(status));
-        metrics.request(self.method, self.route, status, elapsed);
+        let (method, route) = (self.method, self.route);
+        metrics.request(method, route, status, elapsed);
         if elapsed >= SLOW_REQUEST_THRESHOLD {
             let took_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
-            tracing::warn!(
-                method = self.method,
-                route = self.route,
-                status,
-                took_ms,
-                "slow request"
-            );
+            tracing::warn!(method, route, status, took_ms, "slow request");
         }
     }
 }

@@ -52,34 +52,21 @@ fn select_media_type<T: Copy, const N: usize>(
     candidates: [T; N],
     media_type: impl Fn(T) -> &'static str,
 ) -> Result<T, Problem> {
-    let lines = headers.get_all(ACCEPT).iter();
-    let accept = lines
-        .map(|line| line.to_str().unwrap_or(""))
-        .collect::<Vec<_>>()
-        .join(",");
+    let lines = headers.get_all(ACCEPT).iter().map(|line| line.to_str().unwrap_or(""));
+    let accept = lines.collect::<Vec<_>>().join(",");
     if !headers.contains_key(ACCEPT) || accept == "*/*" {
         return Ok(candidates[0]);
     }
     // Fast path: most clients name exactly one media type.
-    if let Some(named) = candidates
-        .into_iter()
-        .find(|candidate| essence(media_type(*candidate)) == accept)
-    {
+    let is_named = |candidate: &T| essence(media_type(*candidate)) == accept;
+    if let Some(named) = candidates.into_iter().find(is_named) {
         return Ok(named);
     }
-    let ranked = candidates
-        .into_iter()
-        .rev()
-        .map(|candidate| (quality(&accept, media_type(candidate)), candidate));
-    let acceptable = ranked.filter(|(quality, _)| *quality > 0);
-    let best = acceptable
-        .max_by_key(|(quality, _)| *quality)
-        .map(|(_, candidate)| candidate);
-    best.ok_or_else(|| {
-        let offered: Vec<_> = candidates
-            .into_iter()
-            .map(|candidate| essence(media_type(candidate)))
-            .collect();
+    let ranked = candidates.map(|candidate| (quality(&accept, media_type(candidate)), candidate));
+    let acceptable = ranked.into_iter().rev().filter(|(quality, _)| *quality > 0);
+    let best = acceptable.max_by_key(|(quality, _)| *quality);
+    best.map(|(_, candidate)| candidate).ok_or_else(|| {
+        let offered = candidates.map(|candidate| essence(media_type(candidate)));
         Problem::new(ProblemType::NotAcceptable, "no accepted media type can be produced")
             .field("Accept")
             .limit(offered.join(", "))
@@ -170,11 +157,7 @@ pub fn precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
             .field(name)
             .limit(limit)
     };
-    let text = |name: HeaderName| {
-        headers
-            .get(name)
-            .map(|value| value.to_str().unwrap_or("").trim().to_owned())
-    };
+    let text = |name: HeaderName| Some(headers.get(name)?.to_str().unwrap_or("").trim().to_owned());
     match (text(IF_MATCH), text(IF_NONE_MATCH)) {
         (None, None) => Ok(Precondition::Any),
         (Some(tag), None) if tag == "*" => Ok(Precondition::Present),
@@ -218,70 +201,56 @@ mod tests {
 
     use super::*;
 
-    fn accepted(accept: &str) -> Option<Representation> {
-        let headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::try_from(accept).expect("a header"))]);
-        representation(&headers).ok()
+    fn accepting(accept: &'static str) -> HeaderMap {
+        HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(accept))])
     }
 
     #[test]
     fn highest_quality_wins_and_ties_prefer_json() {
-        assert_eq!(accepted("*/*"), Some(Representation::Json));
-        assert_eq!(accepted("application/json"), Some(Representation::Json));
-        assert_eq!(accepted("text/plain"), Some(Representation::Text));
-        assert_eq!(accepted("text/*, application/json;q=0.5"), Some(Representation::Text));
-        assert_eq!(
-            accepted("text/plain;q=0.5, application/octet-stream;q=0.9"),
-            Some(Representation::Octets)
-        );
-        assert_eq!(accepted("text/plain;q=0, */*;q=0.1"), Some(Representation::Json));
-        assert_eq!(accepted("application/yaml"), Some(Representation::Yaml));
-        assert_eq!(accepted("text/yaml, */*;q=0.1"), Some(Representation::Yaml));
-        assert_eq!(
-            accepted("application/x-yaml;q=0.5, */*;q=0.4"),
-            Some(Representation::Yaml)
-        );
-        assert_eq!(accepted("application/*"), Some(Representation::Json));
-        assert_eq!(
-            accepted("TEXT/Plain;Q=1.0;x=y, */*;q=0.999"),
-            Some(Representation::Text)
-        );
-        assert_eq!(accepted("image/png, image/*"), None);
-        assert_eq!(accepted("image/png"), None);
-        assert_eq!(
-            accepted("application/json;q=0, text/plain;q=0, application/*;q=0"),
-            None
-        );
-        assert_eq!(accepted(""), None);
+        use Representation::{Json, Octets, Text, Yaml};
+        for (accept, expected) in [
+            ("*/*", Some(Json)),
+            ("application/json", Some(Json)),
+            ("text/plain", Some(Text)),
+            ("text/*, application/json;q=0.5", Some(Text)),
+            ("text/plain;q=0.5, application/octet-stream;q=0.9", Some(Octets)),
+            ("text/plain;q=0, */*;q=0.1", Some(Json)),
+            ("application/yaml", Some(Yaml)),
+            ("text/yaml, */*;q=0.1", Some(Yaml)),
+            ("application/x-yaml;q=0.5, */*;q=0.4", Some(Yaml)),
+            ("application/*", Some(Json)),
+            ("TEXT/Plain;Q=1.0;x=y, */*;q=0.999", Some(Text)),
+            ("image/png, image/*", None),
+            ("image/png", None),
+            ("application/json;q=0, text/plain;q=0, application/*;q=0", None),
+            ("", None),
+        ] {
+            assert_eq!(representation(&accepting(accept)).ok(), expected, "{accept}");
+        }
     }
 
     #[test]
     fn not_acceptable_lists_available_media_types() {
-        let headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static("image/png"))]);
+        let headers = accepting("image/png");
         let problem = representation(&headers).expect_err("no such representation");
         let offered = "application/json, application/yaml, text/plain, application/octet-stream";
         assert_eq!((problem.status, problem.limit.as_deref()), (406, Some(offered)));
         let problem = view_representation(&headers).expect_err("no such representation");
         let offered = "application/json, application/yaml, text/x-dotenv, text/x-java-properties";
-        assert_eq!(
-            (problem.field.as_deref(), problem.limit.as_deref()),
-            (Some("Accept"), Some(offered))
-        );
+        assert_eq!(problem.field.as_deref(), Some("Accept"));
+        assert_eq!(problem.limit.as_deref(), Some(offered));
     }
 
     #[test]
     fn multiple_accept_headers_are_combined() {
-        let mut headers = HeaderMap::new();
-        headers.append(ACCEPT, HeaderValue::from_static("text/x-dotenv;q=0.5"));
+        let mut headers = accepting("text/x-dotenv;q=0.5");
         headers.append(ACCEPT, HeaderValue::from_static("text/x-java-properties"));
         assert_eq!(view_representation(&headers), Ok(ViewRepresentation::Properties));
     }
 
     #[test]
     fn view_format_defaults_to_json() {
-        let accepted = |accept| {
-            let headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(accept))]);
-            view_representation(&headers).ok()
-        };
+        let accepted = |accept| view_representation(&accepting(accept)).ok();
         assert_eq!(view_representation(&HeaderMap::new()), Ok(ViewRepresentation::Json));
         assert_eq!(accepted("*/*"), Some(ViewRepresentation::Json));
         assert_eq!(accepted("text/x-dotenv"), Some(ViewRepresentation::Dotenv));

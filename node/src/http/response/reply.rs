@@ -142,10 +142,8 @@ pub fn problem(problem: &Problem) -> Response<Body> {
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     match status {
         StatusCode::UNAUTHORIZED => {
-            headers.insert(
-                WWW_AUTHENTICATE,
-                HeaderValue::from_static("ApiKey header=\"X-API-Key\", Bearer realm=\"confman\""),
-            );
+            let challenge = "ApiKey header=\"X-API-Key\", Bearer realm=\"confman\"";
+            headers.insert(WWW_AUTHENTICATE, HeaderValue::from_static(challenge));
         }
         StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS => {
             headers.insert(RETRY_AFTER, HeaderValue::from_static("1"));

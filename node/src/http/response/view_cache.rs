@@ -93,17 +93,11 @@ impl ViewCache {
             .estimated_items_capacity(items)
             .weight_capacity(bytes as u64)
             .build();
-        let views = options.map_or_else(
-            |_| Cache::with_weighter(items, bytes as u64, SizeWeighter),
-            |options| {
-                Cache::with_options(
-                    options,
-                    SizeWeighter,
-                    DefaultHashBuilder::default(),
-                    DefaultLifecycle::default(),
-                )
-            },
-        );
+        let (hasher, lifecycle) = (DefaultHashBuilder::default(), DefaultLifecycle::default());
+        let views = match options {
+            Ok(options) => Cache::with_options(options, SizeWeighter, hasher, lifecycle),
+            Err(_) => Cache::with_weighter(items, bytes as u64, SizeWeighter),
+        };
         let cpus = std::thread::available_parallelism().map_or(1, NonZero::get);
         Self {
             views,

@@ -110,11 +110,8 @@ pub async fn take_snapshot(app: &App, ctx: &RequestContext, body: Body) -> Resul
     if app.disk_space().is_low_locally() {
         // Free space matters more than the log kept for lagging members, which can install the snapshot instead. Raft
         // never purges past the snapshot.
-        app.raft
-            .trigger()
-            .purge_log(applied)
-            .await
-            .map_err(|error| failed(&error))?;
+        let purged = app.raft.trigger().purge_log(applied).await;
+        purged.map_err(|error| failed(&error))?;
     }
     let status = if wait.is_ok() {
         StatusCode::OK
@@ -150,10 +147,8 @@ pub(super) async fn begin(app: &App, ctx: &RequestContext, body: Body) -> Result
 }
 
 async fn send_to_leader(app: &App, change: &MembershipAsk, by: &Principal) -> Result<MembershipOutcome, Problem> {
-    app.membership
-        .change(change, by)
-        .await
-        .map_err(|error| membership_problem(&error))
+    let outcome = app.membership.change(change, by).await;
+    outcome.map_err(|error| membership_problem(&error))
 }
 
 fn membership_problem(error: &MembershipError) -> Problem {

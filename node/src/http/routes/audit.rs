@@ -26,8 +26,7 @@ use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
 
-/// Returns a page of the events that match the query and that the caller may read, or an export if `Accept` asks for
-/// one.
+/// Returns a page of the matching events that the caller may read, or an export if `Accept` asks for one.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = target::namespace(target::strip_route_prefix(ctx.path(), ctx.route.prefix()))?;
     let filter = AuditFilter::from_query(ctx)?;

@@ -48,10 +48,8 @@ fn backup_problem(error: &TakeBackupError) -> Problem {
         | TakeBackupError::Destination(_)
         | TakeBackupError::Stopping => {
             tracing::error!(error = %with_causes(error), "no backup can be taken");
-            Problem::new(
-                ProblemType::Internal,
-                "no backup could be taken; the log of the node says why",
-            )
+            let detail = "no backup could be taken; the log of the node says why";
+            Problem::new(ProblemType::Internal, detail)
         }
     }
 }

@@ -36,8 +36,7 @@ pub(super) fn oldest_first(
     Ok(())
 }
 
-/// Returns the log index since which `key` has been continuously live in one of `layers`, as far as history is
-/// retained.
+/// Returns the log index since which `key` has been continuously live in one of `layers`, within retained history.
 fn live_since(view: &SnapshotView<'_>, layers: &[NamespacePath], key: &ConfigKey) -> Result<u64, ReadError> {
     let mut since = u64::MAX;
     for layer in layers {

@@ -23,7 +23,9 @@ use super::write;
 use crate::auth::access::Namespaces;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::context::{RequestContext, bad_parameter, not_found, reject_parameters, storage_problem};
+use crate::http::extract::context::{
+    RequestContext, bad_parameter, not_found, reject_namespace_parameters, storage_problem,
+};
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::{negotiate, reply};
 use crate::raft::read::ReadPoint;
@@ -42,14 +44,11 @@ pub(super) fn poll_target(app: &App, ctx: &RequestContext) -> Result<Option<Poll
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let namespaces = app.reader.state().namespaces();
     let resolved = target.resolve(&namespaces, ctx.actor()?, Action::ReadPublished);
-    Ok(resolved.map(|resolved| match resolved {
-        ResolvedTarget::Namespace(namespace) => PollTarget {
-            namespace: namespace.clone(),
-            key: None,
-        },
-        ResolvedTarget::Key(KeyTarget { namespace, key }) => PollTarget {
-            namespace: namespace.clone(),
-            key: Some(key.clone()),
+    Ok(resolved.map(|resolved| PollTarget {
+        namespace: resolved.namespace().clone(),
+        key: match resolved {
+            ResolvedTarget::Namespace(_) => None,
+            ResolvedTarget::Key(target) => Some(target.key.clone()),
         },
     }))
 }
@@ -84,12 +83,7 @@ fn read_value(
     target: &KeyTarget,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    let namespace_parameters = ["prefix", "recursive", "values", "limit", "cursor"];
-    reject_parameters(
-        ctx,
-        &namespace_parameters,
-        "is for namespaces; the path does not name one",
-    )?;
+    reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "limit", "cursor"])?;
     let number = version_parameter(ctx)?;
     let representation = negotiate::representation(ctx.headers())?;
     let state = app.reader.state();
@@ -116,11 +110,8 @@ fn read_value(
     if let Some(since) = app.rotation.due_since(&version) {
         reply::set_rotation_due(&mut response, since);
     }
-    if let Some(advice) = app
-        .deprecation_schemas(&target.namespace)
-        .key_rules(target.key.as_str())
-        .deprecated
-    {
+    let schemas = app.deprecation_schemas(&target.namespace);
+    if let Some(advice) = schemas.key_rules(target.key.as_str()).deprecated {
         reply::set_deprecated(&mut response, &advice);
     }
     if is_secret {
@@ -138,8 +129,7 @@ fn version_parameter(ctx: &RequestContext) -> Result<Option<u64>, Problem> {
     }
 }
 
-/// Responds with `value` in the given format. For JSON and YAML, `document` supplies the value with its metadata as
-/// JSON.
+/// Responds with `value` in the given format. For JSON and YAML, `document` supplies it with its metadata, as JSON.
 pub(super) fn value_response(
     value: &ConfigValue,
     representation: Representation,
@@ -171,8 +161,7 @@ fn missing_key_response(ctx: &RequestContext, read_point: ReadPoint) -> Response
     response
 }
 
-/// Publishes a value without review. Callers without the role are rejected here; the state machine checks all other
-/// rules.
+/// Publishes a value without review. Only the caller's role is checked here; the state machine checks the other rules.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected = negotiate::precondition(ctx.headers())?;

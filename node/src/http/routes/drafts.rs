@@ -19,7 +19,7 @@ use super::write;
 use crate::auth::access::Namespaces;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::context::{RequestContext, not_found, reject_parameters, storage_problem};
+use crate::http::extract::context::{RequestContext, not_found, reject_namespace_parameters, storage_problem};
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::{negotiate, reply};
 use crate::raft::read::ReadPoint;
@@ -46,12 +46,7 @@ async fn read_draft(
     target @ KeyTarget { namespace, key }: &KeyTarget,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    let namespace_parameters = ["limit", "cursor"];
-    reject_parameters(
-        ctx,
-        &namespace_parameters,
-        "is for namespaces; the path does not name one",
-    )?;
+    reject_namespace_parameters(ctx, &["limit", "cursor"])?;
     let draft = app.reader.state().read(|view| view.draft(namespace, key));
     let draft = draft.map_err(|error| storage_problem(&error))?.ok_or_else(not_found)?;
     let digest = draft.value.digest();
@@ -92,8 +87,7 @@ async fn find_violations(
     }
 }
 
-/// Writes a key's draft. A draft may violate the schema: the response lists the violations, and submitting it is
-/// rejected.
+/// Writes a key's draft. It may violate the schema: the response lists the violations, and submitting it is rejected.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected = negotiate::precondition(ctx.headers())?;

@@ -28,13 +28,15 @@ use super::collisions::oldest_first;
 use super::config::value_response;
 use crate::auth::access::{self, Namespaces, lineage};
 use crate::auth::caller::AuthenticatedCaller;
-use crate::http::App;
-use crate::http::extract::context::{RequestContext, bad_parameter, not_found, reject_parameters, storage_problem};
+use crate::http::extract::context::{
+    RequestContext, bad_parameter, not_found, reject_namespace_parameters, reject_parameters, storage_problem,
+};
 use crate::http::extract::cursor;
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::negotiate;
 use crate::http::response::reply;
 use crate::http::response::view_cache::{RenderedView, ViewKey};
+use crate::http::{App, decrypt_version, run_blocking};
 use crate::raft::read::ReadPoint;
 
 const PREFIX: &str = "/api/v1/effective";
@@ -77,8 +79,7 @@ pub(super) fn revision(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Re
     let last = inheritance_chain(iter_lineage(&lineage)).try_fold(0, |last: u64, layer| {
         Ok::<_, ReadError>(last.max(layer.revision).max(view.content_revision(&layer.path)?))
     })?;
-    // Rows may be newer than the in-memory namespaces, and inheritance may have changed since; cap at the applied
-    // index.
+    // Cap at the applied index: rows may be newer than the in-memory namespaces, and inheritance may have changed.
     Ok(last.min(view.applied().map_or(0, |applied| applied.index)))
 }
 
@@ -102,12 +103,7 @@ async fn read_value(
     key: &KeyTarget,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    let namespace_parameters = ["limit", "cursor", "dialect", "partial"];
-    reject_parameters(
-        ctx,
-        &namespace_parameters,
-        "is for namespaces; the path does not name one",
-    )?;
+    reject_namespace_parameters(ctx, &["limit", "cursor", "dialect", "partial"])?;
     let representation = negotiate::representation(ctx.headers())?;
     let target = key.clone();
     let version = app
@@ -117,10 +113,8 @@ async fn read_value(
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;
     let is_secret = is_hidden(&version);
-    let deprecated = app
-        .deprecation_schemas(&key.namespace)
-        .key_rules(key.key.as_str())
-        .deprecated;
+    let schemas = app.deprecation_schemas(&key.namespace);
+    let deprecated = schemas.key_rules(key.key.as_str()).deprecated;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()
     } else {
@@ -184,11 +178,8 @@ async fn read_view(
     let (limit, bytes) = match representation {
         ViewRepresentation::Json => (ctx.page_limit()?, PageBudget::BYTES),
         ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => {
-            reject_parameters(
-                ctx,
-                &["limit", "cursor"],
-                "is for JSON; other formats are not paginated",
-            )?;
+            let reason = "is for JSON; other formats are not paginated";
+            reject_parameters(ctx, &["limit", "cursor"], reason)?;
             (limits::VIEW.value, limits::VIEW_BYTES.value)
         }
     };
@@ -217,8 +208,7 @@ async fn read_view(
     let cached = if let Some(cached) = app.views.get(&key) {
         cached
     } else {
-        // A publish wakes all watchers at once. Those waiting for the shared render must not use up the concurrency
-        // slots.
+        // A publish wakes all watchers at once. Those waiting for the shared render must not hold concurrency slots.
         let rendering = app.views.get_or_render(&key, load(app, ctx, query, key.accepts_gzip));
         Box::pin(ctx.without_slot(rendering)).await?
     };
@@ -264,16 +254,13 @@ async fn load(app: &App, ctx: &RequestContext, query: ViewQuery, compress: bool)
         return Err(view_too_large());
     }
     let secrets = app.validator().secrets().clone();
-    let rendered = crate::http::run_blocking(move || {
+    let rendered = run_blocking(move || {
         let has_secrets = versions.iter().any(is_hidden);
-        let decrypted = versions
-            .into_iter()
-            .map(|version| crate::http::decrypt_version(&secrets, version));
+        let decrypted = versions.into_iter().map(|version| decrypt_version(&secrets, version));
         let versions = decrypted.collect::<Result<Vec<_>, _>>()?;
+        let body = render(&versions, &deprecating, limit, next_cursor, form)?;
         let rendered = RenderedView {
-            body: render(&versions, &deprecating, limit, next_cursor, form)?
-                .into_boxed_slice()
-                .into(),
+            body: body.into_boxed_slice().into(),
             is_gzip: false,
             has_secrets,
             revision,
@@ -283,17 +270,14 @@ async fn load(app: &App, ctx: &RequestContext, query: ViewQuery, compress: bool)
     rendered.await?
 }
 
-/// Parses the cursor into the key to resume after and the first page's revision. Cursors from version 0.1 have no
-/// revision.
+/// Parses the cursor into the key to resume after and the first page's revision, which cursors from 0.1 lack.
 fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>), Problem> {
     let Some(text) = cursor::decode(ctx)? else {
         return Ok((None, None));
     };
     let (key, revision) = cursor::split_state(&text)?;
-    Ok((
-        Some(ConfigKey::parse(key).map_err(|_| cursor::invalid_cursor())?),
-        revision,
-    ))
+    let key = ConfigKey::parse(key).map_err(|_| cursor::invalid_cursor())?;
+    Ok((Some(key), revision))
 }
 
 /// Computes an entity tag that changes whenever the response may have changed.
@@ -302,14 +286,9 @@ fn view_etag(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
     let state = app.reader.state();
     let revision = current_revision(app, namespace)?;
     let cluster = state.cluster().map(|cluster| cluster.cluster_id.to_string());
-    let (form, after) = (
-        query.format.etag_component(),
-        query.after.as_ref().map_or("", ConfigKey::as_str),
-    );
-    let text = format!(
-        "{} {revision} {namespace} {form} {limit} {after}",
-        cluster.unwrap_or_default()
-    );
+    let (cluster, form) = (cluster.unwrap_or_default(), query.format.etag_component());
+    let after = query.after.as_ref().map_or("", ConfigKey::as_str);
+    let text = format!("{cluster} {revision} {namespace} {form} {limit} {after}");
     Ok(Digest::of(text.as_bytes()))
 }
 
@@ -353,11 +332,7 @@ fn render(
         let page = Page::new(items.ok_or_else(corrupt_value)?, limit, next_cursor);
         serde_json::to_vec(&page).map_err(|error| storage_problem(&error))
     };
-    let values = || {
-        versions
-            .iter()
-            .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
-    };
+    let values = || versions.iter().filter_map(|it| Some((&it.key, it.value.as_ref()?)));
     match form.representation {
         ViewRepresentation::Json => document(),
         ViewRepresentation::Yaml => reply::to_yaml(&document()?),

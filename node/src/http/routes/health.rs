@@ -6,7 +6,6 @@ use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
 use confman_api::whoami::HealthView;
-use http::header::CACHE_CONTROL;
 use http::{HeaderValue, Response, StatusCode};
 
 pub use crate::compat::http_routes_health::*;
@@ -58,23 +57,17 @@ fn health_response(status: StatusCode, word: &str, reason: Option<&str>) -> Resu
         reason: reason.map(str::to_owned),
     })?;
     *response.status_mut() = status;
-    response
-        .headers_mut()
-        .insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    reply::set_no_store(&mut response);
     Ok(response)
 }
 
 pub fn metrics(app: &App) -> Result<Response<Body>, Problem> {
-    match app.metrics.expose(app) {
-        Ok(text) => {
-            let content_type = HeaderValue::from_static(CONTENT_TYPE);
-            Ok(reply::with_body(StatusCode::OK, content_type, text.into_bytes()))
-        }
-        Err(error) => {
-            tracing::error!(%error, "metrics cannot be written");
-            Err(Problem::new(ProblemType::Internal, "metrics cannot be written"))
-        }
-    }
+    let text = app.metrics.expose(app).map_err(|error| {
+        tracing::error!(%error, "metrics cannot be written");
+        Problem::new(ProblemType::Internal, "metrics cannot be written")
+    })?;
+    let content_type = HeaderValue::from_static(CONTENT_TYPE);
+    Ok(reply::with_body(StatusCode::OK, content_type, text.into_bytes()))
 }
 
 /// Serves the checked-in `OpenAPI` document.

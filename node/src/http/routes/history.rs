@@ -102,11 +102,8 @@ async fn compare(
     key: KeyTarget,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    reject_parameters(
-        ctx,
-        &["values", "limit", "cursor"],
-        "is for the versions of a key, not for KEY:diff",
-    )?;
+    let reason = "is for the versions of a key, not for KEY:diff";
+    reject_parameters(ctx, &["values", "limit", "cursor"], reason)?;
     let version_parameter = |name| ctx.parameter(name).map(|text| parse_version(name, text)).transpose();
     let (from, to) = (version_parameter("from")?, version_parameter("to")?);
     let target = key.clone();
@@ -124,16 +121,14 @@ async fn compare(
     let number_of = |side: &Side| side.as_ref().map_or(0, |version| version.number);
     let (from, to) = (number_of(&before), number_of(&after));
     let diff = crate::http::run_blocking(move || diff_versions(before.as_ref(), after.as_ref())).await?;
-    reply::json_with_freshness(
-        read_point,
-        &VersionDiffView {
-            namespace: key.namespace,
-            key: key.key,
-            from,
-            to,
-            diff,
-        },
-    )
+    let view = VersionDiffView {
+        namespace: key.namespace,
+        key: key.key,
+        from,
+        to,
+        diff,
+    };
+    reply::json_with_freshness(read_point, &view)
 }
 
 /// Diffs two versions. If either is sensitive, shows only whether the value changed.
@@ -144,8 +139,7 @@ fn diff_versions(before: Option<&Version>, after: Option<&Version>) -> DiffView 
     DiffView::of(diff(before, after, masked), masked)
 }
 
-/// Loads both sides. `to` defaults to the live version, or the last one of a deleted key; `from` to the version before
-/// it.
+/// Loads both sides. `to` defaults to the live version, or the last one of a deleted key; `from` to its predecessor.
 fn load_sides(
     view: &SnapshotView<'_>,
     KeyTarget { namespace, key }: &KeyTarget,

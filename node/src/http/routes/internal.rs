@@ -157,10 +157,8 @@ pub async fn publish_requests(app: &App, ctx: &RequestContext) -> Result<Respons
     let names = RequestState::ALL.map(|state| state.to_string()).join(", ");
     let invalid_state = || bad_parameter("state", "must name a state").limit(format!("one of: {names}"));
     let text = ctx.parameter("state").ok_or_else(invalid_state)?;
-    let state = RequestState::ALL
-        .into_iter()
-        .find(|state| state.to_string() == text)
-        .ok_or_else(invalid_state)?;
+    let state = RequestState::ALL.into_iter().find(|state| state.to_string() == text);
+    let state = state.ok_or_else(invalid_state)?;
     let after = ctx.parameter("after").map(RequestId::parse).transpose();
     let after = after.map_err(|_| bad_parameter("after", "must be the id of a publish request"))?;
     let limit = ctx.page_limit()?;
@@ -187,11 +185,8 @@ fn object_reference(request: PublishRequest) -> Option<RequestReference> {
 pub async fn publish_request(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let id = target::request_id(ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or(""))?;
     app.read_barrier().await?;
-    let request = app
-        .reader
-        .state()
-        .request(&id)
-        .map_err(|error| storage_problem(&error))?;
+    let request = app.reader.state().request(&id);
+    let request = request.map_err(|error| storage_problem(&error))?;
     let request =
         request.ok_or_else(|| Problem::new(ProblemType::NotFound, format!("there is no publish request {id}")))?;
     let mut view: PublishRequestView = publish_requests::view_with_review(app, request, None).await?;

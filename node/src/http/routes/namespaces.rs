@@ -4,6 +4,7 @@
 mod subresource;
 
 use axum::body::Body;
+use confman_api::listing::Page;
 use confman_api::namespaces::{CreateNamespaceBody, NamespaceView, NamespaceWrittenView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
@@ -53,11 +54,8 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .filter(is_later)
         .filter(|path| is_allowed(&namespaces, actor, Action::ReadPublished, path));
     let page: Vec<_> = readable.by_ref().take(limit).collect();
-    let more = readable.next().is_some();
-    let next = page
-        .last()
-        .filter(|_| more)
-        .map(|last| cursor::encode(ctx, last.as_str()));
+    let last = page.last().filter(|_| readable.next().is_some());
+    let next = last.map(|last| cursor::encode(ctx, last.as_str()));
     let cluster = app.reader.state().cluster();
     let items: Vec<_> = page
         .into_iter()
@@ -67,12 +65,7 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         })
         .map(|view| view.in_cluster(cluster.as_deref()))
         .collect();
-    listing::respond(
-        ctx.headers(),
-        read_point,
-        confman_api::listing::Page::new(items, limit, next),
-    )
-    .await
+    listing::respond(ctx.headers(), read_point, Page::new(items, limit, next)).await
 }
 
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {

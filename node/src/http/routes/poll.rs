@@ -46,16 +46,12 @@ pub async fn wait(app: &App, ctx: &RequestContext, waited: &mut Duration) -> Res
         (None, None) => return Ok(None),
         (Some(wait), Some(index)) => (wait, index),
         (Some(_), None) => {
-            return Err(bad_parameter(
-                "index",
-                "is needed with wait: the Confman-Index of the last answer",
-            ));
+            let reason = "is needed with wait: the Confman-Index of the last answer";
+            return Err(bad_parameter("index", reason));
         }
         (None, Some(_)) => {
-            return Err(bad_parameter(
-                "index",
-                "is for wait; to read at least that index, use consistency=index=N",
-            ));
+            let reason = "is for wait; to read at least that index, use consistency=index=N";
+            return Err(bad_parameter("index", reason));
         }
     };
     // Boxed to keep other requests' futures small. The wait holds no concurrency slot.
@@ -88,8 +84,8 @@ async fn wait_after(
     let WatchStart::After(position) = resolve_start(app, Some(after)).await? else {
         return Ok(None);
     };
-    let (interest, filter) = watch_selection(ctx, target, recursive);
-    let mut watcher = app.feed.watch(permit, interest, filter, position);
+    let (scope, filter) = watch_selection(ctx, target, recursive);
+    let mut watcher = app.feed.watch(permit, scope, filter, position);
     match timeout_at(deadline, wait_for_change(app, ctx, &mut watcher)).await {
         Ok(WaitOutcome::Changed) => Ok(None),
         Ok(WaitOutcome::Closed) | Err(_) => {
@@ -149,12 +145,12 @@ fn watch_selection(ctx: &RequestContext, target: PollTarget, recursive: bool) ->
         (None, Some(prefix)) => KeySelector::Prefix(prefix.to_owned()),
         (None, None) => KeySelector::All,
     };
-    let interest = WatchScope {
+    let scope = WatchScope {
         namespace: target.namespace,
         recursive: recursive && !matches!(keys, KeySelector::One(_)),
     };
     let kinds = ChangeKinds::VALUES;
-    (interest, Filter { kinds, keys })
+    (scope, Filter { kinds, keys })
 }
 
 enum WaitOutcome {

@@ -196,11 +196,7 @@ fn project(versions: Vec<Version>, schemas: &SchemaSet, format: ProjectionFormat
         !version.is_sensitive && !is_protected && !schemas.key_rules(version.key.as_str()).is_hidden()
     };
     let public: Vec<_> = versions.into_iter().filter(is_public).collect();
-    let values = || {
-        public
-            .iter()
-            .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
-    };
+    let values = || public.iter().filter_map(|it| Some((&it.key, it.value.as_ref()?)));
     let (mut data, mut binary_data, mut omitted) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
     match layout(format) {
         Some(Layout::Files) => {
@@ -229,11 +225,8 @@ fn project(versions: Vec<Version>, schemas: &SchemaSet, format: ProjectionFormat
         }
         None => drop(data.insert("config.json".to_owned(), json_object(values()))),
     }
-    let bytes = data.values().map(String::len).sum::<usize>()
-        + binary_data
-            .values()
-            .map(|text| STANDARD.decode(text).map_or(0, |bytes| bytes.len()))
-            .sum::<usize>();
+    let decoded_len = |text: &String| STANDARD.decode(text).map_or(0, |bytes| bytes.len());
+    let bytes = data.values().map(String::len).sum::<usize>() + binary_data.values().map(decoded_len).sum::<usize>();
     if bytes > limits::PROJECTION.value {
         return Err(too_large());
     }
@@ -361,10 +354,7 @@ mod tests {
             version("open", json("4")),
         ];
         let projection = projected(versions, ProjectionFormat::Keys).expect("files");
-        assert_eq!(
-            projection.data.into_iter().collect::<Vec<_>>(),
-            [("open".to_owned(), "4".to_owned())]
-        );
+        assert_eq!(projection.data, BTreeMap::from([("open".to_owned(), "4".to_owned())]));
         assert_eq!(projection.withheld, 3);
     }
 

@@ -1,5 +1,4 @@
-//! Lists the log entries that changed a projection's values, so that the operator knows which request it is rolling
-//! out.
+//! Lists the log entries that changed a projection's values, so that the operator knows which request it rolls out.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -125,17 +124,11 @@ fn is_overridden(
 }
 
 fn publication(view: &SnapshotView<'_>, version: Version) -> Result<Publication, ReadError> {
-    let request = version
-        .request_id
-        .as_ref()
-        .map(|id| view.request(id))
-        .transpose()?
-        .flatten();
+    let request = version.request_id.as_ref().map(|id| view.request(id));
+    let request = request.transpose()?.flatten();
     let index = version.position.index;
-    let undone_at = request
-        .as_ref()
-        .and_then(|request| request.undone.as_ref())
-        .map(|undone| undone.position.index);
+    let undone = request.as_ref().and_then(|request| request.undone.as_ref());
+    let undone_at = undone.map(|undone| undone.position.index);
     let is_undo = undone_at == Some(index);
     Ok(Publication {
         index,

@@ -58,11 +58,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let state = request.state;
     let mut view = view_with_review(app, request, Some(actor)).await?;
     // The request may have been decided since the denials were computed.
-    if let Some(review) = view
-        .review
-        .as_mut()
-        .filter(|_| !view.state.is_final() || view.state == state)
-    {
+    let is_current = !view.state.is_final() || view.state == state;
+    if is_current && let Some(review) = &mut view.review {
         review.refusals = refusals;
     }
     reply::json_with_freshness(read_point, &view)
@@ -81,11 +78,8 @@ pub(super) async fn view_with_review(
             let request = view.request(&found.id)?.unwrap_or(found);
             let may_read = |path: &NamespacePath| may_read(view, caller.as_ref(), path);
             if request.state.is_final() {
-                return Ok((
-                    review::review_view(view, &request, None, &may_read)?,
-                    Vec::new(),
-                    request,
-                ));
+                let review = review::review_view(view, &request, None, &may_read)?;
+                return Ok((review, Vec::new(), request));
             }
             let mut current = request.clone();
             let effect = request.effect(view, &lineage(view.namespaces(), &request.namespace))?;
@@ -114,8 +108,7 @@ pub(super) async fn view_with_review(
     })
 }
 
-/// Builds the view returned by the write that created or changed `request` at log `index`, with warnings if it is still
-/// open.
+/// Builds the view for the write that created or changed `request` at log `index`, with warnings if it is still open.
 pub(super) async fn view_after_write(
     app: &App,
     ctx: &RequestContext,
@@ -139,8 +132,7 @@ pub(super) async fn view_after_write(
     })
 }
 
-/// Always `false` without a `caller`, because the operator shows the response to anyone who can read the Kubernetes
-/// object.
+/// Always `false` without a `caller`: the operator shows the response to anyone who can read the Kubernetes object.
 fn may_read(view: &SnapshotView<'_>, caller: Option<&AuthenticatedCaller>, path: &NamespacePath) -> bool {
     caller.is_some_and(|caller| is_allowed(view.namespaces(), caller, Action::ReadPublished, path))
 }

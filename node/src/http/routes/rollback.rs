@@ -50,10 +50,8 @@ async fn propose(
     rollback: RollbackBody,
 ) -> Result<Response<Body>, Problem> {
     let earlier = || {
-        let version = app
-            .reader
-            .state()
-            .version(&target.namespace, &target.key, rollback.to_version)?;
+        let state = app.reader.state();
+        let version = state.version(&target.namespace, &target.key, rollback.to_version)?;
         Ok(version.and_then(|version| version.value))
     };
     let warnings = write::warnings(app, ctx, &target, earlier).await?;

@@ -169,18 +169,10 @@ fn is_effective_in_any(
 
 fn respond(target: SpringTarget, contents: SourceContents, secrets: &Secrets) -> Result<Response<Body>, Problem> {
     let (mut layers, mut has_secrets) = (Vec::new(), false);
-    for (
-        SourceNamespace {
-            namespace,
-            profile,
-            is_isolated,
-            ..
-        },
-        rows,
-    ) in contents.sources
-    {
+    for (source, rows) in contents.sources {
+        let (namespace, profile) = (source.namespace, source.profile);
         // Creating a namespace needs no review, and must not make an application start without its configuration.
-        if profile.is_some() && is_isolated && rows.is_empty() {
+        if profile.is_some() && source.is_isolated && rows.is_empty() {
             let detail = format!("{namespace} has inherit: false and no keys; publish its values, or delete it");
             return Err(Problem::new(ProblemType::NotAcceptable, detail).field("profiles"));
         }

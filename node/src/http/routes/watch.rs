@@ -31,7 +31,7 @@ const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering")
 pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     negotiate::require_accepted(ctx.headers(), EVENT_STREAM)?;
-    let interest = WatchScope {
+    let scope = WatchScope {
         namespace,
         recursive: ctx.flag("recursive")?,
     };
@@ -41,19 +41,17 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     };
     let values = ctx.flag("values")?;
     let resume_after = resume_position(ctx)?;
-    check_readable(app, ctx, &interest.namespace).await?;
+    check_readable(app, ctx, &scope.namespace).await?;
     let permit = acquire_permit(app, &ctx.actor()?.person.principal)?;
     let start = resolve_start(app, resume_after).await?;
-    let watcher = app.feed.watch(permit, interest, filter, start.position());
-    Ok(stream_response(
-        ctx,
-        EventStream::new(watcher, Viewer::for_request(app, ctx)?, values, start),
-    ))
+    let watcher = app.feed.watch(permit, scope, filter, start.position());
+    let stream = EventStream::new(watcher, Viewer::for_request(app, ctx)?, values, start);
+    Ok(stream_response(ctx, stream))
 }
 
 /// Opens the operator's stream of all events, so that it can update statuses without polling. Carries no values.
 pub async fn follow(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let interest = WatchScope {
+    let scope = WatchScope {
         namespace: NamespacePath::root(),
         recursive: true,
     };
@@ -63,11 +61,9 @@ pub async fn follow(app: &App, ctx: &RequestContext) -> Result<Response<Body>, P
     };
     let permit = acquire_permit(app, &Principal::operator())?;
     let start = resolve_start(app, resume_position(ctx)?).await?;
-    let watcher = app.feed.watch(permit, interest, filter, start.position());
-    Ok(stream_response(
-        ctx,
-        EventStream::new(watcher, Viewer::Operator, false, start),
-    ))
+    let watcher = app.feed.watch(permit, scope, filter, start.position());
+    let stream = EventStream::new(watcher, Viewer::Operator, false, start);
+    Ok(stream_response(ctx, stream))
 }
 
 fn stream_response(ctx: &RequestContext, stream: EventStream) -> Response<Body> {
@@ -104,13 +100,9 @@ fn resume_position(ctx: &RequestContext) -> Result<Option<AuditPosition>, Proble
     let form = "INDEX or INDEX.SEQ";
     if let Some(id) = ctx.headers().get(LAST_EVENT_ID).filter(|id| !id.is_empty()) {
         let position = id.to_str().ok().and_then(parse_position);
-        let problem = Problem::new(
-            ProblemType::InvalidParameter,
-            "Last-Event-ID must be the id of an event",
-        );
-        return position
-            .map(Some)
-            .ok_or_else(|| problem.field("Last-Event-ID").limit(form));
+        let detail = "Last-Event-ID must be the id of an event";
+        let problem = Problem::new(ProblemType::InvalidParameter, detail).field("Last-Event-ID");
+        return position.map(Some).ok_or_else(|| problem.limit(form));
     }
     let Some(text) = ctx.parameter("from") else {
         return Ok(None);
@@ -119,8 +111,7 @@ fn resume_position(ctx: &RequestContext) -> Result<Option<AuditPosition>, Proble
     parse_position(text).map(Some).ok_or_else(problem)
 }
 
-/// Returns 404 unless the caller may read `namespace`. Catches up before failing, in case the role was only just
-/// granted.
+/// Returns 404 unless the caller may read `namespace`. Catches up before failing, in case the role is new.
 async fn check_readable(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<(), Problem> {
     let actor = ctx.actor()?;
     let readable = || {
@@ -142,11 +133,10 @@ async fn check_readable(app: &App, ctx: &RequestContext, namespace: &NamespacePa
 pub(super) fn acquire_permit(app: &App, principal: &Principal) -> Result<WatchPermit, Problem> {
     let (permit, limits) = (app.feed.try_acquire_permit(principal), app.feed.limits());
     permit.map_err(|exceeded| match exceeded {
-        WatchLimitExceeded::Node => Problem::new(
-            ProblemType::Overloaded,
-            "the node is at its watch limit; try another node",
-        )
-        .limit(limits.limit_for(exceeded).text()),
+        WatchLimitExceeded::Node => {
+            let detail = "the node is at its watch limit; try another node";
+            Problem::new(ProblemType::Overloaded, detail).limit(limits.limit_for(exceeded).text())
+        }
         WatchLimitExceeded::Principal => {
             let detail = "the caller is at the per-principal watch limit of this node";
             Problem::new(ProblemType::RateLimited, detail).limit(limits.limit_for(exceeded).text())
@@ -161,8 +151,6 @@ pub(super) async fn resolve_start(app: &App, resume_after: Option<AuditPosition>
     if resume_after.is_some_and(|resume_after| resume_after.index > applied) {
         app.read_barrier().await?;
     }
-    app.feed
-        .start(resume_after)
-        .await
-        .map_err(|error| storage_problem(&error))
+    let start = app.feed.start(resume_after).await;
+    start.map_err(|error| storage_problem(&error))
 }

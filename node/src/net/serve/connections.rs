@@ -259,11 +259,8 @@ mod tests {
             (Some(2), true, 8),
         ] {
             let pool = ConnectionPool::new(ConnectionLimits { total: 8, per_address });
-            assert_eq!(
-                fill(&pool, peer(is_proxy)).len(),
-                expected,
-                "{per_address:?} {is_proxy}"
-            );
+            let accepted = fill(&pool, peer(is_proxy)).len();
+            assert_eq!(accepted, expected, "{per_address:?} {is_proxy}");
         }
     }
 

@@ -17,7 +17,7 @@ struct ClientIdentity {
 }
 
 fn user_identity(authority: &Authority, change: impl FnOnce(&mut CertificateParams)) -> ClientIdentity {
-    let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
+    let mut params = CertificateParams::new(Vec::<String>::new()).expect("default parameters");
     params.distinguished_name.push(DnType::CommonName, "ada");
     change(&mut params);
     let key = KeyPair::generate().expect("a key can be made");
@@ -25,6 +25,19 @@ fn user_identity(authority: &Authority, change: impl FnOnce(&mut CertificatePara
     ClientIdentity {
         certificate: certificate.der().clone(),
         key: PrivateKeyDer::try_from(key.serialize_der()).expect("a key"),
+    }
+}
+
+fn listener(socket: TcpListener, tls: Option<Reloadable<ServerConfig>>, router: Router) -> Listener {
+    Listener {
+        name: "test",
+        socket,
+        tls,
+        router,
+        metrics: Metrics::default(),
+        limits: ConnectionLimits::default(),
+        proxies: TrustedProxies::default(),
+        windows: FlowControlWindows::WIDE,
     }
 }
 
@@ -38,9 +51,9 @@ struct PublicPort {
 
 impl PublicPort {
     async fn start() -> Self {
-        let dir = tempfile::tempdir().expect("a temporary folder");
+        let dir = tempfile::tempdir().expect("a temporary directory");
         let (socket, address) = bind(([127, 0, 0, 1], 0).into()).await.expect("a free port");
-        let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
+        let mut params = CertificateParams::new(Vec::<String>::new()).expect("default parameters");
         params.subject_alt_names = vec![SanType::IpAddress(address.ip())];
         let key = KeyPair::generate().expect("a key can be made");
         let certificate = params.self_signed(&key).expect("it can sign itself");
@@ -62,16 +75,7 @@ impl PublicPort {
                 }
             }
         };
-        let listener = Listener {
-            name: "test",
-            socket,
-            tls: Some(tls.server),
-            router: Router::new().route("/", get(who)),
-            metrics: Metrics::default(),
-            limits: ConnectionLimits::default(),
-            proxies: TrustedProxies::default(),
-            windows: FlowControlWindows::WIDE,
-        };
+        let listener = listener(socket, Some(tls.server), Router::new().route("/", get(who)));
         let stop = CancellationToken::new();
         tokio::spawn(serve(listener, TaskTracker::new(), stop.clone()));
         Self {
@@ -89,12 +93,12 @@ impl PublicPort {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let builder = rustls::ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
-            .expect("ring speaks TLS")
+            .expect("supported TLS versions")
             .with_root_certificates(roots);
         let config = match identity {
             Some(identity) => builder
                 .with_client_auth_cert(vec![identity.certificate.clone()], identity.key.clone_key())
-                .expect("they belong together"),
+                .expect("the key matches"),
             None => builder.with_no_client_auth(),
         };
         let stream = TcpStream::connect(self.address).await?;
@@ -120,50 +124,28 @@ async fn public_port_verifies_optional_client_certificates() {
     let (trusted, foreign) = (authority(), authority());
     let port = PublicPort::start().await;
     let ada = user_identity(&trusted, |_| {});
-    assert_eq!(
-        port.whoami(Some(&ada)).await.ok().as_deref(),
-        Some("nobody"),
-        "nobody is asked before a CA is trusted"
-    );
+    let user = async |identity: &ClientIdentity| port.whoami(Some(identity)).await.ok();
+    assert_eq!(user(&ada).await.as_deref(), Some("nobody"), "no CA is trusted yet");
 
     port.client_ca.set(Some(&trusted.pem()));
-    assert_eq!(port.whoami(Some(&ada)).await.ok().as_deref(), Some("user:mtls/ada"));
-    assert_eq!(
-        port.whoami(None).await.ok().as_deref(),
-        Some("nobody"),
-        "who has none shows something else"
-    );
+    assert_eq!(user(&ada).await.as_deref(), Some("user:mtls/ada"));
+    assert_eq!(port.whoami(None).await.ok().as_deref(), Some("nobody"));
 
     let stranger = user_identity(&foreign, |_| {});
-    assert!(
-        port.whoami(Some(&stranger)).await.is_err(),
-        "a certificate of another CA"
-    );
+    assert_eq!(user(&stranger).await, None, "a certificate of another CA");
     let expired = user_identity(&trusted, |params| params.not_after = rcgen::date_time_ymd(2002, 1, 1));
-    assert!(port.whoami(Some(&expired)).await.is_err(), "an expired certificate");
+    assert_eq!(user(&expired).await, None, "an expired certificate");
 
     port.client_ca.set(Some(&foreign.pem()));
-    assert!(port.whoami(Some(&ada)).await.is_err(), "the CA has changed");
-    assert_eq!(
-        port.whoami(Some(&stranger)).await.ok().as_deref(),
-        Some("user:mtls/ada")
-    );
+    assert_eq!(user(&ada).await, None, "the CA has changed");
+    assert_eq!(user(&stranger).await.as_deref(), Some("user:mtls/ada"));
 }
 
 #[tokio::test]
 async fn ipv4_client_address_is_canonical_and_unforgeable() {
     let (socket, address) = bind(([0, 0, 0, 0], 0).into()).await.expect("a free port");
     let client = async |head: http::request::Parts| RemoteAddress::of(&head).to_string();
-    let listener = Listener {
-        name: "test",
-        socket,
-        tls: None,
-        router: Router::new().route("/", get(client)),
-        metrics: Metrics::default(),
-        limits: ConnectionLimits::default(),
-        proxies: TrustedProxies::default(),
-        windows: FlowControlWindows::WIDE,
-    };
+    let listener = listener(socket, None, Router::new().route("/", get(client)));
     tokio::spawn(serve(listener, TaskTracker::new(), CancellationToken::new()));
     let mut stream = TcpStream::connect(("127.0.0.1", address.port()))
         .await

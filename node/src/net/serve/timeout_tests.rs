@@ -1,7 +1,7 @@
 //! Tests of the idle and stall timeouts.
 
 use axum::routing::get;
-use futures::{StreamExt as _, stream};
+use futures::{Stream, StreamExt as _, stream};
 use http_body_util::{BodyExt as _, Empty};
 use hyper::client::conn::http2::{self, SendRequest};
 use hyper_util::rt::TokioExecutor;
@@ -17,16 +17,12 @@ const WINDOW: u32 = 1000;
 fn connect(router: &Router) -> DuplexStream {
     let (near, far) = duplex(1 << 16);
     let address = std::net::Ipv4Addr::LOCALHOST.into();
+    let is_proxy = false;
+    let pool = ConnectionPool::new(ConnectionLimits::default());
     let client = ClientInfo {
         remote: RemoteAddress(address),
         proxies: TrustedProxies::default(),
-        connection: Connection::new(
-            &ConnectionPool::new(ConnectionLimits::default()),
-            Peer {
-                address,
-                is_proxy: false,
-            },
-        ),
+        connection: Connection::new(&pool, Peer { address, is_proxy }),
         certificates: None,
         idle_timeout: SHORT_TIMEOUT,
     };
@@ -52,6 +48,15 @@ fn get_request(path: &str) -> Request<Empty<bytes::Bytes>> {
     request.body(Empty::new()).expect("a request")
 }
 
+/// A body that cancels `dropped` when it is dropped.
+fn tracked_body(chunks: impl Stream<Item = Vec<u8>> + Send + 'static, dropped: CancellationToken) -> Body {
+    let guard = dropped.drop_guard();
+    Body::from_stream(chunks.map(move |chunk| {
+        let _ = &guard;
+        Ok::<_, axum::Error>(chunk)
+    }))
+}
+
 #[tokio::test]
 async fn idle_connection_closes_but_busy_one_stays() {
     let answer = CancellationToken::new();
@@ -66,7 +71,7 @@ async fn idle_connection_closes_but_busy_one_stays() {
 
     let (_idle, connection) = http2(&router).await;
     let ended = connection.await.expect("it does not panic");
-    assert!(ended.is_ok(), "it is said goodbye to: {ended:?}");
+    assert!(ended.is_ok(), "it closes gracefully: {ended:?}");
     for sent in ["", "PRI * HTT", "GET / HT"] {
         let mut stream = connect(&router);
         stream.write_all(sent.as_bytes()).await.expect("it is open");
@@ -84,22 +89,8 @@ async fn idle_connection_closes_but_busy_one_stays() {
 async fn unread_response_is_dropped_but_quiet_stream_stays() {
     let dropped = [CancellationToken::new(), CancellationToken::new()];
     let [large, quiet] = dropped.clone();
-    let large = move || async move {
-        let guard = large.drop_guard();
-        Body::from_stream(
-            stream::once(async { Ok::<_, axum::Error>(vec![0; 1 << 20]) }).inspect(move |_| {
-                let _ = &guard;
-            }),
-        )
-    };
-    let quiet = move || async move {
-        let guard = quiet.drop_guard();
-        Body::from_stream(
-            stream::pending::<Result<bytes::Bytes, axum::Error>>().inspect(move |_| {
-                let _ = &guard;
-            }),
-        )
-    };
+    let large = move || async move { tracked_body(stream::once(async { vec![0; 1 << 20] }), large) };
+    let quiet = move || async move { tracked_body(stream::pending(), quiet) };
     let router = Router::new().route("/large", get(large)).route("/quiet", get(quiet));
     let (mut client, _connection) = http2(&router).await;
     let [dropped, kept] = dropped;
@@ -107,7 +98,7 @@ async fn unread_response_is_dropped_but_quiet_stream_stays() {
     let large = client.send_request(get_request("/large")).await.expect("an answer");
     dropped.cancelled().await;
     assert!(!kept.is_cancelled());
-    assert!(large.into_body().collect().await.is_err(), "the client learns of it");
+    assert!(large.into_body().collect().await.is_err(), "the stream is reset");
 
     // A client that keeps reading gets the whole body.
     let large = client.send_request(get_request("/large")).await;

@@ -105,6 +105,6 @@ mod tests {
         let began = Instant::now();
         let error = near.write_all(b"12345678").await.expect_err("nobody reads");
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
-        assert!(began.elapsed() >= limit, "not before its time");
+        assert!(began.elapsed() >= limit, "it timed out early");
     }
 }

@@ -50,8 +50,7 @@ impl NodeCertificate {
         })
     }
 
-    /// Reloads changed files until `stop` is cancelled. Invalid files are logged, and the previous certificate stays in
-    /// use.
+    /// Reloads changed files until `stop` is cancelled. On invalid files, logs them and keeps the previous certificate.
     pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
         let apply = move |material: &TlsMaterial| {
             let tls = NodeTls::new(material, &self.cluster_id)?;
@@ -151,7 +150,7 @@ mod tests {
 
     #[tokio::test]
     async fn metrics_report_public_certificate_expiry() {
-        let dir = tempfile::tempdir().expect("a temporary folder");
+        let dir = tempfile::tempdir().expect("a temporary directory");
         let mut params = CertificateParams::new(["demo".to_owned()]).expect("a name");
         params.not_after = date_time_ymd(2030, 1, 1);
         let key = KeyPair::generate().expect("a key can be made");

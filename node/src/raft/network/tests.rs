@@ -56,6 +56,6 @@ async fn snapshot_transfer_fails_at_deadline() {
     let option = RPCOption::new(Duration::from_millis(50));
     let sending = peer.full_snapshot(Vote::new_committed(1, 1), snapshot, std::future::pending(), option);
     let ended = tokio::time::timeout(Duration::from_secs(30), sending).await;
-    let error = ended.expect("it gives up").expect_err("nobody took it").to_string();
+    let error = ended.expect("it gives up").expect_err("a timeout").to_string();
     assert!(error.contains("not taken in time"), "{error}");
 }

@@ -28,8 +28,7 @@ impl GroupCommit {
         Self { queue }
     }
 
-    /// Queues a write immediately, and returns a future of its result. Writes enter the log in the order of these
-    /// calls.
+    /// Queues a write immediately, and returns a future of its result. Writes enter the log in call order.
     pub(super) fn submit(&self, proposal: EncodedProposal) -> impl Future<Output = WriteAttempt> + Send + use<> {
         let (responder, receiver) = oneshot::channel();
         // If the task has ended, the dropped responder reports that below.

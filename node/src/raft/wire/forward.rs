@@ -19,18 +19,13 @@ pub(crate) struct ForwardedWrite {
 
 impl ForwardItem {
     pub(crate) fn new(id: u64, write: ForwardedWrite) -> Self {
-        let ForwardedWrite {
-            proposal,
-            credential,
-            traceparent,
-        } = write;
         let mut item = Self {
             id,
-            proposal,
-            traceparent,
+            proposal: write.proposal,
+            traceparent: write.traceparent,
             ..Self::default()
         };
-        match credential {
+        match write.credential {
             Credential::ApiKey(text) => item.api_key = Some(text.as_ref().to_owned()),
             Credential::Bearer(text) => item.token = Some(text.as_ref().to_owned()),
             Credential::ClientCertificate(chain) => {

@@ -133,10 +133,8 @@ mod tests {
 
     fn check(headers: &CallHeaders, mut checker: CheckHeaders) -> Result<(), String> {
         let request = headers.clone().call(Request::new(())).expect("headers can be added");
-        checker
-            .call(request)
-            .map(drop)
-            .map_err(|status| status.message().to_owned())
+        let result = checker.call(request);
+        result.map(drop).map_err(|status| status.message().to_owned())
     }
 
     #[test]

@@ -101,11 +101,8 @@ impl Validator {
             }
         }
         let report = ViolationFinder::new(self, state, edit, Purpose::LaterUndo).run(&schemas, may_read)?;
-        let worst = report
-            .violations
-            .iter()
-            .find(|it| forbids_undo(it))
-            .or(report.violations.first());
+        let forbidding = report.violations.iter().find(|it| forbids_undo(it));
+        let worst = forbidding.or(report.violations.first());
         if let Some((violation, first)) = worst.zip(keys().next()) {
             let consequence = if report.forbids_undo {
                 "an undo will be refused, since it would violate the schema"
@@ -114,11 +111,8 @@ impl Validator {
             };
             let detail = format!("{} {}", violation.pointer, violation.message);
             let key = key_for_pointer(request, &violation.pointer).unwrap_or(first);
-            warnings.push(Warning::new(
-                Warning::UNDO_VIOLATES_SCHEMA,
-                key,
-                format!("{consequence}: {}", detail.trim()),
-            ));
+            let message = format!("{consequence}: {}", detail.trim());
+            warnings.push(Warning::new(Warning::UNDO_VIOLATES_SCHEMA, key, message));
         }
         Ok(warnings)
     }

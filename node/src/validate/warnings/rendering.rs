@@ -122,16 +122,11 @@ pub(super) fn warnings(
             }
         }
     }
-    let found = checker.problems.into_iter();
-    Ok(found
-        .map(|((key, problem), outputs)| {
-            Warning::new(
-                Warning::NOT_RENDERABLE,
-                key,
-                format!("{problem}. This affects {}", summarise_names(outputs)),
-            )
-        })
-        .collect())
+    let warnings = checker.problems.into_iter().map(|((key, problem), outputs)| {
+        let message = format!("{problem}. This affects {}", summarise_names(outputs));
+        Warning::new(Warning::NOT_RENDERABLE, key, message)
+    });
+    Ok(warnings.collect())
 }
 
 /// Returns the projections listed in the labels of `namespace`, plus its dotenv view. The flag is true if the output
@@ -164,15 +159,14 @@ impl<'a> RenderCheck<'a, '_> {
         // A descendant's dotenv view repeats the changed namespace's problems; only collisions with its own keys are
         // new.
         let is_repeat = output.projection.is_none() && !output.descendant_layers.is_empty();
-        if !is_repeat {
-            self.check_invalid(output);
-            self.check_among_added(output);
-        }
-        for layer in if is_repeat {
+        let layers = if is_repeat {
             output.descendant_layers
         } else {
+            self.check_invalid(output);
+            self.check_among_added(output);
             output.layers
-        } {
+        };
+        for layer in layers {
             for other in self.similar_keys(layer)? {
                 self.check_against(output, layer, &other)?;
             }
@@ -198,13 +192,8 @@ impl<'a> RenderCheck<'a, '_> {
     }
 
     fn check_among_added(&mut self, output: &Output<'_>) {
-        let similar: Vec<_> = self
-            .added
-            .values()
-            .filter(|puts| puts.len() > 1)
-            .flatten()
-            .copied()
-            .collect();
+        let groups = self.added.values().filter(|puts| puts.len() > 1);
+        let similar: Vec<_> = groups.flatten().copied().collect();
         let mut by_name = BTreeMap::new();
         for put in similar {
             if let Ok(name) = output.layout.name(put.key)
@@ -212,11 +201,8 @@ impl<'a> RenderCheck<'a, '_> {
                 && output.lacks_key(put)
                 && let Some(other) = by_name.insert(name.clone(), put.key)
             {
-                self.record_problem(
-                    output,
-                    put,
-                    collision_message(put.key.min(other), put.key.max(other), &name),
-                );
+                let problem = collision_message(put.key.min(other), put.key.max(other), &name);
+                self.record_problem(output, put, problem);
             }
         }
     }
@@ -265,10 +251,8 @@ impl<'a> RenderCheck<'a, '_> {
     }
 
     fn record_problem(&mut self, output: &Output<'_>, put: &WrittenValue<'a>, problem: String) {
-        self.problems
-            .entry((put.key, problem))
-            .or_default()
-            .push(output.display_name());
+        let outputs = self.problems.entry((put.key, problem)).or_default();
+        outputs.push(output.display_name());
     }
 }
 

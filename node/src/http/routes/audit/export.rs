@@ -13,8 +13,8 @@ use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
 use confman_store::{AuditPosition, AuditRange, FilterAction, Order, SnapshotView, StateReader};
-use http::header::{ACCEPT, CACHE_CONTROL};
-use http::{HeaderValue, Response, StatusCode};
+use http::header::{ACCEPT, CONTENT_TYPE};
+use http::{HeaderValue, Response};
 use tokio::sync::Semaphore;
 
 use super::App;
@@ -46,26 +46,20 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
         let name = parts.next().unwrap_or("");
         EXPORT_MEDIA_TYPES.iter().any(|known| known.eq_ignore_ascii_case(name)) && !parts.any(is_zero_quality)
     });
-    if requested {
-        reject_parameters(
-            ctx,
-            &["cursor", "limit"],
-            "is for pages; an export is always the whole chain",
-        )?;
-        if ctx.flag("values")? {
-            return Err(bad_parameter(
-                "values",
-                "is for pages; an export has only the hashed fields, so that it can be verified",
-            ));
-        }
-        if ctx.parameter("order") == Some("newest") {
-            return Err(bad_parameter(
-                "order",
-                "must be oldest: an export begins with the oldest event",
-            ));
-        }
+    if !requested {
+        return Ok(false);
     }
-    Ok(requested)
+    let reason = "is for pages; an export is always the whole chain";
+    reject_parameters(ctx, &["cursor", "limit"], reason)?;
+    if ctx.flag("values")? {
+        let reason = "is for pages; an export has only the hashed fields, so that it can be verified";
+        return Err(bad_parameter("values", reason));
+    }
+    if ctx.parameter("order") == Some("newest") {
+        let reason = "must be oldest: an export begins with the oldest event";
+        return Err(bad_parameter("order", reason));
+    }
+    Ok(true)
 }
 
 fn is_zero_quality(part: &str) -> bool {
@@ -78,12 +72,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     let (head, cluster) = app
         .read_blocking(|view| Ok((view.audit_head()?, view.cluster()?)))
         .await?;
-    let Some(cluster) = cluster else {
-        return Err(Problem::new(
-            ProblemType::NotInitialised,
-            "the cluster is not initialised",
-        ));
-    };
+    let cluster = cluster.ok_or_else(|| Problem::new(ProblemType::NotInitialised, "the cluster is not initialised"))?;
     let begin = AuditLine::Begin(AuditBegin {
         format: AuditBegin::FORMAT,
         cluster_id: cluster.cluster_id.clone(),
@@ -108,13 +97,9 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     };
     let chunks = futures::stream::try_unfold(exporter, AuditExporter::next_chunk);
     let mut response = Response::new(Body::from_stream(chunks));
-    *response.status_mut() = StatusCode::OK;
-    let headers = response.headers_mut();
-    headers.insert(
-        http::header::CONTENT_TYPE,
-        HeaderValue::from_static(EXPORT_MEDIA_TYPES[0]),
-    );
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    let content_type = HeaderValue::from_static(EXPORT_MEDIA_TYPES[0]);
+    response.headers_mut().insert(CONTENT_TYPE, content_type);
+    reply::set_no_store(&mut response);
     reply::set_vary_accept(&mut response);
     Ok(response)
 }

@@ -45,26 +45,16 @@ impl AuditFilter {
     }
 
     pub(super) fn matches(&self, event: &AuditEvent) -> bool {
-        let Self {
-            actor,
-            key,
-            action,
-            request,
-            from,
-            to,
-        } = self;
-        let of_request = |id: &RequestId| {
-            event
-                .workflow
-                .as_ref()
-                .is_some_and(|workflow| workflow.request_id == *id)
-        };
-        actor.as_ref().is_none_or(|actor| event.actor.principal == *actor)
-            && key.as_ref().is_none_or(|key| event.resource.key.as_ref() == Some(key))
-            && action.is_none_or(|action| event.action == action)
-            && request.as_ref().is_none_or(of_request)
-            && from.is_none_or(|from| event.time >= from)
-            && to.is_none_or(|to| event.time < to)
+        let (key, request) = (
+            event.resource.key.as_ref(),
+            event.workflow.as_ref().map(|it| &it.request_id),
+        );
+        self.actor.as_ref().is_none_or(|actor| event.actor.principal == *actor)
+            && self.key.as_ref().is_none_or(|wanted| key == Some(wanted))
+            && self.action.is_none_or(|action| event.action == action)
+            && self.request.as_ref().is_none_or(|wanted| request == Some(wanted))
+            && self.from.is_none_or(|from| event.time >= from)
+            && self.to.is_none_or(|to| event.time < to)
     }
 
     /// Returns `true` if `event` and all that follow it in `order` are outside the time range. Event times never

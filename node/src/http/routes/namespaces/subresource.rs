@@ -13,10 +13,10 @@ use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings};
 use http::Response;
 
 use crate::auth::access::lineage;
-use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::storage_problem;
 use crate::http::response::reply;
+use crate::http::{App, run_blocking};
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
 use crate::validate::ValidationError;
@@ -110,18 +110,12 @@ pub(super) fn replace(
 /// Parses a freeze, rejecting one that has already ended.
 fn parse_freeze(bytes: &[u8]) -> Result<Option<Freeze>, Problem> {
     let freeze = body::parse_request::<FreezeSettingView>(bytes)?.freeze;
-    match freeze
-        .as_ref()
-        .and_then(|freeze| freeze.until)
-        .filter(|until| *until <= now())
-    {
-        Some(until) => {
-            let detail =
-                format!("{until} is in the past; give a later time, or remove it to freeze until it is lifted");
-            Err(Problem::new(ProblemType::InvalidBody, detail).field("freeze.until"))
-        }
-        None => Ok(freeze),
+    let until = freeze.as_ref().and_then(|freeze| freeze.until);
+    if let Some(until) = until.filter(|until| *until <= now()) {
+        let detail = format!("{until} is in the past; give a later time, or remove it to freeze until it is lifted");
+        return Err(Problem::new(ProblemType::InvalidBody, detail).field("freeze.until"));
     }
+    Ok(freeze)
 }
 
 /// Reports the live values and open requests that would violate the schema in `settings`.
@@ -132,25 +126,19 @@ pub(super) async fn dry_run_schema(
 ) -> Result<Response<Body>, Problem> {
     let (validator, path) = (app.validator().clone(), path.clone());
     let schema = settings.governance.schema.clone();
-    let breakage = tokio::task::spawn_blocking(move || validator.schema_impact(&path, schema.as_ref())).await;
-    let breakage = breakage.map_err(|_| Problem::new(ProblemType::Internal, "the node failed; its log says why"))?;
-    let breakage = breakage.map_err(|error| match error {
+    let impact = run_blocking(move || validator.schema_impact(&path, schema.as_ref())).await?;
+    let impact = impact.map_err(|error| match error {
         ValidationError::Refused(rejection) => Problem::from_rejection(rejection),
         ValidationError::State(_) | ValidationError::Secret(_) | ValidationError::TakesLong => {
             tracing::error!(error = with_causes(&error), "a schema dry run failed");
-            Problem::new(
-                ProblemType::Internal,
-                "the schema dry run failed; the log of the node says why",
-            )
+            let detail = "the schema dry run failed; the log of the node says why";
+            Problem::new(ProblemType::Internal, detail)
         }
     })?;
+    let to_view = |(id, key, violations)| BrokenRequestView { id, key, violations };
     reply::json(&SchemaReport {
-        live: breakage.live,
-        requests: breakage
-            .requests
-            .into_iter()
-            .map(|(id, key, violations)| BrokenRequestView { id, key, violations })
-            .collect(),
+        live: impact.live,
+        requests: impact.requests.into_iter().map(to_view).collect(),
     })
 }
 
@@ -169,14 +157,12 @@ mod tests {
             webhooks: Vec::new(),
             governance: Governance::inherited(),
         };
-        let invalid_field = |body: &str| {
-            replace(Subresource::Roles, &settings, body.as_bytes())
-                .expect_err("wrong")
-                .field
-        };
-        let target = invalid_field(r#"{"roles": {"viewer": ["ada"]}}"#);
-        assert_eq!(target.as_deref(), Some("roles.viewer[0]"));
-        let role = invalid_field(r#"{"roles": {"owner": ["user:ada"]}}"#);
-        assert_eq!(role.as_deref(), Some("roles.owner"));
+        for (body, field) in [
+            (r#"{"roles": {"viewer": ["ada"]}}"#, "roles.viewer[0]"),
+            (r#"{"roles": {"owner": ["user:ada"]}}"#, "roles.owner"),
+        ] {
+            let problem = replace(Subresource::Roles, &settings, body.as_bytes()).expect_err(body);
+            assert_eq!(problem.field.as_deref(), Some(field));
+        }
     }
 }

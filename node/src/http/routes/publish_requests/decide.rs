@@ -68,11 +68,8 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
 /// Builds the problem for a request whose base has changed. Nobody reviewed it against the current values, so it must
 /// be resubmitted.
 fn superseded_problem(request: &PublishRequest) -> Problem {
-    let note = request
-        .steps
-        .last()
-        .and_then(|step| step.comment.as_deref())
-        .unwrap_or("");
+    let last_step = request.steps.last();
+    let note = last_step.and_then(|step| step.comment.as_deref()).unwrap_or("");
     let advice = match request.key() {
         Some(key) => format!("ask again for {key} with POST /api/v1/publish-requests"),
         None => "ask for the change again".to_owned(),

@@ -53,10 +53,8 @@ pub(super) fn indirect_changes(
             if listed.len() == MAX_LISTED {
                 return Ok(listed);
             }
-            let (schemas, requested) = (
-                validator.schemas_in(state, view.path()).ok(),
-                requested.get(change.key()),
-            );
+            let schemas = validator.schemas_in(state, view.path()).ok();
+            let requested = requested.get(change.key());
             let is_secret = schemas.is_none_or(|it| it.key_rules(change.key().as_str()).is_hidden())
                 || requested.is_some_and(RequestedChange::is_hidden);
             let result = changes::diff_for_effect(state, change, requested.and_then(|it| it.value))?;

@@ -16,10 +16,6 @@ use confman_store::{AuditRange, FilterAction, Order, ReadError, SnapshotView};
 use crate::http::App;
 use crate::http::extract::context::storage_problem;
 
-fn nothing_to_do(field: &str, detail: String) -> Problem {
-    Problem::new(ProblemType::Conflict, detail).field(field)
-}
-
 /// Returns the changes that revert request `id`. Fails if a key has changed since in a way that the state machine would
 /// miss.
 pub(super) async fn changes_to_revert(
@@ -28,20 +24,15 @@ pub(super) async fn changes_to_revert(
     id: &RequestId,
 ) -> Result<Vec<KeyChange>, Problem> {
     app.read_barrier().await?;
-    let request = app
-        .reader
-        .state()
-        .request(id)
-        .map_err(|error| storage_problem(&error))?;
+    let request = app.reader.state().request(id);
+    let request = request.map_err(|error| storage_problem(&error))?;
     let request = request.filter(|request| request.namespace == *namespace);
     let request =
         request.ok_or_else(|| Problem::from_rejection(Rejection::RequestNotFound { request_id: id.clone() }))?;
     let mut changes: Vec<KeyChange> = request.inverse().collect();
     if request.state != RequestState::Published || changes.is_empty() {
-        return Err(nothing_to_do(
-            "reverts",
-            format!("publish request {id} has not published any value"),
-        ));
+        let detail = format!("publish request {id} has not published any value");
+        return Err(Problem::new(ProblemType::Conflict, detail).field("reverts"));
     }
     let can_expect_deletions = app.reader.state().cluster_version() >= EFFECTIVE_VIEWS;
     let checked = app.read_blocking(move |view| {
@@ -91,10 +82,10 @@ pub(super) async fn plan_restore(
             let problem = Problem::new(ProblemType::InvalidBody, detail).field("restoreTo");
             Err(problem.limit(limits::RESTORE_WALK.text()))
         }
-        Some(restore) if restore.changes.is_empty() => Err(nothing_to_do(
-            "restoreTo",
-            format!("{namespace} already has the values of {time}"),
-        )),
+        Some(restore) if restore.changes.is_empty() => {
+            let detail = format!("{namespace} already has the values of {time}");
+            Err(Problem::new(ProblemType::Conflict, detail).field("restoreTo"))
+        }
         Some(restore) => Ok(restore),
     }
 }

@@ -26,8 +26,7 @@ use crate::changes::{self, KeyDiff};
 use crate::time::now;
 use crate::validate::MayRead;
 
-/// Builds the review details of `request` from one snapshot. `effect` is given for open requests that can change a
-/// view.
+/// Builds the review details of `request` from one snapshot. `effect` is given if it is open and can change a view.
 pub(super) fn review_view(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
@@ -127,8 +126,7 @@ fn changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest) -> 
     Ok(page.items.into_iter().filter_map(|event| event.resource.key).collect())
 }
 
-/// Returns the freeze of a protected namespace that would delay the request, without details if the caller may not read
-/// it.
+/// Returns the freeze of a protected namespace that would delay the request; details only if the caller may read it.
 fn blocking_freeze(
     request: &PublishRequest,
     effect: &Effect,

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use axum::body::Body;
 use bytes::Bytes;
 use confman_api::limits;
-use confman_api::problem::{Problem, ProblemType};
+use confman_api::problem::Problem;
 use confman_api::watch::{CLOSED, ClosedReason, ClosedView, READY, RESET, ReadyView, ResetView};
 use confman_core::access::Action;
 use confman_core::causes::with_causes;
@@ -22,7 +22,7 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
 use crate::auth::issuers::TokenError;
 use crate::http::App;
-use crate::http::extract::context::{Caller, RequestContext};
+use crate::http::extract::context::{Caller, RequestContext, missing_credential};
 use crate::tasks::watch::{Change, Feed, WatchStart, Watcher, WatcherEvent};
 use crate::time::now;
 
@@ -50,10 +50,7 @@ impl Viewer {
         let (caller, credential) = match &ctx.caller {
             Caller::Known(caller, credential) => (caller, Some(credential.clone())),
             Caller::Anonymous(caller) => (caller, None),
-            Caller::Anyone | Caller::Courier => {
-                let detail = "this route needs a credential";
-                return Err(Problem::new(ProblemType::Unauthorized, detail));
-            }
+            Caller::Anyone | Caller::Courier => return Err(missing_credential()),
         };
         Ok(Self::Client(ClientSession {
             authenticator: Arc::clone(&app.authenticator),
@@ -260,10 +257,8 @@ mod tests {
         let position = AuditPosition { index: 7, seq: 1 };
         let text = String::from_utf8(opening_frame(WatchStart::After(position)).to_vec()).expect("text");
         assert!(text.starts_with("retry: 1"), "{text}");
-        assert!(
-            text.ends_with("\nid: 7.1\nevent: ready\ndata: {\"index\":7}\n\n"),
-            "{text}"
-        );
+        let expected = "\nid: 7.1\nevent: ready\ndata: {\"index\":7}\n\n";
+        assert!(text.ends_with(expected), "{text}");
         let reset = opening_frame(WatchStart::Reset(ResetReason::AheadOfLog, 20));
         let text = String::from_utf8(reset.to_vec()).expect("text");
         let expected = "\nid: 20\nevent: reset\ndata: {\"reason\":\"ahead-of-log\",\"index\":20}\n\n";
