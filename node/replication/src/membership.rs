@@ -63,15 +63,12 @@ pub struct VolumeInfo {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MembershipAction {
+    /// Nothing to do, or a joining node is still catching up.
     Rest,
     /// Complete a joint-consensus change that an earlier leader left unfinished.
-    FinishJoint {
-        voters: BTreeSet<NodeId>,
-    },
+    FinishJoint { voters: BTreeSet<NodeId> },
     /// Remove an unresponsive learner whose address now belongs to another member.
-    Forget {
-        learner: NodeId,
-    },
+    Forget { learner: NodeId },
     /// Promote a learner to voter. The same change removes any unresponsive voter with the learner's address.
     Promote {
         learner: NodeId,
@@ -225,11 +222,8 @@ impl<LogId> ObservedMembership<LogId> {
 
     /// Returns true if `id` is this node or responded within `UNRESPONSIVE_TIMEOUT`.
     pub fn is_responsive(&self, id: NodeId) -> bool {
-        id == self.own
-            || self
-                .members
-                .get(&id)
-                .is_some_and(|progress| !progress.is_unresponsive())
+        let progress = self.members.get(&id);
+        id == self.own || progress.is_some_and(|progress| !progress.is_unresponsive())
     }
 
     /// Plans the next action. In order of priority: finish a joint change, remove a replaced learner, promote a learner
@@ -308,10 +302,13 @@ mod tests {
         }
     }
 
-    fn three_voters_with(change: impl FnOnce(&mut ObservedMembership<u64>)) -> ObservedMembership<u64> {
+    /// Plans for three voters, after adding or replacing `members`: ID, address, matched index and last response.
+    fn action_with(members: &[(NodeId, &str, u64, Option<Duration>)]) -> MembershipAction {
         let mut view = three_voters();
-        change(&mut view);
-        view
+        for &(id, address, matched, heard) in members {
+            view.members.insert(id, progress(address, matched, heard));
+        }
+        view.next_action()
     }
 
     #[test]
@@ -321,79 +318,57 @@ mod tests {
 
     #[test]
     fn joint_change_is_finished_first() {
-        let view = three_voters_with(|view| {
-            view.configs.push([2, 3].into());
-            view.members.insert(4, progress("d", 5000, NOW));
-        });
-        assert_eq!(
-            view.next_action(),
-            MembershipAction::FinishJoint { voters: [2, 3].into() }
-        );
+        let mut view = three_voters();
+        view.configs.push([2, 3].into());
+        view.members.insert(4, progress("d", 5000, NOW));
+        let voters = [2, 3].into();
+        assert_eq!(view.next_action(), MembershipAction::FinishJoint { voters });
     }
 
     #[test]
     fn learner_is_promoted_once_caught_up() {
-        let behind = three_voters_with(|view| drop(view.members.insert(4, progress("d", 10, NOW))));
-        assert_eq!(behind.next_action(), MembershipAction::Rest);
-        let caught_up = three_voters_with(|view| drop(view.members.insert(4, progress("d", 4500, NOW))));
+        assert_eq!(action_with(&[(4, "d", 10, NOW)]), MembershipAction::Rest);
+        let caught_up = action_with(&[(4, "d", 4500, NOW)]);
         let voters = [1, 2, 3, 4].into();
-        assert_eq!(
-            caught_up.next_action(),
-            MembershipAction::Promote { learner: 4, voters }
-        );
-        let gone = three_voters_with(|view| drop(view.members.insert(4, progress("d", 4500, LONG_AGO))));
-        assert!(
-            matches!(gone.next_action(), MembershipAction::AskSilent { .. }),
-            "it may be somebody else"
-        );
+        assert_eq!(caught_up, MembershipAction::Promote { learner: 4, voters });
+        // Another node may have taken over its address.
+        let unresponsive = action_with(&[(4, "d", 4500, LONG_AGO)]);
+        assert!(matches!(unresponsive, MembershipAction::AskSilent { .. }));
     }
 
     #[test]
     fn node_with_new_volume_replaces_its_old_voter() {
-        let view = three_voters_with(|view| {
-            view.members.insert(3, progress("c", 4000, LONG_AGO));
-            view.members.insert(4, progress("c", 5000, NOW));
-        });
+        let action = action_with(&[(3, "c", 4000, LONG_AGO), (4, "c", 5000, NOW)]);
         let voters = [1, 2, 4].into();
-        assert_eq!(view.next_action(), MembershipAction::Promote { learner: 4, voters });
+        assert_eq!(action, MembershipAction::Promote { learner: 4, voters });
     }
 
     #[test]
     fn superseded_learner_is_removed() {
-        let twice = three_voters_with(|view| {
-            view.members.insert(3, progress("c", 4000, LONG_AGO));
-            view.members.insert(4, progress("c", 10, LONG_AGO));
-            view.members.insert(5, progress("c", 5000, NOW));
-        });
-        assert_eq!(twice.next_action(), MembershipAction::Forget { learner: 4 });
-        let once_more_alone = three_voters_with(|view| drop(view.members.insert(4, progress("c", 10, LONG_AGO))));
-        assert_eq!(once_more_alone.next_action(), MembershipAction::Forget { learner: 4 });
+        let by_learner = action_with(&[(3, "c", 4000, LONG_AGO), (4, "c", 10, LONG_AGO), (5, "c", 5000, NOW)]);
+        assert_eq!(by_learner, MembershipAction::Forget { learner: 4 });
+        let by_voter = action_with(&[(4, "c", 10, LONG_AGO)]);
+        assert_eq!(by_voter, MembershipAction::Forget { learner: 4 });
     }
 
     #[test]
     fn unresponsive_members_are_probed_unless_node_is_joining() {
-        let view = three_voters_with(|view| drop(view.members.insert(3, progress("c", 4000, LONG_AGO))));
+        let unresponsive = (3, "c", 4000, LONG_AGO);
         let members = [(3, "c".to_owned())].into();
-        assert_eq!(view.next_action(), MembershipAction::AskSilent { members });
-        let joins = three_voters_with(|view| {
-            view.members.insert(3, progress("c", 4000, LONG_AGO));
-            view.members.insert(4, progress("d", 10, NOW));
-        });
-        assert_eq!(joins.next_action(), MembershipAction::Rest);
+        assert_eq!(action_with(&[unresponsive]), MembershipAction::AskSilent { members });
+        assert_eq!(action_with(&[unresponsive, (4, "d", 10, NOW)]), MembershipAction::Rest);
     }
 
     #[test]
     fn volume_from_this_cluster_counts_as_empty_unless_removed() {
         const REMOVED: NodeId = 9;
         let may_join = |id, is_empty, voted_for| {
-            three_voters().counts_as_empty(
-                VolumeInfo {
-                    id,
-                    is_empty,
-                    voted_for,
-                },
-                |id| id == REMOVED,
-            )
+            let volume = VolumeInfo {
+                id,
+                is_empty,
+                voted_for,
+            };
+            three_voters().counts_as_empty(volume, |id| id == REMOVED)
         };
         assert!(may_join(4, true, None));
         assert!(may_join(4, false, Some(2)));
@@ -406,8 +381,8 @@ mod tests {
 
     #[test]
     fn responsive_member_is_never_replaced() {
-        let view = three_voters_with(|view| drop(view.members.insert(4, progress("c", 5000, NOW))));
+        let action = action_with(&[(4, "c", 5000, NOW)]);
         let voters = [1, 2, 3, 4].into();
-        assert_eq!(view.next_action(), MembershipAction::Promote { learner: 4, voters });
+        assert_eq!(action, MembershipAction::Promote { learner: 4, voters });
     }
 }

@@ -80,20 +80,15 @@ mod tests {
     #[test]
     fn election_timeout_below_two_heartbeats_is_rejected() {
         let with = |heartbeat, election_timeout| {
-            config(
-                "test",
-                0,
-                RaftTiming {
-                    heartbeat,
-                    election_timeout,
-                },
-            )
+            let timing = RaftTiming {
+                heartbeat,
+                election_timeout,
+            };
+            config("test", 0, timing)
         };
         for (heartbeat, election_timeout) in [(150, 400), (50, 100), (1000, 2000), (1000, 10_000)] {
-            assert!(
-                with(heartbeat, election_timeout).is_ok(),
-                "{heartbeat} {election_timeout}"
-            );
+            let result = with(heartbeat, election_timeout);
+            assert!(result.is_ok(), "{heartbeat} {election_timeout}");
         }
         let result = with(300, 599).map(drop).map_err(|error| error.to_string());
         let expected = "--election-timeout-milliseconds (599) must be at least twice --heartbeat-milliseconds (300)";

@@ -178,9 +178,8 @@ impl ForwardWait {
             return Some(WriteAttempt::NotLeader);
         }
         if self.was_replaced {
-            return Some(WriteAttempt::Unknown(
-                "the leader was replaced before it answered".to_owned(),
-            ));
+            let detail = "the leader was replaced before it answered";
+            return Some(WriteAttempt::Unknown(detail.to_owned()));
         }
         self.was_replaced = is_replaced;
         self.waited += FORWARD_GRACE;
@@ -206,25 +205,19 @@ mod tests {
         let mut after = |attempt: &WriteAttempt, seconds| retries.next_action(attempt, Duration::from_secs(seconds));
         assert_eq!(after(&WriteAttempt::Unknown(String::new()), 0), RetryAction::Finish);
         assert_eq!(after(&WriteAttempt::Overloaded, 0), RetryAction::Finish);
-        assert!(matches!(
-            after(&WriteAttempt::NotLeader, 2),
-            RetryAction::AwaitLeader(_)
-        ));
+        let waiting = after(&WriteAttempt::NotLeader, 2);
+        assert!(matches!(waiting, RetryAction::AwaitLeader(_)));
         assert_eq!(after(&WriteAttempt::NotLeader, 3), RetryAction::Finish);
         assert_eq!(after(&outdated, 5), RetryAction::Backoff(Duration::ZERO));
-        assert!(
-            matches!(after(&WriteAttempt::NotLeader, 7), RetryAction::AwaitLeader(_)),
-            "the wait starts again"
-        );
+        let waiting = after(&WriteAttempt::NotLeader, 7);
+        assert!(matches!(waiting, RetryAction::AwaitLeader(_)), "the wait starts again");
         assert_eq!(after(&outdated, 10), RetryAction::Finish);
     }
 
     #[test]
     fn forwarded_write_is_retried_only_if_unsent() {
-        assert_eq!(
-            ForwardWait::new(TIMEOUTS).tick(true, || true),
-            Some(WriteAttempt::NotLeader)
-        );
+        let cancelled = ForwardWait::new(TIMEOUTS).tick(true, || true);
+        assert_eq!(cancelled, Some(WriteAttempt::NotLeader));
         let mut sent = ForwardWait::new(TIMEOUTS);
         assert_eq!(sent.tick(true, || false), None, "the old leader may still answer");
         assert!(matches!(sent.tick(true, || false), Some(WriteAttempt::Unknown(_))));

@@ -85,12 +85,8 @@ impl Client {
                 return;
             };
             let use_wrong_digest = self.random.random_ratio(1, 5);
-            let digest_source = self
-                .previous_request
-                .as_ref()
-                .filter(|_| use_wrong_digest)
-                .unwrap_or(&request);
-            let command = approve(reviewer, &request, digest_source.digest);
+            let previous = self.previous_request.as_ref().filter(|_| use_wrong_digest);
+            let command = approve(reviewer, &request, previous.unwrap_or(&request).digest);
             if let Some(Ok(Outcome::Request(updated))) = self.write(command).await {
                 request = *updated;
             }
@@ -176,20 +172,16 @@ impl Client {
         };
         self.cluster.record.add(began);
         let (cluster, owner, read_key) = (self.cluster.clone(), process.owner, key_path.clone());
-        let work = spawn_for(
-            owner,
-            async move { read(&cluster, &process, &read_key, freshness).await },
-        );
-        if let Ok(Ok(Some(read))) = timeout(REQUEST_TIMEOUT, work).await {
-            let newest = self.cluster.record.last_index();
-            self.cluster
-                .record
-                .count_many("reads of a member that lags", u64::from(read.index < newest));
-            self.cluster.record.count(match freshness {
+        let reading = async move { read(&cluster, &process, &read_key, freshness).await };
+        if let Ok(Ok(Some(read))) = timeout(REQUEST_TIMEOUT, spawn_for(owner, reading)).await {
+            let record = &self.cluster.record;
+            let is_behind = read.index < record.last_index();
+            record.count_many("reads of a member that lags", u64::from(is_behind));
+            record.count(match freshness {
                 Consistency::Stale => "stale reads",
                 Consistency::Linearizable => "linearizable reads",
             });
-            self.cluster.record.add(Event::ReadEnded {
+            record.add(Event::ReadEnded {
                 number,
                 place: key_path,
                 freshness,

@@ -197,10 +197,8 @@ impl Cluster {
             last_read_index: Arc::default(),
         };
         drop(spawn_for(owner, watch_leadership(process.clone())));
-        drop(spawn_for(
-            owner,
-            membership::reconcile_loop(self.clone(), process.clone()),
-        ));
+        let reconciling = membership::reconcile_loop(self.clone(), process.clone());
+        drop(spawn_for(owner, reconciling));
         self.inner.lock().processes.insert(id, process);
         Ok(())
     }

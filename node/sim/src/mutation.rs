@@ -52,9 +52,9 @@ thread_local! {
     static ENABLED: Cell<Option<Mutation>> = const { Cell::new(None) };
 }
 
-/// Enables only `mistake` on this thread. `None` disables all mutations.
-pub fn enable_mutation(mistake: Option<Mutation>) {
-    ENABLED.set(mistake);
+/// Enables only `mutation` on this thread. `None` disables all mutations.
+pub fn enable_mutation(mutation: Option<Mutation>) {
+    ENABLED.set(mutation);
 }
 
 pub(crate) fn is_enabled(mutation: Mutation) -> bool {

@@ -1,6 +1,5 @@
 //! Serves reads as a node does: linearizable ones after a read index from the leader, stale ones from the local state.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use confman_replication::leader::{Leader, retry_after};
@@ -35,9 +34,7 @@ pub async fn read(
             wait.metrics(applied, "a read").await.ok()?;
         }
     }
-    let state = Arc::clone(&process.state);
-    let read = ReadResult::from_state(&state.lock(), key_path);
-    Some(read)
+    Some(ReadResult::from_state(&process.state.lock(), key_path))
 }
 
 async fn read_index(cluster: &Cluster, process: &Process) -> Option<u64> {
@@ -58,9 +55,8 @@ async fn read_index(cluster: &Cluster, process: &Process) -> Option<u64> {
             *process.last_read_index.lock() = index;
             return index;
         }
-        process
-            .wait_for_leader_change(retry_after(now() - started, TIMEOUTS.leader_wait)?)
-            .await;
+        let delay = retry_after(now() - started, TIMEOUTS.leader_wait)?;
+        process.wait_for_leader_change(delay).await;
     }
 }
 
@@ -79,7 +75,6 @@ async fn local_read_index(process: &Process) -> Option<u64> {
         return Some(0);
     }
     let linearizer = process.raft.get_read_linearizer(POLICY);
-    let linearizer = timeout(INDEX_TIMEOUT, linearizer);
-    let linearizer = linearizer.await.ok()?.ok()?;
+    let linearizer = timeout(INDEX_TIMEOUT, linearizer).await.ok()?.ok()?;
     Some(linearizer.read_log_id().index())
 }

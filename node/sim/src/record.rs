@@ -1,7 +1,6 @@
 //! Records a run: feeds its events to the invariants, hashes them into a trace, and counts notable occurrences.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 use std::hash::{DefaultHasher, Hasher as _};
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +10,7 @@ use parking_lot::Mutex;
 
 pub use crate::compat::record::*;
 use crate::invariants::{FinalState, Invariant, Violation, all_invariants};
-use crate::model::{self, Entry, NodeId};
+use crate::model::{Entry, Event, NodeId};
 use crate::runtime;
 
 #[derive(Clone)]
@@ -44,7 +43,7 @@ impl Record {
     }
 
     /// Records `event` and checks it against every invariant.
-    pub fn add(&self, event: model::Event) {
+    pub fn add(&self, event: Event) {
         let at = runtime::now().since_start();
         self.inner.lock().add(at, event);
     }
@@ -64,8 +63,8 @@ impl Record {
 
     /// Returns whether `id` was ever in a committed membership.
     pub fn was_member(&self, id: NodeId) -> bool {
-        let has_it = |entry: &Entry| matches!(&entry.payload, EntryPayload::Membership(membership) if membership.get_node(&id).is_some());
-        self.inner.lock().log.values().any(has_it)
+        let lists_member = |entry: &Entry| matches!(&entry.payload, EntryPayload::Membership(membership) if membership.get_node(&id).is_some());
+        self.inner.lock().log.values().any(lists_member)
     }
 
     pub fn last_index(&self) -> u64 {
@@ -104,10 +103,8 @@ impl Record {
 }
 
 impl Inner {
-    fn add(&mut self, at: Duration, event: model::Event) {
-        let mut line = String::new();
-        // Writing to a `String` never fails.
-        let _ = write!(line, "{:>9.4} {}", at.as_secs_f64(), event.trace_line());
+    fn add(&mut self, at: Duration, event: Event) {
+        let line = format!("{:>9.4} {}", at.as_secs_f64(), event.trace_line());
         self.trace.write(line.as_bytes());
         if self.print_events {
             eprintln!("{line}");
@@ -120,18 +117,18 @@ impl Inner {
         }
         self.invariants = invariants;
         match event {
-            model::Event::Fault(_) => self.faults.push(line),
-            model::Event::Applied { member: _, applied } => {
+            Event::Fault(_) => self.faults.push(line),
+            Event::Applied { member: _, applied } => {
                 self.log.entry(applied.entry.log_id.index).or_insert(applied.entry);
             }
-            model::Event::Leads { .. }
-            | model::Event::Promised { .. }
-            | model::Event::Installed { .. }
-            | model::Event::Acknowledged { .. }
-            | model::Event::ReadBegan { .. }
-            | model::Event::ReadEnded { .. }
-            | model::Event::Stopped { .. }
-            | model::Event::Stuck(_) => {}
+            Event::Leads { .. }
+            | Event::Promised { .. }
+            | Event::Installed { .. }
+            | Event::Acknowledged { .. }
+            | Event::ReadBegan { .. }
+            | Event::ReadEnded { .. }
+            | Event::Stopped { .. }
+            | Event::Stuck(_) => {}
         }
     }
 

@@ -8,7 +8,7 @@ use confman_replication::settings;
 use rand::RngExt as _;
 
 use crate::clients::{Client, setup_commands};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Process};
 pub use crate::compat::run::*;
 use crate::faults::{FaultInjector, clear_faults};
 use crate::invariants::{FinalState, Violation};
@@ -60,16 +60,15 @@ impl fmt::Display for Report {
 
 pub fn run(options: Options) -> Report {
     let record = Record::new(options.prints);
-    let recorded = record.clone();
     if let Err(stalled) = runtime::run(options.seed, simulate(record.clone(), options.disturbed_for)) {
         record.add(Event::Stuck(stalled.to_string()));
     }
     Report {
         seed: options.seed,
-        violations: recorded.violations(),
-        faults: recorded.faults(),
-        counts: recorded.counts(),
-        trace: recorded.trace(),
+        violations: record.violations(),
+        faults: record.faults(),
+        counts: record.counts(),
+        trace: record.trace(),
     }
 }
 
@@ -96,8 +95,7 @@ where
 }
 
 fn new_cluster(record: &Record) -> Cluster {
-    let config = settings::config("sim", KEEP_ENTRIES, settings::RaftTiming::default())
-        .expect("the node starts with these settings");
+    let config = settings::config("sim", KEEP_ENTRIES, settings::RaftTiming::default()).expect("valid settings");
     Cluster::new(config, record.clone())
 }
 
@@ -140,14 +138,9 @@ async fn bootstrap(cluster: &Cluster, count: u32) -> bool {
 async fn run_with_faults(cluster: &Cluster, disturbed_for: Duration) {
     let clients = start_clients(cluster);
     let injector = new_owner();
-    drop(spawn_for(
-        injector,
-        FaultInjector::new(cluster.clone()).inject_network_faults(),
-    ));
-    drop(spawn_for(
-        injector,
-        FaultInjector::new(cluster.clone()).inject_member_faults(),
-    ));
+    let new_injector = || FaultInjector::new(cluster.clone());
+    drop(spawn_for(injector, new_injector().inject_network_faults()));
+    drop(spawn_for(injector, new_injector().inject_member_faults()));
     let until = now() + disturbed_for;
     while now() < until {
         sleep(Duration::from_millis(100)).await;
@@ -194,10 +187,8 @@ async fn recover(cluster: &Cluster) {
         }
         sleep(Duration::from_millis(200)).await;
     }
-    let limit = RECOVERY_TIMEOUT.as_secs();
-    cluster
-        .record
-        .add(Event::Stuck(format!("not recovered after {limit} s: {reason}")));
+    let detail = format!("not recovered after {} s: {reason}", RECOVERY_TIMEOUT.as_secs());
+    cluster.record.add(Event::Stuck(detail));
 }
 
 /// Returns why the cluster has not converged yet, or `None` once it has.
@@ -232,17 +223,8 @@ fn check_final_state(cluster: &Cluster) {
     for entry in &log {
         replay.apply(entry);
     }
-    let processes = cluster.processes();
-    let members = processes
-        .iter()
-        .map(|process| (process.id, process.state.lock().clone()));
-    let final_state = FinalState {
-        log,
-        replay,
-        members: members.collect(),
-    };
-    cluster
-        .record
-        .count_many("entries committed", final_state.log.len() as u64);
-    cluster.record.check_final_state(&final_state);
+    cluster.record.count_many("entries committed", log.len() as u64);
+    let state_of = |process: &Process| (process.id, process.state.lock().clone());
+    let members = cluster.processes().iter().map(state_of).collect();
+    cluster.record.check_final_state(&FinalState { log, replay, members });
 }

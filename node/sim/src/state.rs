@@ -145,11 +145,8 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         runtime::sleep(Duration::from_millis(20)).await;
-        if self
-            .volume
-            .snapshot()
-            .is_none_or(|newest| newest.index() < self.state.index())
-        {
+        let newest = self.volume.snapshot();
+        if newest.is_none_or(|newest| newest.index() < self.state.index()) {
             self.volume.write_snapshot(&self.state);
         }
         Ok(to_snapshot(Arc::clone(&self.state)))

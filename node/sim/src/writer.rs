@@ -8,7 +8,7 @@ use confman_core::ids::Timestamp;
 use confman_core::proposal::Proposal;
 use confman_replication::leader::Leader;
 use confman_replication::write::{
-    self, FORWARD_GRACE, ForwardWait, ProposeError, RetryAction, RetryPolicy, Timeouts, WriteResult,
+    FORWARD_GRACE, ForwardWait, ProposeError, RetryAction, RetryPolicy, Timeouts, WriteAttempt, WriteResult,
 };
 use futures::StreamExt as _;
 use openraft::async_runtime::WatchReceiver as _;
@@ -46,7 +46,7 @@ pub async fn propose(cluster: &Cluster, process: &Process, proposal: Proposal) -
         let attempt = match leader {
             Leader::Here => append(process.clone(), proposal.clone()).await,
             Leader::There(leader, _) => forward(cluster, process, leader, proposal.clone()).await,
-            Leader::Unknown => write::WriteAttempt::NotLeader,
+            Leader::Unknown => WriteAttempt::NotLeader,
         };
         match retries.next_action(&attempt, now() - started) {
             RetryAction::Backoff(delay) => sleep(delay).await,
@@ -64,21 +64,19 @@ pub async fn propose(cluster: &Cluster, process: &Process, proposal: Proposal) -
     }
 }
 
-async fn forward(cluster: &Cluster, process: &Process, leader: NodeId, proposal: Proposal) -> write::WriteAttempt {
+async fn forward(cluster: &Cluster, process: &Process, leader: NodeId, proposal: Proposal) -> WriteAttempt {
     let route = Route {
         from: process.id,
         to: leader,
         may_repeat: false,
     };
+    let handle = move |leader| append(leader, proposal.clone());
     // `ForwardWait` gives up before this timeout expires.
-    let mut response = pin!(cluster.call(route, 2 * TIMEOUTS.commit, move |leader| append(
-        leader,
-        proposal.clone()
-    )));
+    let mut response = pin!(cluster.call(route, 2 * TIMEOUTS.commit, handle));
     let mut forwarding = ForwardWait::new(TIMEOUTS);
     loop {
         if let Ok(response) = timeout(FORWARD_GRACE, &mut response).await {
-            return response.unwrap_or_else(|error| write::WriteAttempt::Unknown(error.to_string()));
+            return response.unwrap_or_else(|error| WriteAttempt::Unknown(error.to_string()));
         }
         let is_replaced = process.metrics().current_leader.is_some_and(|id| id != leader);
         // The simulated network sends immediately, so there is nothing to cancel.
@@ -88,21 +86,19 @@ async fn forward(cluster: &Cluster, process: &Process, leader: NodeId, proposal:
     }
 }
 
-async fn append(process: Process, mut proposal: Proposal) -> write::WriteAttempt {
+async fn append(process: Process, mut proposal: Proposal) -> WriteAttempt {
     let elapsed = i64::try_from(now().since_start().as_millis()).unwrap_or(i64::MAX);
     let clock_error = *process.clock_error.lock();
     proposal.proposed_at = Timestamp::from_millis(START_UNIX_MILLIS + elapsed + clock_error);
     let commit = async {
-        let mut results = process
-            .raft
-            .client_write_many([ProposalPayload(Arc::new(proposal))])
-            .await?;
+        let payload = ProposalPayload(Arc::new(proposal));
+        let mut results = process.raft.client_write_many([payload]).await?;
         results.next().await.unwrap_or(Err(Fatal::Stopped))
     };
     match timeout(TIMEOUTS.commit, commit).await {
-        Ok(result) => write::WriteAttempt::from_raft_result(result, |EntryResult { position, verdict }| {
-            write::WriteAttempt::applied(position, verdict)
+        Ok(result) => WriteAttempt::from_raft_result(result, |EntryResult { position, verdict }| {
+            WriteAttempt::applied(position, verdict)
         }),
-        Err(_) => write::WriteAttempt::Unknown("no commit in time".to_owned()),
+        Err(_) => WriteAttempt::Unknown("no commit in time".to_owned()),
     }
 }

@@ -249,33 +249,26 @@ mod tests {
         }
     }
 
-    #[test]
-    fn newer_cluster_version_has_distinct_error() {
+    /// Decodes a vote whose header has `value` at `offset`, and a valid checksum.
+    fn decode_patched(offset: usize, value: u16) -> Result<Vote, CodecError> {
         let mut bytes = vote();
-        bytes[3..5].copy_from_slice(&(SUPPORTED_CLUSTER_VERSION + 1).to_le_bytes());
+        bytes[offset..offset + 2].copy_from_slice(&value.to_le_bytes());
         let crc = checksum(&bytes).to_le_bytes();
         bytes[5..9].copy_from_slice(&crc);
-        assert_eq!(
-            decode_slice::<Vote>(&bytes),
-            Err(CodecError::NewerClusterVersion {
-                kind: Kind::Vote,
-                needed: SUPPORTED_CLUSTER_VERSION + 1
-            })
-        );
+        decode_slice(&bytes)
+    }
+
+    #[test]
+    fn newer_cluster_version_has_distinct_error() {
+        let (kind, needed) = (Kind::Vote, SUPPORTED_CLUSTER_VERSION + 1);
+        let error = CodecError::NewerClusterVersion { kind, needed };
+        assert_eq!(decode_patched(3, needed), Err(error));
     }
 
     #[test]
     fn unknown_kind_has_distinct_error() {
-        let mut bytes = vote();
-        bytes[1..3].copy_from_slice(&999_u16.to_le_bytes());
-        let crc = checksum(&bytes).to_le_bytes();
-        bytes[5..9].copy_from_slice(&crc);
-        assert_eq!(
-            decode_slice::<Vote>(&bytes),
-            Err(CodecError::UnknownKind {
-                found: 999,
-                expected: Kind::Vote
-            })
-        );
+        let (found, expected) = (999, Kind::Vote);
+        let error = CodecError::UnknownKind { found, expected };
+        assert_eq!(decode_patched(1, found), Err(error));
     }
 }

@@ -38,10 +38,7 @@ pub(crate) fn replace_file(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<(
 /// Renames `from` to `to`, and fsyncs the new parent directory.
 pub(crate) fn rename_and_sync(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
-    match to.parent() {
-        Some(parent) => sync_dir(parent),
-        None => Ok(()),
-    }
+    to.parent().map_or(Ok(()), sync_dir)
 }
 
 pub(crate) fn read_if_exists(path: &Path) -> io::Result<Option<Vec<u8>>> {

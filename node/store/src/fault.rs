@@ -66,9 +66,6 @@ impl FaultHandle {
 
     /// Called before every write.
     pub(crate) fn check(&self) -> Result<(), StorageFault> {
-        match self.current() {
-            Some(fault) => Err(fault),
-            None => Ok(()),
-        }
+        self.current().map_or(Ok(()), Err)
     }
 }

@@ -133,22 +133,15 @@ pub(crate) struct Generation {
 /// Upper bound on the overhead of one row in a write batch, beyond its key and value.
 const BATCH_ROW_OVERHEAD_BYTES: usize = 16;
 
-/// Values of at least this size are stored once, in the history's blob files. Smaller ones are also inlined in the live
-/// row.
+/// Values of at least this size are stored only in the history's blob files; smaller ones also in the live row.
 pub(crate) const LARGE_VALUE_BYTES: usize = 4 << 10;
 
 impl Generation {
     /// Creates an empty state if `dir` has none.
     pub(crate) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<Self, GenerationError> {
         record_headers::check(dir)?;
-        let database =
-            DB::open_cf_descriptors(&options(settings), dir, families(settings, cache)).map_err(|source| {
-                GenerationError::Open {
-                    folder: dir.to_owned(),
-                    source,
-                }
-            })?;
-        let opened = Self::new(database, dir);
+        let database = DB::open_cf_descriptors(&options(settings), dir, families(settings, cache));
+        let opened = Self::new(database, dir)?;
         if let Some(bytes) = opened.row(Family::State, keys::STATE_FORMAT)? {
             check_format(&bytes)?;
         } else {
@@ -165,20 +158,20 @@ impl Generation {
         record_headers::check(dir)?;
         let names = Family::ALL.map(Family::name);
         let options = rocksdb::Options::default();
-        let database =
-            DB::open_cf_for_read_only(&options, dir, names, false).map_err(|source| GenerationError::Open {
-                folder: dir.to_owned(),
-                source,
-            })?;
-        let opened = Self::new(database, dir);
+        let database = DB::open_cf_for_read_only(&options, dir, names, false);
+        let opened = Self::new(database, dir)?;
         if let Some(bytes) = opened.row(Family::State, keys::STATE_FORMAT)? {
             check_format(&bytes)?;
         }
         Ok(opened.applied()?)
     }
 
-    fn new(database: DB, dir: &Path) -> Self {
-        Self {
+    fn new(opened: Result<DB, rocksdb::Error>, dir: &Path) -> Result<Self, GenerationError> {
+        let database = opened.map_err(|source| GenerationError::Open {
+            folder: dir.to_owned(),
+            source,
+        })?;
+        Ok(Self {
             database,
             dir: GenerationDir {
                 path: dir.to_owned(),
@@ -187,7 +180,7 @@ impl Generation {
             row_cache: Mutex::default(),
             idempotency_by_end: Mutex::new(QueueHead::new(keys::IDEMPOTENCY_BY_END)),
             live_values: LiveValueCache::default(),
-        }
+        })
     }
 
     /// Schedules the directory for deletion once the last user drops this generation.
@@ -254,11 +247,10 @@ impl Generation {
         self.live_values
             .invalidate_during(live.map(Vec::as_slice), || self.write(batch))?;
         let mut cache = self.row_cache.lock();
-        for (key, row) in rows
-            .into_iter()
-            .filter(|(key, _)| is_cached_family(Family::for_key(key)))
-        {
-            cache.set(key, row);
+        for (key, row) in rows {
+            if is_cached_family(Family::for_key(&key)) {
+                cache.set(key, row);
+            }
         }
         Ok(())
     }
@@ -347,10 +339,8 @@ mod tests {
         let error = open_error("Too many open files");
         assert!(!error.is_damage());
         let message = with_causes(&error);
-        assert!(
-            message.contains("Too many open files") && !message.contains("empty"),
-            "{message}"
-        );
+        assert!(message.contains("Too many open files"), "{message}");
+        assert!(!message.contains("empty"), "{message}");
         assert!(open_error("Corruption").is_damage());
     }
 }

@@ -106,8 +106,7 @@ impl IdentityFile {
         Err(IdentityError::Missing { path: dir.join(FILE) })
     }
 
-    /// Loads the identity and increments its incarnation, or creates one with a random node ID. Syncs it before
-    /// returning.
+    /// Loads the identity and increments its incarnation, or creates one with a random node ID, and syncs it.
     pub(crate) fn open(dir: &Path) -> Result<Self, IdentityError> {
         let path = dir.join(FILE);
         let access = |source| IdentityError::Access {

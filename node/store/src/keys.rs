@@ -158,35 +158,33 @@ pub fn log_index(key: &[u8]) -> Option<u64> {
 }
 
 pub fn stamp_key(key_id: &str) -> Vec<u8> {
-    KeyBuilder::new(STAMP_KEYS).text(key_id).build()
+    Key::new(STAMP_KEYS).text(key_id).build()
 }
 
 pub fn nonce(nonce: &str) -> Vec<u8> {
-    KeyBuilder::new(NONCES).text(nonce).build()
+    Key::new(NONCES).text(nonce).build()
 }
 
 pub fn applied_spec(kubernetes_namespace: &str, name: &str, spec_digest: Digest) -> Vec<u8> {
-    let object = KeyBuilder::new(APPLIED_SPECS)
-        .segment(kubernetes_namespace)
-        .segment(name);
+    let object = Key::new(APPLIED_SPECS).segment(kubernetes_namespace).segment(name);
     object.digest(spec_digest).build()
 }
 
 pub fn namespace(path: &NamespacePath) -> Vec<u8> {
-    KeyBuilder::new(NAMESPACES).text(path.as_str()).build()
+    Key::new(NAMESPACES).text(path.as_str()).build()
 }
 
 pub fn claim(kubernetes_namespace: &str, name: &str) -> Vec<u8> {
-    KeyBuilder::new(CLAIMS).segment(kubernetes_namespace).text(name).build()
+    Key::new(CLAIMS).segment(kubernetes_namespace).text(name).build()
 }
 
 /// Key prefix of the entries in `namespace`.
 pub fn entries(namespace: &NamespacePath) -> Vec<u8> {
-    KeyBuilder::new(ENTRIES).segment(namespace.as_str()).build()
+    Key::new(ENTRIES).segment(namespace.as_str()).build()
 }
 
 pub fn entry(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    KeyBuilder(entries(namespace)).text(key.as_str()).build()
+    Key(entries(namespace)).text(key.as_str()).build()
 }
 
 pub fn live(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
@@ -195,72 +193,64 @@ pub fn live(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
 
 /// Key prefix of the live values in `namespace` whose config keys start with `prefix`.
 pub fn live_prefix(namespace: &NamespacePath, prefix: &str) -> Vec<u8> {
-    KeyBuilder::new(LIVE).segment(namespace.as_str()).text(prefix).build()
+    Key::new(LIVE).segment(namespace.as_str()).text(prefix).build()
 }
 
 pub fn content_revision(path: &NamespacePath) -> Vec<u8> {
-    KeyBuilder::new(CONTENT_REVISIONS).text(path.as_str()).build()
+    Key::new(CONTENT_REVISIONS).text(path.as_str()).build()
 }
 
 /// Key prefix of the drafts in `namespace`.
 pub fn drafts(namespace: &NamespacePath) -> Vec<u8> {
-    KeyBuilder::new(DRAFTS).segment(namespace.as_str()).build()
+    Key::new(DRAFTS).segment(namespace.as_str()).build()
 }
 
 pub fn draft(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    KeyBuilder(drafts(namespace)).text(key.as_str()).build()
+    Key(drafts(namespace)).text(key.as_str()).build()
 }
 
 /// Key prefix of all revisions of the schema at `path`.
 pub fn schemas(path: &NamespacePath) -> Vec<u8> {
-    KeyBuilder::new(SCHEMAS).segment(path.as_str()).build()
+    Key::new(SCHEMAS).segment(path.as_str()).build()
 }
 
 pub fn schema(reference: &SchemaReference) -> Vec<u8> {
-    KeyBuilder(schemas(&reference.path))
-        .number_u64(reference.revision)
-        .build()
+    Key(schemas(&reference.path)).u64(reference.revision).build()
 }
 
 pub fn last_schema(path: &NamespacePath) -> Vec<u8> {
-    KeyBuilder::new(LAST_SCHEMAS).text(path.as_str()).build()
+    Key::new(LAST_SCHEMAS).text(path.as_str()).build()
 }
 
 pub fn api_key(name: &str) -> Vec<u8> {
-    KeyBuilder::new(API_KEYS).text(name).build()
+    Key::new(API_KEYS).text(name).build()
 }
 
 /// Key prefix of the index rows for API keys whose token has the digest `hash`.
 pub fn api_keys_by_hash(hash: Digest) -> Vec<u8> {
-    KeyBuilder::new(API_KEYS_BY_HASH).digest(hash).build()
+    Key::new(API_KEYS_BY_HASH).digest(hash).build()
 }
 
 pub fn api_key_by_hash(hash: Digest, name: &str) -> Vec<u8> {
-    KeyBuilder(api_keys_by_hash(hash)).text(name).build()
+    Key(api_keys_by_hash(hash)).text(name).build()
 }
 
 pub fn delivery(id: &str) -> Vec<u8> {
-    KeyBuilder::new(DELIVERIES).text(id).build()
+    Key::new(DELIVERIES).text(id).build()
 }
 
 pub fn target_health(namespace: &NamespacePath, target: &str) -> Vec<u8> {
-    KeyBuilder::new(TARGET_HEALTH)
-        .segment(namespace.as_str())
-        .text(target)
-        .build()
+    Key::new(TARGET_HEALTH).segment(namespace.as_str()).text(target).build()
 }
 
 pub fn idempotency(key: Digest) -> Vec<u8> {
-    KeyBuilder::new(IDEMPOTENCY).digest(key).build()
+    Key::new(IDEMPOTENCY).digest(key).build()
 }
 
 pub fn idempotency_by_end(ends_at: Timestamp, key: Digest) -> Vec<u8> {
     // Timestamps are never negative, so they sort correctly as unsigned numbers.
     let millis = u64::try_from(ends_at.as_millis()).unwrap_or(0);
-    KeyBuilder::new(IDEMPOTENCY_BY_END)
-        .number_u64(millis)
-        .digest(key)
-        .build()
+    Key::new(IDEMPOTENCY_BY_END).u64(millis).digest(key).build()
 }
 
 pub fn parse_idempotency_by_end(row: &[u8]) -> Option<(Timestamp, Digest)> {
@@ -272,18 +262,18 @@ pub fn parse_idempotency_by_end(row: &[u8]) -> Option<(Timestamp, Digest)> {
 
 /// Key prefix of all versions of a config key.
 pub fn versions(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    KeyBuilder::new(VERSIONS)
+    Key::new(VERSIONS)
         .segment(namespace.as_str())
         .segment(key.as_str())
         .build()
 }
 
 pub fn version(namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Vec<u8> {
-    KeyBuilder(versions(namespace, key)).number_u64(number).build()
+    Key(versions(namespace, key)).u64(number).build()
 }
 
 pub fn request(id: &RequestId) -> Vec<u8> {
-    KeyBuilder::new(REQUESTS).text(id.as_str()).build()
+    Key::new(REQUESTS).text(id.as_str()).build()
 }
 
 /// Key prefix of the index rows for requests in `state`.
@@ -296,11 +286,11 @@ pub fn requests_by_state(state: RequestState) -> Vec<u8> {
         RequestState::Withdrawn => 5,
         RequestState::Superseded => 6,
     };
-    KeyBuilder::new(REQUESTS_BY_STATE).byte(state).build()
+    Key::new(REQUESTS_BY_STATE).byte(state).build()
 }
 
 pub fn request_by_state(state: RequestState, id: &RequestId) -> Vec<u8> {
-    KeyBuilder(requests_by_state(state)).text(id.as_str()).build()
+    Key(requests_by_state(state)).text(id.as_str()).build()
 }
 
 /// Key prefix of the index rows for requests in the subtree at `path`: all of them, or only the open ones.
@@ -310,20 +300,20 @@ pub fn requests_of_subtree(path: &NamespacePath, only_open: bool) -> Vec<u8> {
     } else {
         REQUESTS_OF_SUBTREE
     };
-    KeyBuilder::new(prefix).segment(path.as_str()).build()
+    Key::new(prefix).segment(path.as_str()).build()
 }
 
 /// Key of the index row that lists request `id`, submitted at log index `submitted`, in the subtree at `path`.
 pub fn request_of_subtree(path: &NamespacePath, only_open: bool, (submitted, id): (u64, &RequestId)) -> Vec<u8> {
-    KeyBuilder(requests_of_subtree(path, only_open))
-        .number_u64(submitted)
+    Key(requests_of_subtree(path, only_open))
+        .u64(submitted)
         .text(id.as_str())
         .build()
 }
 
 /// Key prefix of the index rows for open requests in `namespace`.
 pub fn open_requests(namespace: &NamespacePath) -> Vec<u8> {
-    KeyBuilder::new(OPEN_REQUESTS).segment(namespace.as_str()).build()
+    Key::new(OPEN_REQUESTS).segment(namespace.as_str()).build()
 }
 
 pub fn id_of_open_request(key: &[u8]) -> Option<RequestId> {
@@ -332,23 +322,20 @@ pub fn id_of_open_request(key: &[u8]) -> Option<RequestId> {
 }
 
 pub fn open_request(namespace: &NamespacePath, id: &RequestId) -> Vec<u8> {
-    KeyBuilder(open_requests(namespace)).text(id.as_str()).build()
+    Key(open_requests(namespace)).text(id.as_str()).build()
 }
 
 pub fn audit_event(index: u64, seq: u32) -> Vec<u8> {
-    KeyBuilder::new(AUDIT_EVENTS).number_u64(index).number_u32(seq).build()
+    Key::new(AUDIT_EVENTS).u64(index).u32(seq).build()
 }
 
 /// Key prefix of the index rows for audit events in the subtree at `path`.
 pub fn audit_of_subtree(path: &NamespacePath) -> Vec<u8> {
-    KeyBuilder::new(AUDIT_OF_SUBTREE).segment(path.as_str()).build()
+    Key::new(AUDIT_OF_SUBTREE).segment(path.as_str()).build()
 }
 
 pub fn audit_in_subtree(path: &NamespacePath, index: u64, seq: u32) -> Vec<u8> {
-    KeyBuilder(audit_of_subtree(path))
-        .number_u64(index)
-        .number_u32(seq)
-        .build()
+    Key(audit_of_subtree(path)).u64(index).u32(seq).build()
 }
 
 /// Parses the log index and sequence number from the end of an audit key.
@@ -370,9 +357,9 @@ pub fn end_of_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
-struct KeyBuilder(Vec<u8>);
+struct Key(Vec<u8>);
 
-impl KeyBuilder {
+impl Key {
     fn new(prefix: u8) -> Self {
         let mut bytes = Vec::with_capacity(96);
         bytes.push(prefix);
@@ -399,12 +386,12 @@ impl KeyBuilder {
         self
     }
 
-    fn number_u64(mut self, number: u64) -> Self {
+    fn u64(mut self, number: u64) -> Self {
         self.0.extend_from_slice(&number.to_be_bytes());
         self
     }
 
-    fn number_u32(mut self, number: u32) -> Self {
+    fn u32(mut self, number: u32) -> Self {
         self.0.extend_from_slice(&number.to_be_bytes());
         self
     }

@@ -116,10 +116,8 @@ impl LogStore {
         let (database, database_options) = database::open(dir, options, cache)?;
         let database = Arc::new(database);
         let recovered = database::recover(&database)?;
-        if let Some(complaint) = floor
-            .get()
-            .describe_shortfall(recovered.last.as_ref(), recovered.vote.as_ref())
-        {
+        let (last, vote) = (recovered.last, recovered.vote);
+        if let Some(complaint) = floor.get().describe_shortfall(last.as_ref(), vote.as_ref()) {
             return Err(OpenLogError::BehindFloor { complaint });
         }
         let tail = TailCache::new(&recovered, options.tail_cache_bytes, Arc::clone(&counters));
@@ -135,10 +133,7 @@ impl LogStore {
             floor,
             floor_lag: Duration::from_millis(options.floor_lag_ms),
             batch_bytes: options.flush_batch_bytes,
-            durable: DurabilityFloor {
-                last: recovered.last,
-                vote: recovered.vote,
-            },
+            durable: DurabilityFloor { last, vote },
             saved_committed: recovered.committed,
             floor_deadline: None,
             latest_committed: Arc::clone(&committed),
@@ -152,7 +147,7 @@ impl LogStore {
             inner: Arc::new(Inner {
                 database: Arc::clone(&database),
                 tail,
-                vote: RwLock::new(recovered.vote),
+                vote: RwLock::new(vote),
                 committed,
                 append_sequence: Mutex::new(0),
                 queue,
@@ -168,7 +163,7 @@ impl LogStore {
             database,
             database_options,
             purged: recovered.purged,
-            last: recovered.last,
+            last,
         })
     }
 
@@ -225,10 +220,8 @@ impl LogStore {
 
     fn enqueue(&self, write: LogWrite) -> io::Result<()> {
         self.inner.fault.check()?;
-        self.inner
-            .queue
-            .send(write)
-            .map_err(|_| io::Error::other(self.inner.fault.raise("write the log", &"its thread is gone")))
+        let sent = self.inner.queue.send(write);
+        sent.map_err(|_| io::Error::other(self.inner.fault.raise("write the log", &"its thread is gone")))
     }
 
     fn check_contiguous(&self, entries: &[Entry]) -> io::Result<()> {
@@ -244,8 +237,7 @@ impl LogStore {
         Ok(())
     }
 
-    /// Reads `start..end` from the cache or disk. Stops at about `limit_bytes`, but returns at least one entry if any
-    /// exists.
+    /// Reads `start..end` from the cache or disk, up to about `limit_bytes` but at least one entry if any exists.
     fn read(&self, start: u64, end: u64, limit_bytes: usize) -> io::Result<Vec<Entry>> {
         let mut found: Vec<Entry> = Vec::new();
         let mut remaining_bytes = limit_bytes;

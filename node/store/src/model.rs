@@ -1,5 +1,4 @@
-//! The store's data types: openraft's type configuration and aliases, and the contents of the identity and snapshot
-//! files.
+//! The store's data types: openraft's type configuration and aliases, the identity, and snapshot manifests.
 
 use std::fmt;
 

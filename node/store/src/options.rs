@@ -65,8 +65,7 @@ impl Default for Options {
     }
 }
 
-/// Files are synced incrementally, so that an fsync never waits behind a whole file, and RocksDB's info log stays
-/// small.
+/// Syncs files incrementally, so that an fsync never waits behind a whole file, and keeps RocksDB's info log small.
 pub(crate) fn common_db_options() -> rocksdb::Options {
     let mut options = rocksdb::Options::default();
     options.create_if_missing(true);

@@ -146,11 +146,8 @@ pub async fn rebuild(
     let recovery_id = apply_recovery_entry(&store, last_kept, new)?;
     build(&store.stats.state)?;
     let node_id = store.identity.get().node_id;
-    let voted = store
-        .log
-        .save_vote(&Vote::new(recovery_id.leader_id.term, node_id))
-        .await;
-    voted.map_err(RebuildError::Log)?;
+    let vote = Vote::new(recovery_id.leader_id.term, node_id);
+    store.log.save_vote(&vote).await.map_err(RebuildError::Log)?;
     store.log.close().await.map_err(RebuildError::Log)?;
     Ok(RebuildSummary {
         node_id,

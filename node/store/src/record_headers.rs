@@ -47,8 +47,7 @@ fn is_damaged(path: &Path) -> bool {
 }
 
 fn has_recyclable_record(mut block: &[u8]) -> bool {
-    // The header is checksum, length and type. Type 0 is unwritten space, after which RocksDB skips the rest of the
-    // block.
+    // The header is checksum, length and type. Type 0 is unwritten space: RocksDB skips the rest of the block.
     while let [_, _, _, _, low, high, type_ @ 1..=u8::MAX, rest @ ..] = block {
         if RECYCLABLE_TYPES.contains(type_) {
             return true;

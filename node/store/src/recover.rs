@@ -57,11 +57,8 @@ pub async fn recover(
     let store = open_locked(dir, options, Arc::clone(&lock))?;
     check_cluster(&store, lost)?;
     let snapshot = build(&store.stats.state)?;
-    let first = snapshot
-        .manifest()
-        .meta
-        .last_log_id
-        .map_or(0, |covered| covered.index + 1);
+    let covered = snapshot.manifest().meta.last_log_id;
+    let first = covered.map_or(0, |covered| covered.index + 1);
     let tail = store.log.entries(first, u64::MAX).map_err(RebuildError::Log)?;
     durable::create_dir(&staging).map_err(RebuildError::file("create", &staging))?;
     let tail = tail.into_iter().map(Ok);
@@ -191,8 +188,7 @@ fn mark_complete(staging: &Path, lost: &ClusterId, new: &NewCluster) -> Result<(
         .map_err(RebuildError::file("write", staging))
 }
 
-/// Handles the leftovers of an interrupted run. If its data was complete, swaps it in and returns true; otherwise
-/// deletes it.
+/// Swaps in the data of an interrupted run and returns true if it was complete; otherwise deletes it.
 fn resume(dir: &Path, lost: Option<&ClusterId>, new: &NewCluster) -> Result<bool, RebuildError> {
     let staging = dir.join(STAGING_DIR);
     let marker_path = staging.join(COMPLETE_MARKER);

@@ -140,16 +140,18 @@ mod tests {
         replica
     }
 
+    fn agreed_on(agreed: Option<Checkpoint>) -> CompareReplicas {
+        CompareReplicas {
+            agreed,
+            ..CompareReplicas::default()
+        }
+    }
+
     #[test]
     fn only_different_hash_at_same_index_diverges() {
-        let (one, other) = (
-            checkpointed(&[(b"key", Some(b"1"))]),
-            checkpointed(&[(b"key", Some(b"2"))]),
-        );
-        let agreed = CompareReplicas {
-            agreed: one.checkpoint.clone(),
-            ..CompareReplicas::default()
-        };
+        let one = checkpointed(&[(b"key", Some(b"1"))]);
+        let other = checkpointed(&[(b"key", Some(b"2"))]);
+        let agreed = agreed_on(one.checkpoint.clone());
         assert!(one.clone().compare(9, agreed.clone()).is_ok());
         assert!(other.clone().compare(9, agreed.clone()).is_err());
         let elsewhere = Checkpoint {
@@ -157,11 +159,7 @@ mod tests {
             hash: Digest::of(b"another"),
             version: VERSION.to_owned(),
         };
-        let elsewhere = CompareReplicas {
-            agreed: Some(elsewhere),
-            ..CompareReplicas::default()
-        };
-        assert!(other.clone().compare(9, elsewhere).is_ok());
+        assert!(other.clone().compare(9, agreed_on(Some(elsewhere))).is_ok());
         assert!(ReplicaHash::default().compare(9, agreed.clone()).is_ok(), "a newcomer");
         let mut again = one;
         again.compare(9, agreed).expect("it agrees");
@@ -171,21 +169,12 @@ mod tests {
 
     #[test]
     fn hashes_of_different_versions_are_not_compared() {
-        let agreed = CompareReplicas {
-            agreed: checkpointed(&[(b"key", Some(b"1"))]).checkpoint,
-            ..CompareReplicas::default()
-        };
+        let agreed = agreed_on(checkpointed(&[(b"key", Some(b"1"))]).checkpoint);
         let mut upgraded = hash_after(3, &[(b"key", Some(b"2"))]);
         "0.0.1".clone_into(&mut upgraded.version);
         upgraded.add(4, RowHash::default());
         upgraded.take_checkpoint(5);
-        assert_eq!(
-            upgraded
-                .checkpoint
-                .as_ref()
-                .map(|checkpoint| checkpoint.version.as_str()),
-            Some("")
-        );
+        assert_eq!(upgraded.checkpoint.as_ref().expect("a checkpoint").version, "");
         assert!(upgraded.compare(9, agreed).is_ok());
     }
 }

@@ -91,10 +91,8 @@ impl SnapshotManifest {
         let mut names = BTreeSet::new();
         for SnapshotFile { name, .. } in &self.files {
             if !is_state_file(name) {
-                return reject(format!(
-                    "{:?} is no file of a state",
-                    name.chars().take(64).collect::<String>()
-                ));
+                let name: String = name.chars().take(64).collect();
+                return reject(format!("{name:?} is no file of a state"));
             }
             if !names.insert(name) {
                 return reject(format!("{name} is listed twice"));
@@ -172,10 +170,8 @@ impl SnapshotDir {
         manifest.check()?;
         for SnapshotFile { name, length, .. } in &manifest.files {
             let path = dir.join(FILES).join(name);
-            let found = std::fs::metadata(&path)
-                .map_err(SnapshotError::file("read", &path))?
-                .len();
-            if found != *length {
+            let metadata = std::fs::metadata(&path).map_err(SnapshotError::file("read", &path))?;
+            if metadata.len() != *length {
                 return Err(SnapshotError::Damaged { name: name.clone() });
             }
         }

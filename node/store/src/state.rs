@@ -36,8 +36,7 @@ pub(crate) struct VisibleState {
     pub(crate) generation: Arc<Generation>,
     pub(crate) namespaces: Arc<NamespaceMap>,
     pub(crate) cluster: Option<Arc<ClusterRecord>>,
-    /// Cache of the API keys that callers have presented, by token digest. Carried over until an entry changes an API
-    /// key.
+    /// The API keys that callers have presented, by token digest. Cached until an entry changes an API key.
     pub(crate) api_keys: Arc<RwLock<BTreeMap<Digest, Arc<ApiKeyRecord>>>>,
     pub(crate) applied: AppliedRow,
 }

@@ -176,14 +176,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
-        let AppliedRow {
-            last_applied,
-            membership,
-            replica_hash: _,
-            removed: _,
-            kept: _,
-        } = self.shared.visible().applied.clone();
-        Ok((last_applied, membership))
+        let state = self.shared.visible();
+        Ok((state.applied.last_applied, state.applied.membership.clone()))
     }
 
     async fn apply<S>(&mut self, mut entries: S) -> io::Result<()>

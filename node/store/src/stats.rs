@@ -11,6 +11,7 @@ use rocksdb::{DB, properties};
 
 use crate::apply_observer::ApplyObserver;
 use crate::counters::Counters;
+use crate::keys::{self, Family};
 use crate::state::SharedState;
 
 const TOTAL_BLOB_FILE_SIZE: &CStr = c"rocksdb.total-blob-file-size";
@@ -38,10 +39,7 @@ impl StoreStats {
     /// Bytes of log entries appended since the newest snapshot. Only an estimate after a restart.
     pub fn log_bytes_since_snapshot(&self) -> u64 {
         let at_snapshot = self.counters.log_bytes_at_snapshot.load(Ordering::Relaxed);
-        self.counters
-            .log_bytes
-            .load(Ordering::Relaxed)
-            .saturating_sub(at_snapshot)
+        self.counters.total_log_bytes().saturating_sub(at_snapshot)
     }
 
     pub fn synced_batches(&self) -> u64 {
@@ -109,9 +107,7 @@ fn unshared_memory(database: &DB) -> u64 {
 
 /// Sums over all column families. An unavailable property counts as 0.
 pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
-    let families = [crate::keys::LOG, crate::keys::META]
-        .into_iter()
-        .chain(crate::keys::Family::ALL.map(crate::keys::Family::name));
+    let families = [keys::LOG, keys::META].into_iter().chain(Family::ALL.map(Family::name));
     families
         .filter_map(|family| database.cf_handle(family))
         .filter_map(|family| database.property_int_value_cf(family, name).ok().flatten())
@@ -121,12 +117,11 @@ pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_store::{dump, open, write};
+    use crate::test_store::{dump, temp_store, write};
 
     #[test]
     fn memory_counts_the_shared_block_cache_once() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let store = open(dir.path());
+        let (_dir, store) = temp_store();
         write(&store, 1, Vec::new());
         // A snapshot flushes the state, so that reading it fills the cache.
         crate::snapshot::build(&store.stats.state).expect("a snapshot");

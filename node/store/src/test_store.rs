@@ -4,9 +4,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
 use confman_core::state::Change;
-use openraft::EntryPayload;
+use openraft::StorageHelper;
+use openraft::entry::RaftEntry as _;
 use openraft::storage::{IOFlushed, RaftLogStorage as _};
 use openraft::type_config::TypeConfigExt as _;
+use tempfile::TempDir;
 
 use crate::codec::AppliedRow;
 use crate::keys::Family;
@@ -15,34 +17,44 @@ use crate::view::rows::View;
 use crate::{Options, Store};
 
 pub(crate) fn open(dir: &Path) -> Store {
-    crate::open(dir, &Options::default()).expect("the folder opens")
+    crate::open(dir, &Options::default()).expect("the store opens")
+}
+
+pub(crate) fn temp_store() -> (TempDir, Store) {
+    let dir = tempfile::tempdir().expect("a directory");
+    let store = open(dir.path());
+    (dir, store)
 }
 
 /// Returns the ID of entry `index` in term 3, led by node 1.
 pub(crate) fn log_id(index: u64) -> LogId {
-    LogId {
-        leader_id: CommittedLeaderId { term: 3, node_id: 1 },
-        index,
-    }
+    log_id_in(3, index)
 }
 
-/// Durably appends blank entries until the log ends at `index`.
+pub(crate) fn log_id_in(term: u64, index: u64) -> LogId {
+    let leader_id = CommittedLeaderId { term, node_id: 1 };
+    LogId { leader_id, index }
+}
+
+/// Durably appends blank entries of term 3 until the log ends at `index`.
 pub(crate) async fn append_up_to(store: &mut Store, index: u64) {
-    let last = store
-        .log
-        .get_log_state()
-        .await
-        .expect("the log can be read")
-        .last_log_id;
-    let first = last.map_or(0, |last| last.index + 1);
-    let blanks = (first..=index).map(|index| Entry {
-        log_id: log_id(index),
-        payload: EntryPayload::Blank,
-    });
+    append_in_term(store, 3, index).await;
+}
+
+pub(crate) async fn append_in_term(store: &mut Store, term: u64, last: u64) {
+    let state = store.log.get_log_state().await.expect("the log can be read");
+    let first = state.last_log_id.map_or(0, |end| end.index + 1);
+    let blanks = (first..=last).map(|index| Entry::new_blank(log_id_in(term, index)));
     let (flushed, done) = TypeConfig::oneshot();
     let appended = store.log.append(blanks.collect::<Vec<_>>(), IOFlushed::signal(flushed));
-    appended.await.expect("the log takes entries");
-    done.await.expect("an answer").expect("the log is durable");
+    appended.await.expect("the log accepts entries");
+    done.await.expect("a response").expect("the log is durable");
+}
+
+/// Runs openraft's startup recovery.
+pub(crate) async fn start_raft(store: &mut Store) {
+    let mut helper = StorageHelper::new(&mut store.log, &mut store.state_machine).with_id(1);
+    helper.get_initial_state().await.expect("openraft accepts the store");
 }
 
 /// Writes `changes` as if entry `index` had caused them.
@@ -58,13 +70,10 @@ pub(crate) fn write(store: &Store, index: u64, changes: Vec<Change>) {
 }
 
 pub(crate) fn dump(store: &Store) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
-    let state = store.stats.state.visible();
+    let generation = store.stats.state.visible().generation.clone();
     let mut found = Vec::new();
     for family in Family::ALL {
-        let mut rows = state
-            .generation
-            .database()
-            .raw_iterator_cf(state.generation.family(family));
+        let mut rows = generation.database().raw_iterator_cf(generation.family(family));
         rows.seek_to_first();
         while let Some((key, value)) = rows.item() {
             found.push((family, key.to_vec(), value.to_vec()));
@@ -77,13 +86,13 @@ pub(crate) fn dump(store: &Store) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
 
 /// Runs the test `name` in a child process that works in `dir` and aborts at the crash point `step`.
 pub(crate) fn run_crashing_child(name: &str, step: &str, dir: &Path) -> ExitStatus {
-    let binary = std::env::current_exe().expect("the test knows its own program");
+    let binary = std::env::current_exe().expect("the test binary");
     Command::new(binary)
         .args(["--exact", name, "--nocapture"])
         .env("CONFMAN_STORE_CRASH_AT", step)
         .env("CONFMAN_STORE_CHILD", dir)
         .output()
-        .expect("the test starts itself")
+        .expect("the child starts")
         .status
 }
 

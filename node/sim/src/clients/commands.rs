@@ -79,19 +79,16 @@ fn actor(name: &str) -> Actor {
 }
 
 fn path(text: &str) -> NamespacePath {
-    NamespacePath::parse(text).expect("the paths of the simulation are paths")
+    NamespacePath::parse(text).expect("a valid path")
 }
 
 fn random_key(namespace: &str, random: &mut SmallRng) -> KeyPath {
     let key = KEYS[random.random_range(0..KEYS.len())];
-    (
-        path(namespace),
-        ConfigKey::parse(key).expect("the keys of the simulation are keys"),
-    )
+    (path(namespace), ConfigKey::parse(key).expect("a valid key"))
 }
 
 fn text_value(text: &str) -> ConfigValue {
-    ConfigValue::from_text(text).expect("the values of the simulation are small")
+    ConfigValue::from_text(text).expect("a small value")
 }
 
 pub(super) fn random_direct_key(random: &mut SmallRng) -> KeyPath {

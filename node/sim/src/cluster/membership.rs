@@ -64,18 +64,13 @@ async fn reconcile(cluster: &Cluster, process: &Process, view: &View) {
 
 /// Adds `id` at `address` as a learner, if `process` is the leader and no other node is joining.
 pub(crate) async fn add(process: &Process, id: NodeId, address: &str) -> bool {
-    let Some(view) =
-        observe(process).filter(|view| view.check_join(id, address, true, usize::MAX) == JoinDecision::Add)
-    else {
+    let may_join = |view: &View| view.check_join(id, address, true, usize::MAX) == JoinDecision::Add;
+    let Some(view) = observe(process).filter(may_join) else {
         return false;
     };
     let address = address.to_owned();
-    submit(
-        process,
-        &view,
-        ChangeMembers::AddNodes([(id, Member { address })].into()),
-    )
-    .await
+    let change = ChangeMembers::AddNodes([(id, Member { address })].into());
+    submit(process, &view, change).await
 }
 
 /// Removes `id`, if `process` is the leader and a majority of the remaining voters responds.
@@ -105,8 +100,7 @@ async fn change_voters(process: &Process, view: &View, voters: BTreeSet<NodeId>)
 
 /// Submits `change`, on condition that the membership is still the one in `view`.
 async fn submit(process: &Process, view: &View, change: ChangeMembers<NodeId, Member>) -> bool {
-    let change = process
-        .raft
-        .change_membership_if(change, false, [plan::unchanged_precondition(view)]);
+    let preconditions = [plan::unchanged_precondition(view)];
+    let change = process.raft.change_membership_if(change, false, preconditions);
     matches!(timeout(CHANGE_TIMEOUT, change).await, Ok(Ok(_)))
 }

@@ -24,7 +24,7 @@ impl FaultInjector {
         loop {
             let delay = self.random.random_range(100..1_200);
             sleep(Duration::from_millis(delay)).await;
-            self.restart_stopped().await;
+            restart_stopped(&self.cluster).await;
             let Some(target) = self.pick_target() else { continue };
             match self.random.random_range(0..23_u32) {
                 0..=3 => self.crash(target).await,
@@ -62,20 +62,15 @@ impl FaultInjector {
         self.cluster.crash(leader);
         for _ in 0..MAX_ELECTION_POLLS {
             sleep(ELECTION_POLL_INTERVAL).await;
-            let processes = self.cluster.processes();
-            if processes
-                .iter()
-                .any(|process| process.metrics().state == ServerState::Candidate)
-            {
+            let is_candidate = |process: &Process| process.metrics().state == ServerState::Candidate;
+            if self.cluster.processes().iter().any(is_candidate) {
                 break;
             }
         }
         sleep(self.random_delay(8)).await;
         let other = self.shuffled_members().first().copied();
-        self.record_fault(
-            "fault: crash in an election",
-            &format_ids([leader].into_iter().chain(other)),
-        );
+        let crashed = format_ids([leader].into_iter().chain(other));
+        self.record_fault("fault: crash in an election", &crashed);
         for id in other.into_iter().chain([leader]) {
             self.cluster.crash(id);
             self.start(id).await;
@@ -162,12 +157,8 @@ impl FaultInjector {
         let Some(leader) = self.leader_process().filter(|leader| leader.id != target) else {
             return;
         };
-        if !leader
-            .metrics()
-            .membership_config
-            .voter_ids()
-            .any(|voter| voter == target)
-        {
+        let membership = leader.metrics().membership_config;
+        if !membership.voter_ids().any(|voter| voter == target) {
             return;
         }
         self.record_fault("fault: leader transfer", &format!("{:x} to {target:x}", leader.id));
@@ -190,10 +181,8 @@ impl FaultInjector {
         let (address, id) = self.cluster.add_host();
         self.record_fault("fault: member added", &format!("{id:x}"));
         self.cluster.start(&address).await;
-        let change = spawn_for(
-            leader.owner,
-            async move { membership::add(&leader, id, &address).await },
-        );
+        let owner = leader.owner;
+        let change = spawn_for(owner, async move { membership::add(&leader, id, &address).await });
         // Whatever the result, the leader's reconcile loop continues from there.
         let _ = timeout(MEMBERSHIP_CHANGE_TIMEOUT, change).await;
     }
@@ -219,17 +208,11 @@ impl FaultInjector {
         };
         let metrics = leader.metrics();
         let committed = &metrics.committed_membership_config;
-        if metrics.membership_config.log_id() != committed.log_id()
-            || committed.membership().get_joint_config().len() > 1
-        {
+        let membership = committed.membership();
+        if metrics.membership_config.log_id() != committed.log_id() || membership.get_joint_config().len() > 1 {
             return false;
         }
-        if self
-            .lost_member
-            .is_some_and(|lost| committed.membership().get_node(&lost).is_none())
-        {
-            self.lost_member = None;
-        }
+        self.lost_member = self.lost_member.filter(|lost| membership.get_node(lost).is_some());
         let hosts = self.cluster.hosts();
         let mut voters = committed.voter_ids();
         self.lost_member.is_none() && voters.all(|voter| hosts.contains_key(&voter))
@@ -258,14 +241,9 @@ impl FaultInjector {
         self.record_fault("fault: entry damaged", &format!("{target:x}"));
         process.volume.damage();
     }
-
-    /// Restarts members whose Raft has stopped. A damaged volume is replaced; any other stop is recorded as a
-    /// violation.
-    async fn restart_stopped(&mut self) {
-        restart_stopped(&self.cluster).await;
-    }
 }
 
+/// Restarts members whose Raft has stopped. A damaged volume is replaced; any other stop is recorded as a violation.
 async fn restart_stopped(cluster: &Cluster) {
     for process in cluster.processes() {
         let Err(reason) = process.metrics().running_state else {

@@ -34,10 +34,8 @@ impl FaultInjector {
                 if let [bridge, others @ ..] = ids.as_slice() {
                     let (left, right) = others.split_at(others.len() / 2);
                     self.cut_between(left, right);
-                    self.record_fault(
-                        "fault: bridge",
-                        &format!("{bridge:x} between {} and {}", format_group(left), format_group(right)),
-                    );
+                    let detail = format!("{bridge:x} between {} and {}", format_group(left), format_group(right));
+                    self.record_fault("fault: bridge", &detail);
                 }
             }
             3 => {
@@ -72,10 +70,8 @@ impl FaultInjector {
         }
         let (left, right) = ids.split_at(self.random.random_range(1..ids.len()));
         self.cut_between(left, right);
-        self.record_fault(
-            "fault: partition",
-            &format!("{} from {}", format_group(left), format_group(right)),
-        );
+        let detail = format!("{} from {}", format_group(left), format_group(right));
+        self.record_fault("fault: partition", &detail);
     }
 
     fn cut_one_way(&mut self, one: NodeId, others: &[NodeId]) {

@@ -44,10 +44,8 @@ impl Invariant for AcknowledgedWritesSurvive {
                 let Ok(applied) = apply(&state.memory, position, &proposed.0);
                 let verdict: Option<Verdict> = Some(applied.result);
                 state.memory.commit(applied.changes);
-                verdicts.insert(
-                    position.index,
-                    (Arc::clone(&proposed.0), EntryResult { position, verdict }),
-                );
+                let result = EntryResult { position, verdict };
+                verdicts.insert(position.index, (Arc::clone(&proposed.0), result));
             }
         }
         for (index, (proposal, answer)) in &self.acknowledged {

@@ -33,10 +33,8 @@ fn check(state: &StoredState) -> Result<(), String> {
     for version in state.memory.versions() {
         let approvers: BTreeSet<_> = version.approvers.iter().collect();
         if approvers.len() != version.approvers.len() {
-            return Err(format!(
-                "version {} of {} counts somebody twice",
-                version.number, version.key
-            ));
+            let (number, key) = (version.number, &version.key);
+            return Err(format!("version {number} of {key} counts somebody twice"));
         }
     }
     Ok(())

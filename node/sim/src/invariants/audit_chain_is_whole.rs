@@ -23,10 +23,7 @@ impl Invariant for AuditChainIsWhole {
             return Ok(());
         };
         let changes_something = applied.changes.iter().any(needs_audit);
-        let has_audit_event = applied
-            .changes
-            .iter()
-            .any(|change| matches!(change, Change::AppendAudit(_)));
+        let has_audit_event = applied.changes.iter().any(is_audit_event);
         if changes_something && proposed.0.command.is_audited() && !has_audit_event {
             return Err(format!("the change at {} has no audit event", applied.entry.log_id));
         }
@@ -39,10 +36,14 @@ impl Invariant for AuditChainIsWhole {
     }
 }
 
+fn is_audit_event(change: &Change) -> bool {
+    matches!(change, Change::AppendAudit(_))
+}
+
 /// Returns true unless `change` only touches idempotency records or the audit log.
 fn needs_audit(change: &Change) -> bool {
     let is_idempotency = matches!(change, Change::PutIdempotency(_) | Change::DeleteIdempotency { .. });
-    !is_idempotency && !matches!(change, Change::AppendAudit(_))
+    !is_idempotency && !is_audit_event(change)
 }
 
 fn check(state: &StoredState) -> Result<(), String> {

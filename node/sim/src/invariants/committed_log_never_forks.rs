@@ -24,10 +24,8 @@ impl Invariant for CommittedLogNeverForks {
         let at = log_position(&entry.log_id);
         let known = self.log.entry(at.index).or_insert_with(|| entry.clone());
         if known != entry {
-            return Err(format!(
-                "{member:x} applies {}, where another applied {}",
-                entry.log_id, known.log_id
-            ));
+            let (own, other) = (entry.log_id, known.log_id);
+            return Err(format!("{member:x} applies {own}, where another applied {other}"));
         }
         let before = at.index.checked_sub(1).and_then(|before| self.log.get(&before));
         match before {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::audit::{AuditAction, AuditEvent, AuditWorkflow};
+use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::digest::Digest;
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, Review};
@@ -52,14 +52,10 @@ fn check(audit: &[AuditEvent], reviewed: &BTreeMap<u64, Digest>) -> Result<(), S
     let mut approvers: BTreeMap<Digest, BTreeSet<&Principal>> = BTreeMap::new();
     let mut authors: BTreeMap<Digest, BTreeSet<&Principal>> = BTreeMap::new();
     for event in audit {
-        let Some(AuditWorkflow {
-            digest, contributors, ..
-        }) = &event.workflow
-        else {
-            continue;
-        };
+        let Some(workflow) = &event.workflow else { continue };
+        let digest = &workflow.digest;
         let digest_authors = authors.entry(*digest).or_default();
-        digest_authors.extend(contributors);
+        digest_authors.extend(&workflow.contributors);
         let person = &event.actor.principal;
         if event.action == AuditAction::RequestSubmitted {
             digest_authors.insert(person);

@@ -53,11 +53,8 @@ impl Invariant for ReadsAreFresh {
                 let key_path = written.as_ref().map(|(key_path, version)| (key_path, *version));
                 self.record_observed(answer.position.index, key_path);
             }
-            Event::ReadBegan {
-                number,
-                place: key_path,
-            } => {
-                let version = self.versions.get(key_path).copied().unwrap_or(0);
+            Event::ReadBegan { number, place } => {
+                let version = self.versions.get(place).copied().unwrap_or(0);
                 let index = self.index;
                 self.pending.insert(*number, LowerBound { index, version });
             }
@@ -101,10 +98,8 @@ impl Invariant for ReadsAreFresh {
             while let Some((key_path, read)) = reads.next_if(is_before) {
                 let expected = ReadResult::from_state(&state, key_path);
                 if (expected.version, expected.digest) != (read.version, read.digest) {
-                    return Err(format!(
-                        "a read of {} saw {read:?}, where the log has {expected:?}",
-                        key_path.1
-                    ));
+                    let key = &key_path.1;
+                    return Err(format!("a read of {key} saw {read:?}, where the log has {expected:?}"));
                 }
             }
             state.apply(entry);

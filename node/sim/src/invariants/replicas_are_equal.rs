@@ -1,5 +1,4 @@
-//! Invariant: members at the same applied index have applied the same entries, verdicts and changes, and have equal
-//! state.
+//! Invariant: members at the same applied index have the same entries, verdicts, changes and state.
 
 use std::collections::BTreeMap;
 

@@ -32,10 +32,8 @@ impl Invariant for VersionsHaveNoGaps {
                     "{member:x} writes version {number} of {key}, and there is none before"
                 ));
             }
-            let known = self
-                .versions
-                .entry((key_path, number))
-                .or_insert_with(|| Version::clone(version));
+            let slot = self.versions.entry((key_path, number));
+            let known = slot.or_insert_with(|| Version::clone(version));
             if known != version.as_ref() {
                 return Err(format!(
                     "{member:x} writes version {number} of {key} again, and otherwise"

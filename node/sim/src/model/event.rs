@@ -8,6 +8,7 @@ use super::{AppliedEntry, Consistency, EntryResult, KeyPath, LogId, NodeId, Read
 
 #[derive(Clone, Debug)]
 pub enum Event {
+    /// A description of an injected fault.
     Fault(String),
     /// A member became leader.
     Leads {
@@ -17,29 +18,18 @@ pub enum Event {
         committed: Option<LogId>,
     },
     /// A member saved a vote, which it must honour from now on.
-    Promised {
-        member: NodeId,
-        vote: Vote,
-    },
-    Applied {
-        member: NodeId,
-        applied: Box<AppliedEntry>,
-    },
-    Installed {
-        member: NodeId,
-        /// The snapshot's last log index.
-        index: u64,
-    },
+    Promised { member: NodeId, vote: Vote },
+    /// A member applied a committed entry.
+    Applied { member: NodeId, applied: Box<AppliedEntry> },
+    /// A member installed a snapshot that ends at `index`.
+    Installed { member: NodeId, index: u64 },
     /// A client received the result of its write.
     Acknowledged {
         proposal: Arc<Proposal>,
         answer: Box<EntryResult>,
     },
-    ReadBegan {
-        /// A random ID that pairs this event with its `ReadEnded`.
-        number: u64,
-        place: KeyPath,
-    },
+    /// `number` is a random ID that pairs this event with its `ReadEnded`.
+    ReadBegan { number: u64, place: KeyPath },
     ReadEnded {
         /// The ID from the matching `ReadBegan`.
         number: u64,
@@ -48,10 +38,7 @@ pub enum Event {
         read: ReadResult,
     },
     /// A member failed or panicked on its own, or could not start.
-    Stopped {
-        member: NodeId,
-        reason: String,
-    },
+    Stopped { member: NodeId, reason: String },
     /// The cluster did not start or recover in time without faults, or the simulation stalled.
     Stuck(String),
 }

@@ -70,13 +70,10 @@ impl StoredState {
     }
 
     pub fn clear_idempotency_records(&mut self) {
-        let Ok(records) = self
-            .memory
-            .ended_idempotency(Timestamp::from_millis(i64::MAX), usize::MAX);
-        let deletions = records
-            .into_iter()
-            .map(|(ends_at, key)| Change::DeleteIdempotency { ends_at, key });
-        self.memory.commit(deletions.collect());
+        let end_of_time = Timestamp::from_millis(i64::MAX);
+        let Ok(records) = self.memory.ended_idempotency(end_of_time, usize::MAX);
+        let delete = |(ends_at, key)| Change::DeleteIdempotency { ends_at, key };
+        self.memory.commit(records.into_iter().map(delete).collect());
     }
 }
 

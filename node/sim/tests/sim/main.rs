@@ -6,6 +6,7 @@ mod seeds;
 
 use std::time::Duration;
 
+use confman_sim::invariants::Violation;
 use confman_sim::run::{Options, Report, run};
 
 const FAULT_DURATION: Duration = Duration::from_secs(20);
@@ -16,4 +17,8 @@ fn run_seed(seed: u64) -> Report {
         disturbed_for: FAULT_DURATION,
         prints: std::env::var_os("TRACE").is_some(),
     })
+}
+
+fn is_violated(violations: &[Violation], invariant: &str) -> bool {
+    violations.iter().any(|found| found.invariant == invariant)
 }

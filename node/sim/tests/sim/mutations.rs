@@ -1,10 +1,9 @@
 //! Enables each mutation in turn, to prove that the invariants detect real bugs.
 
 use confman_sim::mutation::{Mutation, enable_mutation};
-use confman_sim::run::Report;
 
-use crate::run_seed;
 use crate::scenarios::restart_after_truncation;
+use crate::{is_violated, run_seed};
 
 /// Each mutation must be detected within this many seeds.
 const MAX_SEEDS: u64 = 300;
@@ -24,21 +23,16 @@ const DETECTED_BY: [(Mutation, &str); 12] = [
     (Mutation::ReadIndexUsedAgain, "reads-are-fresh"),
 ];
 
-fn is_violated(report: &Report, invariant: &str) -> bool {
-    report.violations.iter().any(|found| found.invariant == invariant)
-}
-
 /// Returns the first seed that violates `invariant`, and prints every invariant violated up to that seed.
 fn first_violating_seed(name: &str, invariant: &str) -> Option<u64> {
     let mut others = std::collections::BTreeMap::new();
     let found = (1..=MAX_SEEDS).find(|seed| {
         let report = run_seed(*seed);
         for violation in &report.violations {
-            others
-                .entry(violation.invariant)
-                .or_insert((*seed, violation.detail.clone()));
+            let first = (*seed, violation.detail.clone());
+            others.entry(violation.invariant).or_insert(first);
         }
-        is_violated(&report, invariant)
+        is_violated(&report.violations, invariant)
     });
     eprintln!("{name}: {invariant} at seed {found:?}; {others:#?}");
     found
@@ -58,8 +52,7 @@ fn long_each_mutation_violates_its_invariant() {
         enable_mutation(Some(mutation));
         let is_detected = if mutation == Mutation::TruncationNotKept {
             // Random faults trigger this mutation only once in hundreds of seeds, so use a scripted scenario.
-            let (_, violations) = restart_after_truncation();
-            violations.iter().any(|found| found.invariant == invariant)
+            is_violated(&restart_after_truncation().1, invariant)
         } else {
             first_violating_seed(name, invariant).is_some()
         };

@@ -18,24 +18,24 @@ use confman_sim::runtime::{new_owner, sleep, spawn_for};
 use confman_sim::writer::{WriteOutcome, propose};
 use openraft::raft::AppendEntriesRequest;
 
+use crate::is_violated;
+
 /// Longer than any leader lease plus several elections.
 const SETTLE_TIME: Duration = Duration::from_secs(15);
 
 fn leader_and_followers(cluster: &Cluster) -> (Process, [NodeId; 4]) {
-    let leader = cluster
-        .leader()
-        .and_then(|id| cluster.process(id))
-        .expect("somebody leads");
+    let leader = cluster.leader().and_then(|id| cluster.process(id));
+    let leader = leader.expect("a leader");
     let others: Vec<NodeId> = cluster.hosts().into_keys().filter(|id| *id != leader.id).collect();
-    (leader, others.try_into().expect("there are five"))
+    (leader, others.try_into().expect("four followers"))
 }
 
 /// Partitions the network, so that two members can communicate only if they share a group.
 fn partition(cluster: &Cluster, groups: &[&[NodeId]]) {
-    let everybody: BTreeSet<NodeId> = cluster.hosts().into_keys().collect();
+    let members: BTreeSet<NodeId> = cluster.hosts().into_keys().collect();
     cluster.with_links(|links| {
-        for from in &everybody {
-            for to in &everybody {
+        for from in &members {
+            for to in &members {
                 if !groups.iter().any(|group| group.contains(from) && group.contains(to)) {
                     links.cut(*from, *to);
                 }
@@ -63,11 +63,9 @@ async fn write_noop(cluster: &Cluster, member: &Process) -> Option<Verdict> {
 }
 
 async fn linearizable_read(cluster: &Cluster, member: &Process) -> Option<ReadResult> {
-    let key_path = (
-        NamespacePath::parse("/direct").expect("a path"),
-        ConfigKey::parse("rate").expect("a key"),
-    );
-    read(cluster, member, &key_path, Consistency::Linearizable).await
+    let namespace = NamespacePath::parse("/direct").expect("a path");
+    let key = ConfigKey::parse("rate").expect("a key");
+    read(cluster, member, &(namespace, key), Consistency::Linearizable).await
 }
 
 #[test]
@@ -127,9 +125,7 @@ fn writes_resume_after_failed_transfer_under_reads() {
         sleep(SETTLE_TIME).await;
         let mut is_accepted = true;
         for member in cluster.processes().iter().filter(|member| member.id != successor) {
-            is_accepted &= write_noop(&cluster, member)
-                .await
-                .is_some_and(|verdict| verdict.is_ok());
+            is_accepted &= matches!(write_noop(&cluster, member).await, Some(Ok(_)));
         }
         (offered, is_accepted)
     });
@@ -140,14 +136,14 @@ fn writes_resume_after_failed_transfer_under_reads() {
 fn snapshot_inside_log_does_not_stall_apply() {
     let (applied_all, violations) = run_scenario(5, async |cluster: Cluster| {
         let (leader, [behind, a, b, c]) = leader_and_followers(&cluster);
-        let behind = cluster.process(behind).expect("it runs");
+        let behind = cluster.process(behind).expect("a process");
         sleep(Duration::from_secs(1)).await;
         partition(&cluster, &[&[leader.id, a, b, c]]);
         let prev_log_id = behind.metrics().last_applied;
         assert!(can_write(&cluster, &leader).await);
-        leader.raft.trigger().snapshot().await.expect("it runs");
+        leader.raft.trigger().snapshot().await.expect("running");
         sleep(Duration::from_millis(500)).await;
-        let snapshot = leader.raft.get_snapshot().await.expect("it runs").expect("a snapshot");
+        let snapshot = leader.raft.get_snapshot().await.expect("running").expect("a snapshot");
         assert!(can_write(&cluster, &leader).await);
 
         // The follower has both entries, but the leader does not know that.
@@ -201,8 +197,5 @@ fn deposed_leader_restart_needs_durable_truncation() {
     let (started, violations) = restart_after_truncation();
     enable_mutation(None);
     assert_eq!(started, Some(false));
-    assert!(
-        violations.iter().any(|found| found.invariant == "members-run"),
-        "{violations:?}"
-    );
+    assert!(is_violated(&violations, "members-run"), "{violations:?}");
 }

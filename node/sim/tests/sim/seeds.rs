@@ -1,10 +1,8 @@
-//! Runs many seeds, and checks both the invariants and that the faults occurred often enough. `make sim` runs more
-//! seeds.
+//! Runs many seeds, and checks the invariants and that the faults occurred often enough. `make sim` runs more seeds.
 
 use std::collections::BTreeMap;
 
 use confman_sim::faults::FAULT_COUNTERS;
-use confman_sim::run::Report;
 
 use crate::run_seed;
 
@@ -40,7 +38,7 @@ fn no_invariant_is_violated_whatever_the_seed() {
     let seeds = env_number("SEEDS").unwrap_or(SEEDS);
     let first = env_number("SEED").unwrap_or(1);
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
-    let mut violations: Vec<Report> = Vec::new();
+    let mut violations: Vec<u64> = Vec::new();
     for seed in first..first + seeds {
         let report = run_seed(seed);
         for (name, count) in &report.counts {
@@ -48,11 +46,10 @@ fn no_invariant_is_violated_whatever_the_seed() {
         }
         if !report.violations.is_empty() {
             eprintln!("{report}");
-            violations.push(report);
+            violations.push(seed);
         }
     }
     eprintln!("{seeds} runs: {counts:#?}");
-    let violations: Vec<u64> = violations.iter().map(|report| report.seed).collect();
     assert_eq!(violations, Vec::<u64>::new(), "seeds that violate something");
     // A few seeds are too small a sample for the minimum counts.
     if seeds < SEEDS {

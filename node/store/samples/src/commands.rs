@@ -43,27 +43,23 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     if let Command::InitialiseCluster(initialise) = &mut retaining {
         initialise.history_retention = Some(HistoryRetention { versions: 5, days: 30 });
     }
+    let register = RegisterStampKey {
+        key: signed(StampKeyStatement {
+            cluster_id: cluster_id(),
+            key: stamp_key(),
+        }),
+    };
+    let release = ReleaseNamespace {
+        path: path("/teams/payments"),
+        claim: claim(),
+    };
     let mut commands = vec![
         ("initialise-cluster", initialise(true)),
         ("initialise-delegating", delegating),
         ("initialise-retaining", retaining),
-        (
-            "register-stamp-key",
-            Command::RegisterStampKey(RegisterStampKey {
-                key: signed(StampKeyStatement {
-                    cluster_id: cluster_id(),
-                    key: stamp_key(),
-                }),
-            }),
-        ),
+        ("register-stamp-key", Command::RegisterStampKey(register)),
         ("declare-namespace", Command::DeclareNamespace(declare_namespace())),
-        (
-            "release-namespace",
-            Command::ReleaseNamespace(ReleaseNamespace {
-                path: path("/teams/payments"),
-                claim: claim(),
-            }),
-        ),
+        ("release-namespace", Command::ReleaseNamespace(release)),
         ("submit-request", Command::SubmitRequest(submit_request())),
         ("submit-change-set", Command::SubmitRequest(submit_change_set())),
         (
@@ -172,226 +168,182 @@ fn key_commands() -> Vec<(&'static str, Command)> {
         digest: digest(3),
         comment: Some("looks right".to_owned()),
     };
+    let delete = DeleteEntry {
+        actor: actor(),
+        namespace: namespace.clone(),
+        key: config_key.clone(),
+        expected,
+        verdict: Some(verdict()),
+    };
+    let put_draft = PutDraft {
+        actor: actor(),
+        namespace: namespace.clone(),
+        key: config_key.clone(),
+        value: text_value("five"),
+        expected,
+        verdict: None,
+    };
+    let delete_draft = DeleteDraft {
+        actor: actor(),
+        namespace: namespace.clone(),
+        key: config_key.clone(),
+        expected: Precondition::Present,
+    };
+    let open = OpenRequest {
+        actor: actor(),
+        namespace: namespace.clone(),
+        spec: spec(),
+        resubmits: Some(request_id("pr-3")),
+        verdict: Some(verdict()),
+    };
+    let publish = ReviewRequest {
+        request_id: request_id("request-1"),
+        review: Review::Authenticated(authenticated.clone()),
+        verdict: None,
+    };
+    let withdraw = WithdrawRequest {
+        request_id: request_id("request-1"),
+        cause: WithdrawCause::ByActor(authenticated),
+    };
+    let roll_back = RollBackEntry {
+        actor: actor(),
+        namespace: namespace.clone(),
+        key: config_key.clone(),
+        to_version: 3,
+        comment: Some("back".to_owned()),
+        verdict: None,
+    };
     vec![
-        (
-            "delete-entry",
-            Command::DeleteEntry(DeleteEntry {
-                actor: actor(),
-                namespace: namespace.clone(),
-                key: config_key.clone(),
-                expected,
-                verdict: Some(verdict()),
-            }),
-        ),
-        (
-            "put-draft",
-            Command::PutDraft(PutDraft {
-                actor: actor(),
-                namespace: namespace.clone(),
-                key: config_key.clone(),
-                value: text_value("five"),
-                expected,
-                verdict: None,
-            }),
-        ),
-        (
-            "delete-draft",
-            Command::DeleteDraft(DeleteDraft {
-                actor: actor(),
-                namespace: namespace.clone(),
-                key: config_key.clone(),
-                expected: Precondition::Present,
-            }),
-        ),
-        (
-            "open-request",
-            Command::OpenRequest(OpenRequest {
-                actor: actor(),
-                namespace: namespace.clone(),
-                spec: spec(),
-                resubmits: Some(request_id("pr-3")),
-                verdict: Some(verdict()),
-            }),
-        ),
-        (
-            "publish-approved",
-            Command::PublishApproved(ReviewRequest {
-                request_id: request_id("request-1"),
-                review: Review::Authenticated(authenticated.clone()),
-                verdict: None,
-            }),
-        ),
-        (
-            "withdraw-by-actor",
-            Command::WithdrawRequest(WithdrawRequest {
-                request_id: request_id("request-1"),
-                cause: WithdrawCause::ByActor(authenticated),
-            }),
-        ),
-        (
-            "roll-back-entry",
-            Command::RollBackEntry(RollBackEntry {
-                actor: actor(),
-                namespace: namespace.clone(),
-                key: config_key.clone(),
-                to_version: 3,
-                comment: Some("back".to_owned()),
-                verdict: None,
-            }),
-        ),
+        ("delete-entry", Command::DeleteEntry(delete)),
+        ("put-draft", Command::PutDraft(put_draft)),
+        ("delete-draft", Command::DeleteDraft(delete_draft)),
+        ("open-request", Command::OpenRequest(open)),
+        ("publish-approved", Command::PublishApproved(publish)),
+        ("withdraw-by-actor", Command::WithdrawRequest(withdraw)),
+        ("roll-back-entry", Command::RollBackEntry(roll_back)),
     ]
 }
 
 fn governance_commands() -> Vec<(&'static str, Command)> {
     let (namespace, config_key) = (path("/teams/payments"), key("MAX_RETRIES"));
+    let put_namespace = PutNamespace {
+        actor: actor(),
+        path: namespace.clone(),
+        settings: settings(),
+        expected_revision: Some(12),
+    };
+    let delete_namespace = DeleteNamespace {
+        actor: actor(),
+        path: namespace.clone(),
+        expected_revision: None,
+    };
+    let describe = DescribeEntry {
+        actor: actor(),
+        namespace: namespace.clone(),
+        key: config_key,
+        meta: meta(),
+        expected: Precondition::Digest(digest(4)),
+        verdict: None,
+    };
+    let put_schema = PutSchema {
+        actor: actor(),
+        path: namespace,
+        text: "{}".to_owned(),
+        expected_revision: Some(0),
+    };
+    let set_identity = SetIdentity {
+        actor: actor(),
+        identity: identity(),
+    };
+    let govern = GovernCluster {
+        governance: ClusterGovernance {
+            root_admins: [Principal::user("ada")].into(),
+            identity: identity(),
+            delegations: delegations(),
+        },
+        stamp: signed(GovernanceStatement {
+            cluster_id: cluster_id(),
+            kubernetes_namespace: "confman".to_owned(),
+            name: "main".to_owned(),
+            path: path("/"),
+            governance_digest: digest(7),
+            previous: Some(digest(6)),
+            user: stamped_user("ada"),
+            time: time(3),
+        }),
+    };
+    let add = AddStampKey {
+        actor: actor(),
+        key: stamp_key(),
+    };
+    let retire = RetireStampKey {
+        order: signed(KeyRetirementStatement {
+            cluster_id: cluster_id(),
+            key_id: "earlier".to_owned(),
+        }),
+    };
+    let issue = IssueApiKey {
+        actor: actor(),
+        key: api_key(),
+    };
+    let revoke = RevokeApiKey {
+        actor: actor(),
+        name: "reader".to_owned(),
+    };
     vec![
-        (
-            "put-namespace",
-            Command::PutNamespace(PutNamespace {
-                actor: actor(),
-                path: namespace.clone(),
-                settings: settings(),
-                expected_revision: Some(12),
-            }),
-        ),
-        (
-            "delete-namespace",
-            Command::DeleteNamespace(DeleteNamespace {
-                actor: actor(),
-                path: namespace.clone(),
-                expected_revision: None,
-            }),
-        ),
-        (
-            "describe-entry",
-            Command::DescribeEntry(DescribeEntry {
-                actor: actor(),
-                namespace: namespace.clone(),
-                key: config_key,
-                meta: meta(),
-                expected: Precondition::Digest(digest(4)),
-                verdict: None,
-            }),
-        ),
-        (
-            "put-schema",
-            Command::PutSchema(PutSchema {
-                actor: actor(),
-                path: namespace,
-                text: "{}".to_owned(),
-                expected_revision: Some(0),
-            }),
-        ),
-        (
-            "set-identity",
-            Command::SetIdentity(SetIdentity {
-                actor: actor(),
-                identity: identity(),
-            }),
-        ),
-        (
-            "govern-cluster",
-            Command::GovernCluster(GovernCluster {
-                governance: ClusterGovernance {
-                    root_admins: [Principal::user("ada")].into(),
-                    identity: identity(),
-                    delegations: delegations(),
-                },
-                stamp: signed(GovernanceStatement {
-                    cluster_id: cluster_id(),
-                    kubernetes_namespace: "confman".to_owned(),
-                    name: "main".to_owned(),
-                    path: path("/"),
-                    governance_digest: digest(7),
-                    previous: Some(digest(6)),
-                    user: stamped_user("ada"),
-                    time: time(3),
-                }),
-            }),
-        ),
-        (
-            "add-stamp-key",
-            Command::AddStampKey(AddStampKey {
-                actor: actor(),
-                key: stamp_key(),
-            }),
-        ),
-        (
-            "retire-stamp-key",
-            Command::RetireStampKey(RetireStampKey {
-                order: signed(KeyRetirementStatement {
-                    cluster_id: cluster_id(),
-                    key_id: "earlier".to_owned(),
-                }),
-            }),
-        ),
-        (
-            "issue-api-key",
-            Command::IssueApiKey(IssueApiKey {
-                actor: actor(),
-                key: api_key(),
-            }),
-        ),
-        (
-            "revoke-api-key",
-            Command::RevokeApiKey(RevokeApiKey {
-                actor: actor(),
-                name: "reader".to_owned(),
-            }),
-        ),
+        ("put-namespace", Command::PutNamespace(put_namespace)),
+        ("delete-namespace", Command::DeleteNamespace(delete_namespace)),
+        ("describe-entry", Command::DescribeEntry(describe)),
+        ("put-schema", Command::PutSchema(put_schema)),
+        ("set-identity", Command::SetIdentity(set_identity)),
+        ("govern-cluster", Command::GovernCluster(govern)),
+        ("add-stamp-key", Command::AddStampKey(add)),
+        ("retire-stamp-key", Command::RetireStampKey(retire)),
+        ("issue-api-key", Command::IssueApiKey(issue)),
+        ("revoke-api-key", Command::RevokeApiKey(revoke)),
     ]
 }
 
 /// Samples of the internal commands that nodes propose without a user request.
 fn internal_commands() -> Vec<(&'static str, Command)> {
+    let delivery = RecordDelivery {
+        delivery_id: "msg_evt_7_0_2_ops".to_owned(),
+        attempt: 1,
+        result: DeliveryResult::Refused {
+            status: 503,
+            retry_after_s: Some(30),
+        },
+        jitter_permille: 250,
+    };
+    let rotation = NoteRotation {
+        namespace: path("/teams/payments"),
+        key: key("MAX_RETRIES"),
+        version: 5,
+    };
+    let recover = RecoverCluster {
+        cluster_id: cluster_id(),
+        kept_index: 70,
+        cause: RecoveryCause::Volume,
+        stamp_keys: Vec::new(),
+    };
+    let agreed = CompareReplicas {
+        agreed: Some(Checkpoint {
+            index: 70,
+            hash: Digest::of(b"checkpoint"),
+            version: "1.2.2".to_owned(),
+        }),
+        ..CompareReplicas::default()
+    };
+    let kept = CompareReplicas {
+        agreed: None,
+        kept: [(7, 69), (u64::MAX, 70)].into(),
+    };
     vec![
-        (
-            "record-delivery",
-            Command::RecordDelivery(RecordDelivery {
-                delivery_id: "msg_evt_7_0_2_ops".to_owned(),
-                attempt: 1,
-                result: DeliveryResult::Refused {
-                    status: 503,
-                    retry_after_s: Some(30),
-                },
-                jitter_permille: 250,
-            }),
-        ),
-        (
-            "note-rotation",
-            Command::NoteRotation(NoteRotation {
-                namespace: path("/teams/payments"),
-                key: key("MAX_RETRIES"),
-                version: 5,
-            }),
-        ),
-        (
-            "recover-cluster",
-            Command::RecoverCluster(RecoverCluster {
-                cluster_id: cluster_id(),
-                kept_index: 70,
-                cause: RecoveryCause::Volume,
-                stamp_keys: Vec::new(),
-            }),
-        ),
-        (
-            "compare-replicas",
-            Command::CompareReplicas(CompareReplicas {
-                agreed: Some(Checkpoint {
-                    index: 70,
-                    hash: Digest::of(b"checkpoint"),
-                    version: "1.2.2".to_owned(),
-                }),
-                ..CompareReplicas::default()
-            }),
-        ),
-        (
-            "compare-replicas-kept",
-            Command::CompareReplicas(CompareReplicas {
-                agreed: None,
-                kept: [(7, 69), (u64::MAX, 70)].into(),
-            }),
-        ),
+        ("record-delivery", Command::RecordDelivery(delivery)),
+        ("note-rotation", Command::NoteRotation(rotation)),
+        ("recover-cluster", Command::RecoverCluster(recover)),
+        ("compare-replicas", Command::CompareReplicas(agreed)),
+        ("compare-replicas-kept", Command::CompareReplicas(kept)),
         (
             "raise-cluster-version",
             Command::RaiseClusterVersion(RaiseClusterVersion { to: 1 }),

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_core::access::Role;
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
 use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditResource, AuditWorkflow};
-use confman_core::cluster::StampKey;
+use confman_core::cluster::{ClusterRecord, FIRST_VERSION, StampKey};
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::entry::{Draft, EntryMeta, Version};
@@ -466,6 +466,23 @@ pub fn initialise(require_approval: bool) -> Command {
     })
 }
 
+pub fn cluster_record() -> ClusterRecord {
+    ClusterRecord {
+        cluster_id: cluster_id(),
+        kubernetes_namespace: "confman".to_owned(),
+        name: "main".to_owned(),
+        initialised_at: time(0),
+        identity: Identity::default(),
+        recoveries: Vec::new(),
+        version: FIRST_VERSION,
+        delegations: Delegations::default(),
+        governance_stamp: None,
+        governance_request: None,
+        identity_set_at: None,
+        initial_version: None,
+    }
+}
+
 pub fn delegations() -> Delegations {
     [("payments".to_owned(), [path("/teams/payments")].into())]
         .into_iter()
@@ -473,11 +490,9 @@ pub fn delegations() -> Delegations {
 }
 
 pub fn identity() -> Identity {
+    let login = Principal::parse("user:corp/ada").expect("a subject");
     Identity {
-        aliases: BTreeMap::from([(
-            Principal::parse("user:corp/ada").expect("a subject"),
-            Principal::user("ada"),
-        )]),
+        aliases: BTreeMap::from([(login, Principal::user("ada"))]),
         ..Identity::default()
     }
 }

@@ -4,8 +4,8 @@ use confman_core::cluster::{ClusterRecord, FIRST_VERSION, StampKey};
 use confman_core::identity::Identity;
 use confman_core::ids::{RequestId, Timestamp};
 
-use super::document::read_optional;
-use super::field::{digest_bytes, id, map_field_error, optional_digest, optional_id, time};
+use super::document::{read_all, read_optional};
+use super::field::{digest_bytes, id, optional_digest, optional_id, optional_u16, time};
 use super::proto::{ClusterRecordBody, DocumentBody, NonceUseBody, StampKeyBody};
 use super::{CodecError, Kind, Record};
 
@@ -51,23 +51,13 @@ impl Record for ClusterRecord {
             name: body.name,
             initialised_at: time(body.initialised_at),
             identity: read_optional(body.identity.as_ref(), "cluster.identity")?.unwrap_or_default(),
-            recoveries: body
-                .recoveries
-                .iter()
-                .map(|recovery| recovery.read("cluster.recoveries"))
-                .collect::<Result<_, _>>()?,
-            version: map_field_error(
-                u16::try_from(body.version.unwrap_or(FIRST_VERSION.into())),
-                "cluster.version",
-            )?,
+            recoveries: read_all(&body.recoveries, "cluster.recoveries")?,
+            version: optional_u16(body.version, "cluster.version")?.unwrap_or(FIRST_VERSION),
             delegations: read_optional(body.delegations.as_ref(), "cluster.delegations")?.unwrap_or_default(),
             governance_stamp: optional_digest(body.governance_stamp.as_deref(), "cluster.governanceStamp")?,
             governance_request: optional_id(body.governance_request.as_deref(), "cluster.governanceRequest")?,
             identity_set_at: body.identity_set_at.map(time),
-            initial_version: map_field_error(
-                body.initial_version.map(u16::try_from).transpose(),
-                "cluster.initialVersion",
-            )?,
+            initial_version: optional_u16(body.initial_version, "cluster.initialVersion")?,
         })
     }
 

@@ -7,7 +7,7 @@ use confman_core::proposal::{
 };
 
 use super::document::read_optional;
-use super::field::{digest, digest_bytes, id, optional, repeated, required};
+use super::field::{digest, digest_bytes, id, optional, optional_u16, repeated, required, unknown_variant};
 use super::proto::{
     AuthenticatedReviewBody, DeclareNamespaceBody, DocumentBody, InitialiseClusterBody, ReleaseNamespaceBody,
     ReviewRequestBody, SubmitRequestBody, VerdictBody, WithdrawRequestBody,
@@ -56,10 +56,7 @@ impl TryFrom<InitialiseClusterBody> for InitialiseCluster {
             stamp_key: body.stamp_key.map(Record::from_body).transpose()?,
             identity: read_optional(body.identity.as_ref(), "initialise.identity")?.unwrap_or_default(),
             delegations: read_optional(body.delegations.as_ref(), "initialise.delegations")?.unwrap_or_default(),
-            initial_version: super::field::map_field_error(
-                body.initial_version.map(u16::try_from).transpose(),
-                "initialise.initialVersion",
-            )?,
+            initial_version: optional_u16(body.initial_version, "initialise.initialVersion")?,
         })
     }
 }
@@ -190,12 +187,7 @@ impl TryFrom<ReviewRequestBody> for ReviewRequest {
         let review = match (body.stamped, body.authenticated) {
             (Some(signed), None) => Review::Stamped(Box::new(signed.try_into()?)),
             (None, Some(review)) => Review::Authenticated(review.try_into()?),
-            (Some(_), Some(_)) | (None, None) => {
-                return Err(CodecError::UnknownVariant {
-                    what: "kind of a review",
-                    found: 0,
-                });
-            }
+            (Some(_), Some(_)) | (None, None) => return Err(unknown_variant("kind of a review", 0)),
         };
         Ok(Self {
             request_id: id(&body.request_id, "review.requestId")?,
@@ -229,12 +221,7 @@ impl TryFrom<WithdrawRequestBody> for WithdrawRequest {
             (Some(review), None, false) => WithdrawCause::ByRequester(Box::new(review.try_into()?)),
             (None, Some(review), false) => WithdrawCause::ByActor(review.try_into()?),
             (None, None, true) => WithdrawCause::ObjectDeleted,
-            (_, _, _) => {
-                return Err(CodecError::UnknownVariant {
-                    what: "cause of a withdrawal",
-                    found: 0,
-                });
-            }
+            (_, _, _) => return Err(unknown_variant("cause of a withdrawal", 0)),
         };
         Ok(Self {
             request_id: id(&body.request_id, "withdraw.requestId")?,

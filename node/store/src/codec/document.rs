@@ -29,3 +29,10 @@ pub(super) fn read_optional<T: DeserializeOwned>(
 ) -> Result<Option<T>, CodecError> {
     body.map(|body| body.read(field)).transpose()
 }
+
+pub(super) fn read_all<T: DeserializeOwned>(
+    bodies: &[DocumentBody],
+    field: &'static str,
+) -> Result<Vec<T>, CodecError> {
+    bodies.iter().map(|body| body.read(field)).collect()
+}

@@ -52,11 +52,8 @@ impl From<&ConfigValue> for ValueBody {
 impl TryFrom<ValueBody> for ConfigValue {
     type Error = CodecError;
     fn try_from(body: ValueBody) -> Result<Self, CodecError> {
-        let parts = Self::from_parts(
-            ValueType::from_tag(body.value_type)?,
-            body.canonical,
-            optional(body.protection)?,
-        );
+        let value_type = ValueType::from_tag(body.value_type)?;
+        let parts = Self::from_parts(value_type, body.canonical, optional(body.protection)?);
         map_field_error(parts, "value.canonical")
     }
 }

@@ -83,6 +83,14 @@ pub(super) fn narrow_u8(value: u32, field: &'static str) -> Result<u8, CodecErro
     map_field_error(u8::try_from(value), field)
 }
 
+pub(super) fn optional_u16(value: Option<u32>, field: &'static str) -> Result<Option<u16>, CodecError> {
+    map_field_error(value.map(u16::try_from).transpose(), field)
+}
+
+pub(super) fn unknown_variant(what: &'static str, found: u32) -> CodecError {
+    CodecError::UnknownVariant { what, found }
+}
+
 impl From<LogPosition> for PositionBody {
     fn from(LogPosition { term, index }: LogPosition) -> Self {
         Self { term, index }

@@ -7,9 +7,10 @@ use confman_core::namespace::{
     WarningMode, Workflow,
 };
 
-use super::document::read_optional;
+use super::document::{read_all, read_optional};
 use super::field::{
-    Tagged, digest_bytes, id, narrow_u8, optional, optional_digest, optional_id, repeated, required, tags, time,
+    Tagged, digest_bytes, id, narrow_u8, optional, optional_digest, optional_id, optional_u16, repeated, required,
+    tags, time,
 };
 use super::proto::{
     ChannelsBody, ClaimBody, ClaimedPathBody, ConfigNamespaceBody, DocumentBody, GovernanceBody, RetentionBody,
@@ -73,10 +74,7 @@ impl TryFrom<WorkflowBody> for Workflow {
             channels: body
                 .channels
                 .map(|ChannelsBody { kubernetes, http }| Channels { kubernetes, http }),
-            max_keys_per_request: super::field::map_field_error(
-                body.max_keys_per_request.map(u16::try_from).transpose(),
-                "workflow.maxKeysPerRequest",
-            )?,
+            max_keys_per_request: optional_u16(body.max_keys_per_request, "workflow.maxKeysPerRequest")?,
             warnings: body.warnings.map(WarningMode::from_tag).transpose()?,
             default_undo_window: body.default_undo_window.map(Period::from_secs),
             max_undo_window: body.max_undo_window.map(Period::from_secs),
@@ -181,12 +179,11 @@ impl From<&NamespaceSettings> for SettingsBody {
 impl TryFrom<SettingsBody> for NamespaceSettings {
     type Error = CodecError;
     fn try_from(body: SettingsBody) -> Result<Self, CodecError> {
-        let webhooks = body.webhooks.iter().map(|webhook| webhook.read("settings.webhooks"));
         Ok(Self {
             display_name: body.display_name,
             description: body.description,
             labels: body.labels,
-            webhooks: webhooks.collect::<Result<_, _>>()?,
+            webhooks: read_all(&body.webhooks, "settings.webhooks")?,
             governance: required(body.governance, "settings.governance")?.try_into()?,
         })
     }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use confman_core::idempotency::Idempotency;
 use confman_core::proposal::{Command, Proposal, RegisterStampKey};
 
-use super::field::{digest_bytes, optional_digest, time};
+use super::field::{digest_bytes, optional_digest, time, unknown_variant};
 use super::proto::proposal_body::Command as CommandBody;
 use super::proto::{DocumentBody, ProposalBody};
 use super::{CodecError, Kind, Record, check_envelope, decode, encode};
@@ -47,18 +47,15 @@ impl Record for Proposal {
         ProposalBody {
             proposed_at: proposed_at.as_millis(),
             trace_id: trace_id.clone(),
-            idempotency_key: idempotency.map(|asked| digest_bytes(asked.key)),
-            fingerprint: idempotency.map(|asked| digest_bytes(asked.fingerprint)),
+            idempotency_key: idempotency.map(|idempotency| digest_bytes(idempotency.key)),
+            fingerprint: idempotency.map(|idempotency| digest_bytes(idempotency.fingerprint)),
             command: Some(command.into()),
         }
     }
 
     fn from_body(body: ProposalBody) -> Result<Self, CodecError> {
         // An unknown command decodes as a missing one. The envelope's cluster version should have caught that.
-        let command = body.command.ok_or(CodecError::UnknownVariant {
-            what: "command",
-            found: 0,
-        })?;
+        let command = body.command.ok_or_else(|| unknown_variant("command", 0))?;
         let key = optional_digest(body.idempotency_key.as_deref(), "proposal.idempotencyKey")?;
         let fingerprint = optional_digest(body.fingerprint.as_deref(), "proposal.fingerprint")?;
         let idempotency = key

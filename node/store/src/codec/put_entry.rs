@@ -3,7 +3,7 @@
 use confman_core::proposal::{Precondition, PutEntry};
 
 use super::CodecError;
-use super::field::{digest_bytes, id, optional, optional_digest, required};
+use super::field::{digest_bytes, id, optional, optional_digest, required, unknown_variant};
 use super::proto::{PutEntryBody, VerdictBody};
 
 const EXPECT_ANY: u32 = 1;
@@ -48,12 +48,7 @@ impl TryFrom<PutEntryBody> for PutEntry {
             EXPECT_PRESENT => Precondition::Present,
             EXPECT_ABSENT => Precondition::Absent,
             EXPECT_DIGEST => Precondition::Digest(required(expected_digest, "put.expectedDigest")?),
-            found => {
-                return Err(CodecError::UnknownVariant {
-                    what: "precondition",
-                    found,
-                });
-            }
+            found => return Err(unknown_variant("precondition", found)),
         };
         Ok(Self {
             actor: required(body.actor, "put.actor")?.try_into()?,

@@ -4,7 +4,7 @@ use confman_core::schema::KeyRules;
 use confman_core::verdict::Verdict;
 
 use super::CodecError;
-use super::document::read_optional;
+use super::document::{read_all, read_optional};
 use super::field::id;
 use super::proto::{DocumentBody, HoldingBody, VerdictBody};
 
@@ -43,7 +43,6 @@ impl TryFrom<VerdictBody> for Verdict {
     fn try_from(body: VerdictBody) -> Result<Self, CodecError> {
         let revisions = body.namespaces.iter();
         let revisions = revisions.map(|item| Ok((id(&item.namespace, "verdict.namespace")?, item.revision)));
-        let violations = body.violations.iter();
         Ok(Self {
             namespaces: revisions.collect::<Result<_, CodecError>>()?,
             content_revision: body.content_revision,
@@ -52,9 +51,7 @@ impl TryFrom<VerdictBody> for Verdict {
             key_rules: read_optional(body.key_rules.as_ref(), "verdict.keyRules")?.unwrap_or_default(),
             warnings: read_optional(body.warnings.as_ref(), "verdict.warnings")?,
             views: read_optional(body.views.as_ref(), "verdict.views")?,
-            violations: violations
-                .map(|violation| violation.read("verdict.violation"))
-                .collect::<Result<_, _>>()?,
+            violations: read_all(&body.violations, "verdict.violation")?,
         })
     }
 }

@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use openraft::raft::StreamAppendError;
 
-use super::field::required;
+use super::field::{required, unknown_variant};
 pub use super::proto::{
     AnswerBody, AppendAnswerBody, AppendRequestBody, SnapshotChunkBody, TransferRequestBody, VoteRequestBody,
     VoteResponseBody,
@@ -30,16 +30,16 @@ macro_rules! wire {
 }
 wire! {
     "entries to append" AppendRequest: encode_append_request, decode_append_request;
-    "the answer to an append" AppendResponse: encode_append_response, decode_append_response;
-    "the answer to one append of a stream" AppendResult: encode_append_result, decode_append_result;
+    "the response to an append" AppendResponse: encode_append_response, decode_append_response;
+    "the response to one append on a stream" AppendResult: encode_append_result, decode_append_result;
     "a vote request (also of a pre-vote)" VoteRequest: encode_vote_request, decode_vote_request;
     "a vote response" VoteResponse: encode_vote_response, decode_vote_response;
-    "a vote alone: beside a snapshot, and the answer to it" Vote: encode_vote, decode_vote;
+    "a vote, sent with a snapshot and as its response" Vote: encode_vote, decode_vote;
     "a request to take over the leadership" TransferRequest: encode_transfer_request, decode_transfer_request;
     "the list of a snapshot's files" SnapshotManifest: encode_snapshot_manifest, decode_snapshot_manifest;
-    "a piece of a snapshot's file" SnapshotChunk: encode_snapshot_chunk, decode_snapshot_chunk;
-    "the answer to a forwarded proposal" EntryResult: encode_answer, decode_answer;
-    "a log id alone" LogId: encode_log_id, decode_log_id;
+    "a chunk of a snapshot file" SnapshotChunk: encode_snapshot_chunk, decode_snapshot_chunk;
+    "the result of a forwarded proposal" EntryResult: encode_answer, decode_answer;
+    "a log ID" LogId: encode_log_id, decode_log_id;
 }
 
 impl Record for AppendRequest {
@@ -87,10 +87,7 @@ impl AppendAnswerBody {
     }
 
     fn unknown_outcome(outcome: u32) -> CodecError {
-        CodecError::UnknownVariant {
-            what: "outcome of an append",
-            found: outcome,
-        }
+        unknown_variant("outcome of an append", outcome)
     }
 }
 
@@ -212,11 +209,8 @@ impl Record for TransferRequest {
 
     fn from_body(body: TransferRequestBody) -> Result<Self, CodecError> {
         let from_leader = required(body.from_leader, "transfer.fromLeader")?;
-        Ok(Self::new(
-            from_leader.into(),
-            body.to_node_id,
-            body.last_log_id.map(Into::into),
-        ))
+        let last_log_id = body.last_log_id.map(Into::into);
+        Ok(Self::new(from_leader.into(), body.to_node_id, last_log_id))
     }
 }
 

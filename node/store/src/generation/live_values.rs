@@ -98,7 +98,7 @@ mod tests {
     }
 
     fn expect_miss(values: &LiveValueCache, key: &[u8]) -> CacheEpoch {
-        values.get(key).expect_err("it is not known")
+        values.get(key).expect_err("a cache miss")
     }
 
     #[test]

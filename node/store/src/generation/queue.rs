@@ -52,13 +52,12 @@ mod tests {
     use confman_store_samples::idempotency;
     use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
 
-    use crate::test_store::{open, write};
+    use crate::test_store::{temp_store, write};
     use crate::view::rows::View;
 
     #[test]
     fn oldest_idempotency_key_lookup_skips_tombstones() {
-        let dir = tempfile::tempdir().expect("a folder");
-        let store = open(dir.path());
+        let (_dir, store) = temp_store();
         let at = Timestamp::from_millis;
         let put = |end| {
             Change::PutIdempotency(Box::new(IdempotencyRecord {
@@ -84,6 +83,6 @@ mod tests {
             assert_eq!(counted.metric(PerfMetric::InternalDeleteSkippedCount), tombstones);
         }
         write(&store, 3, vec![put(7)]);
-        assert_eq!(oldest(), Some(7), "one that comes before all others");
+        assert_eq!(oldest(), Some(7), "a key below the cached bound");
     }
 }

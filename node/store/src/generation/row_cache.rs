@@ -58,7 +58,7 @@ mod tests {
         assert_eq!(cache.get(&key(1)), None);
         cache.set(key(1), Some(vec![1]));
         cache.set(key(1), None);
-        assert_eq!(cache.get(&key(1)), Some(None), "it is known to be gone");
+        assert_eq!(cache.get(&key(1)), Some(None), "the absence is cached");
         cache.set(key(1), Some(vec![2, 3]));
         assert_eq!(cache.get(&key(1)), Some(Some(&[2, 3][..])));
         assert_eq!(cache.bytes, ROW_OVERHEAD_BYTES + 4 + 2);

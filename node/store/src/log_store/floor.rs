@@ -14,7 +14,7 @@
 //! the WAL.
 //!
 //! **Layout.** Two 4096-byte slots, overwritten alternately and synced, so that a torn write leaves the other intact.
-//! Each holds a length (`u16`, little-endian) and a record of kind `DurabilityFloor`.
+//! Each holds a length (`u16`, little-endian) and a record of kind `Floor`.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -141,18 +141,11 @@ fn read_slot(file: &File, slot: u64) -> Option<FloorRecord> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::CommittedLeaderId;
-
-    fn log_id(term: u64, index: u64) -> LogId {
-        LogId {
-            leader_id: CommittedLeaderId { term, node_id: 1 },
-            index,
-        }
-    }
+    use crate::test_store::log_id_in;
 
     fn floor(index: u64) -> DurabilityFloor {
         DurabilityFloor {
-            last: Some(log_id(1, index)),
+            last: Some(log_id_in(1, index)),
             vote: Some(Vote::new(1, 1)),
         }
     }
@@ -188,25 +181,19 @@ mod tests {
 
     #[test]
     fn log_behind_floor_is_reported() {
-        let floor = floor(5);
-        let vote = Vote::new(1, 1);
-        assert_eq!(floor.describe_shortfall(Some(&log_id(1, 5)), Some(&vote)), None);
-        assert_eq!(
-            floor.describe_shortfall(Some(&log_id(2, 3)), Some(&vote)),
-            None,
-            "a later leader's log"
-        );
-        assert!(floor.describe_shortfall(Some(&log_id(1, 4)), Some(&vote)).is_some());
-        assert!(floor.describe_shortfall(None, Some(&vote)).is_some());
-        assert!(floor.describe_shortfall(Some(&log_id(1, 5)), None).is_some());
-        assert!(
-            floor
-                .describe_shortfall(Some(&log_id(1, 5)), Some(&Vote::new(0, 1)))
-                .is_some()
-        );
-        assert_eq!(
-            floor.describe_shortfall(Some(&log_id(1, 5)), Some(&Vote::new(2, 0))),
-            None
-        );
+        let vote = Some(Vote::new(1, 1));
+        for (last, vote, is_behind) in [
+            (Some((1, 5)), vote, false),
+            (Some((2, 3)), vote, false), // A later leader's log.
+            (Some((1, 4)), vote, true),
+            (None, vote, true),
+            (Some((1, 5)), None, true),
+            (Some((1, 5)), Some(Vote::new(0, 1)), true),
+            (Some((1, 5)), Some(Vote::new(2, 0)), false),
+        ] {
+            let last = last.map(|(term, index)| log_id_in(term, index));
+            let shortfall = floor(5).describe_shortfall(last.as_ref(), vote.as_ref());
+            assert_eq!(shortfall.is_some(), is_behind, "{last:?} {vote:?}");
+        }
     }
 }

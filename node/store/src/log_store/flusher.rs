@@ -142,8 +142,7 @@ impl Flusher {
         self.raise_floor();
     }
 
-    /// Writes `first` and the writes queued behind it, up to the batch size limit. Returns true if the thread should
-    /// stop.
+    /// Writes `first` and the writes queued behind it, up to the batch size limit. Returns true on `Stop`.
     fn drain(&mut self, first: LogWrite) -> bool {
         let mut group = WriteGroup::new(self.durable.last);
         let mut next = Some(first);
@@ -176,9 +175,8 @@ impl Flusher {
                 done,
             } => {
                 for entry in &entries {
-                    group
-                        .batch
-                        .put_cf(log, keys::log_entry(entry.log_id.index), codec::encode(entry));
+                    let key = keys::log_entry(entry.log_id.index);
+                    group.batch.put_cf(log, key, codec::encode(entry));
                     group.end = Some(entry.log_id);
                 }
                 group.entries += entries.len();
@@ -196,9 +194,8 @@ impl Flusher {
             }
             LogWrite::Purge(upto) => {
                 group.batch.put_cf(meta, keys::PURGED, codec::encode(&upto));
-                group
-                    .batch
-                    .delete_range_cf(log, keys::log_entry(0), keys::log_entry(upto.index + 1));
+                let (from, to) = (keys::log_entry(0), keys::log_entry(upto.index + 1));
+                group.batch.delete_range_cf(log, from, to);
                 if group.end.is_none_or(|end| end.index <= upto.index) {
                     group.end = Some(upto);
                 }
@@ -316,8 +313,7 @@ impl Flusher {
         }
     }
 
-    /// Lowers the floor to `last`. Must run before a truncation reaches the disk, or a crash could leave the log below
-    /// it.
+    /// Must run before a truncation to `last` reaches the disk, or a crash could leave the log below the floor.
     fn lower_floor(&mut self, last: Option<LogId>) {
         let floor = self.floor.get();
         if self.fault.check().is_ok() && floor.last > last {

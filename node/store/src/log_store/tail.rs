@@ -99,11 +99,8 @@ impl TailCache {
 
     pub(super) fn truncate_after(&mut self, last: Option<LogId>) {
         let keep = last.map_or(0, |last| last.index + 1);
-        while self
-            .entries
-            .back()
-            .is_some_and(|cached| cached.entry.log_id.index >= keep)
-        {
+        let is_truncated = |cached: &CachedEntry| cached.entry.log_id.index >= keep;
+        while self.entries.back().is_some_and(is_truncated) {
             let removed = self.entries.pop_back();
             self.bytes -= removed.map_or(0, |cached| cached.bytes);
         }
@@ -113,11 +110,8 @@ impl TailCache {
 
     /// Removes every entry up to `upto`.
     pub(super) fn purge(&mut self, upto: LogId) {
-        while self
-            .entries
-            .front()
-            .is_some_and(|cached| cached.entry.log_id.index <= upto.index)
-        {
+        let is_purged = |cached: &CachedEntry| cached.entry.log_id.index <= upto.index;
+        while self.entries.front().is_some_and(is_purged) {
             self.pop_front();
         }
         self.purged = Some(upto);
@@ -189,14 +183,7 @@ impl TailCache {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::CommittedLeaderId;
-
-    fn log_id(index: u64) -> LogId {
-        LogId {
-            leader_id: CommittedLeaderId { term: 1, node_id: 1 },
-            index,
-        }
-    }
+    use crate::test_store::log_id;
 
     fn blank(index: u64) -> Entry {
         Entry {
@@ -206,11 +193,8 @@ mod tests {
     }
 
     fn tail(limit_entries: usize) -> TailCache {
-        TailCache::new(
-            &RecoveredLog::default(),
-            limit_entries * ENTRY_OVERHEAD_BYTES,
-            Arc::default(),
-        )
+        let limit_bytes = limit_entries * ENTRY_OVERHEAD_BYTES;
+        TailCache::new(&RecoveredLog::default(), limit_bytes, Arc::default())
     }
 
     fn cached(tail: &TailCache, index: u64) -> Option<Vec<u64>> {

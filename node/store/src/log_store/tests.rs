@@ -15,8 +15,8 @@ use openraft::{RaftLogReader as _, RaftSnapshotBuilder as _};
 use super::database;
 use super::flusher::LogWrite;
 use crate::Store;
-use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig, Vote};
-use crate::test_store::{child_dir, log_id, open, run_crashing_child};
+use crate::model::{Entry, LogId, TypeConfig, Vote};
+use crate::test_store::{child_dir, log_id, log_id_in, open, run_crashing_child, temp_store};
 
 #[derive(Clone, Copy, Debug)]
 enum LogOp {
@@ -63,18 +63,11 @@ struct LogContents {
     purged: Option<LogId>,
 }
 
-fn id(term: u64, index: u64) -> LogId {
-    LogId {
-        leader_id: CommittedLeaderId { term, node_id: 1 },
-        index,
-    }
-}
-
 impl LogContents {
     fn after(mut self, op: LogOp) -> Self {
         match op {
             LogOp::Append(first, last, term) | LogOp::AppendCommitted(first, last, term) => {
-                self.entries.extend((first..=last).map(|index| id(term, index)));
+                self.entries.extend((first..=last).map(|index| log_id_in(term, index)));
             }
             LogOp::Vote(term) => self.vote = Some(Vote::new(term, 1)),
             LogOp::TruncateAfter(last) => self.entries.retain(|entry| entry.index <= last),
@@ -103,7 +96,9 @@ impl LogContents {
 
 /// The returned receiver completes once the entries are durable.
 async fn append(store: &mut Store, first: u64, last: u64, term: u64) -> OneshotReceiverOf<TypeConfig, io::Result<()>> {
-    let entries: Vec<Entry> = (first..=last).map(|index| Entry::new_blank(id(term, index))).collect();
+    let entries: Vec<Entry> = (first..=last)
+        .map(|index| Entry::new_blank(log_id_in(term, index)))
+        .collect();
     let (flushed, done) = TypeConfig::oneshot();
     let appended = store.log.append(entries, IOFlushed::signal(flushed)).await;
     appended.expect("the log takes entries");
@@ -114,16 +109,17 @@ async fn run(store: &mut Store, op: LogOp) {
     match op {
         LogOp::Append(first, last, term) => {
             let durable = append(store, first, last, term).await;
-            durable.await.expect("an answer").expect("durable entries");
+            durable.await.expect("a response").expect("durable entries");
         }
         LogOp::AppendCommitted(first, last, term) => {
             let durable = append(store, first, last, term).await;
-            store.log.save_committed(Some(id(term, last))).await.expect("noted");
-            durable.await.expect("an answer").expect("durable entries");
+            let committed = Some(log_id_in(term, last));
+            store.log.save_committed(committed).await.expect("queued");
+            durable.await.expect("a response").expect("durable entries");
         }
         LogOp::Vote(term) => store.log.save_vote(&Vote::new(term, 1)).await.expect("a durable vote"),
         LogOp::TruncateAfter(last) => {
-            let truncated = store.log.truncate_after(Some(id(3, last))).await;
+            let truncated = store.log.truncate_after(Some(log_id(last))).await;
             truncated.expect("a truncation");
         }
         LogOp::Purge(upto) => {
@@ -134,7 +130,7 @@ async fn run(store: &mut Store, op: LogOp) {
             builder.build_snapshot().await.expect("a snapshot");
             store.log.purge(log_id(upto)).await.expect("a purge");
         }
-        LogOp::Barrier => store.log.close().await.expect("settled"),
+        LogOp::Barrier => store.log.close().await.expect("a sync"),
     }
 }
 
@@ -151,7 +147,7 @@ async fn child_writes() {
     let mut acknowledged = OpenOptions::new()
         .create(true)
         .append(true)
-        .open(dir.join("answered"))
+        .open(dir.join("acknowledged"))
         .expect("a file");
     let mut store = open(&dir.join("data"));
     for (number, op) in SCRIPT.into_iter().enumerate() {
@@ -160,12 +156,12 @@ async fn child_writes() {
             writeln!(acknowledged, "{}", number + 1).expect("a line");
         }
     }
-    store.log.close().await.expect("a clean end");
+    store.log.close().await.expect("a clean shutdown");
 }
 
 /// Returns how many steps of the script the child process saw acknowledged.
 fn acknowledged_steps(dir: &Path) -> usize {
-    let lines = std::fs::read_to_string(dir.join("answered")).unwrap_or_default();
+    let lines = std::fs::read_to_string(dir.join("acknowledged")).unwrap_or_default();
     lines.lines().last().map_or(0, |last| last.parse().expect("a number"))
 }
 
@@ -190,10 +186,7 @@ async fn crash_at_any_point_keeps_acknowledged_writes() {
                 "{at}: {committed:?} is committed, found {found:?}"
             );
             let done = acknowledged_steps(dir.path());
-            assert!(
-                states[done..].contains(&found),
-                "{at}: {done} answered, found {found:?}"
-            );
+            assert!(states[done..].contains(&found), "{at}: {done} acked, found {found:?}");
             if finished {
                 assert_eq!(found, states[SCRIPT.len()], "{at}");
                 break;
@@ -206,25 +199,23 @@ async fn crash_at_any_point_keeps_acknowledged_writes() {
 
 #[tokio::test]
 async fn committed_index_is_saved_with_next_append() {
-    let dir = tempfile::tempdir().expect("a folder");
-    let mut store = open(dir.path());
+    let (dir, mut store) = temp_store();
     run(&mut store, LogOp::Append(0, 3, 3)).await;
-    store.log.save_committed(Some(id(3, 2))).await.expect("queued");
+    store.log.save_committed(Some(log_id(2))).await.expect("queued");
     run(&mut store, LogOp::Append(4, 4, 3)).await;
     drop(store);
     let committed = open(dir.path()).log.read_committed().await.expect("a read");
-    assert_eq!(committed, Some(id(3, 2)));
+    assert_eq!(committed, Some(log_id(2)));
 }
 
 #[tokio::test]
 async fn commit_index_is_saved_when_log_is_idle() {
-    let dir = tempfile::tempdir().expect("a folder");
-    let mut store = open(dir.path());
+    let (_dir, mut store) = temp_store();
     run(&mut store, LogOp::Append(0, 3, 3)).await;
     // Twice, because the commit index can advance again without another append.
     for index in [2, 3] {
-        let (committed, syncs) = (Some(id(3, index)), store.stats.wal_syncs());
-        store.log.save_committed(committed).await.expect("noted");
+        let (committed, syncs) = (Some(log_id(index)), store.stats.wal_syncs());
+        store.log.save_committed(committed).await.expect("queued");
         let deadline = Instant::now() + Duration::from_secs(30);
         let saved = || database::recover(&store.log.inner.database).expect("a read").committed;
         while saved() != committed {
@@ -237,19 +228,17 @@ async fn commit_index_is_saved_when_log_is_idle() {
 
 #[tokio::test]
 async fn append_with_gap_is_rejected() {
-    let dir = tempfile::tempdir().expect("a folder");
-    let mut store = open(dir.path());
+    let (_dir, mut store) = temp_store();
     run(&mut store, LogOp::Append(0, 3, 3)).await;
-    let gap = store.log.append([Entry::new_blank(id(3, 5))], IOFlushed::noop()).await;
+    let gap = store.log.append([Entry::new_blank(log_id(5))], IOFlushed::noop()).await;
     assert_eq!(gap.map_err(|error| error.kind()), Err(std::io::ErrorKind::InvalidInput));
     let state = store.log.get_log_state().await.expect("the log's bounds");
-    assert_eq!(state.last_log_id, Some(id(3, 3)));
+    assert_eq!(state.last_log_id, Some(log_id(3)));
 }
 
 #[tokio::test]
 async fn every_acknowledged_write_syncs_wal() {
-    let dir = tempfile::tempdir().expect("a folder");
-    let mut store = open(dir.path());
+    let (_dir, mut store) = temp_store();
     let before = store.stats.wal_syncs();
     for index in 0..10 {
         run(&mut store, LogOp::Append(index, index, 3)).await;
@@ -262,21 +251,14 @@ async fn every_acknowledged_write_syncs_wal() {
 
 #[tokio::test]
 async fn all_writes_fail_after_fault() {
-    let dir = tempfile::tempdir().expect("a folder");
-    let mut store = open(dir.path());
+    let (dir, mut store) = temp_store();
     run(&mut store, LogOp::Append(0, 3, 3)).await;
     let first = store.fault.raise("write the log", &"no space left");
-    assert_eq!(
-        store.fault.raise("write the log", &"another"),
-        first,
-        "the first fault stays"
-    );
+    let second = store.fault.raise("write the log", &"another");
+    assert_eq!(second, first, "the first fault stays");
     let (flushed, _done) = TypeConfig::oneshot();
-    let appended = store
-        .log
-        .append([Entry::new_blank(id(3, 4))], IOFlushed::signal(flushed))
-        .await;
-    assert!(appended.is_err());
+    let blank = [Entry::new_blank(log_id(4))];
+    assert!(store.log.append(blank, IOFlushed::signal(flushed)).await.is_err());
     assert!(store.log.save_vote(&Vote::new(9, 1)).await.is_err());
     assert!(store.log.close().await.is_err());
     let entries = futures::stream::iter([Ok((Entry::new_blank(log_id(0)), None))]);
@@ -290,7 +272,7 @@ async fn all_writes_fail_after_fault() {
 /// Queues an append without the fault check, as if the fault had occurred between the check and the send.
 fn queue_unchecked(store: &Store, index: u64, done: IOFlushed<TypeConfig>) {
     let write = LogWrite::Append {
-        entries: vec![Entry::new_blank(id(3, index))],
+        entries: vec![Entry::new_blank(log_id(index))],
         bytes: 0,
         sequence: index + 1,
         committed: None,
@@ -301,16 +283,12 @@ fn queue_unchecked(store: &Store, index: u64, done: IOFlushed<TypeConfig>) {
 
 #[tokio::test]
 async fn append_queued_before_fault_reports_fault() {
-    let dir = tempfile::tempdir().expect("a folder");
-    let mut store = open(dir.path());
+    let (dir, mut store) = temp_store();
     let mut receivers = Vec::new();
     for index in 0..100 {
         let (flushed, done) = TypeConfig::oneshot();
-        let appended = store
-            .log
-            .append([Entry::new_blank(id(3, index))], IOFlushed::signal(flushed))
-            .await;
-        if appended.is_ok() {
+        let blank = [Entry::new_blank(log_id(index))];
+        if store.log.append(blank, IOFlushed::signal(flushed)).await.is_ok() {
             receivers.push(done);
         }
         if index == 50 {
@@ -322,7 +300,7 @@ async fn append_queued_before_fault_reports_fault() {
     }
     let (mut durable, mut failed) = (0, 0);
     for receiver in receivers {
-        match receiver.await.expect("everybody is answered") {
+        match receiver.await.expect("every append gets a result") {
             Ok(()) => durable += 1,
             Err(error) => {
                 assert!(error.to_string().contains("no space left"), "{error}");
@@ -330,7 +308,7 @@ async fn append_queued_before_fault_reports_fault() {
             }
         }
     }
-    assert!(failed > 0, "somebody waited behind the fault");
+    assert!(failed > 0, "an append was queued at the fault");
     drop(store);
     let found = LogContents::read_from(&mut open(dir.path())).await.entries.len();
     assert!(found >= durable, "{durable} were acknowledged, {found} are there");

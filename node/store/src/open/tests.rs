@@ -3,14 +3,11 @@
 use std::fs;
 use std::path::Path;
 
-use openraft::storage::{IOFlushed, RaftLogStorage as _};
-use openraft::type_config::TypeConfigExt as _;
-use openraft::{EntryPayload, StorageHelper};
+use openraft::storage::RaftLogStorage as _;
 use tempfile::TempDir;
 
-use crate::model::{CommittedLeaderId, Entry, LogId, TypeConfig};
 use crate::snapshot::build;
-use crate::test_store::{append_up_to, log_id, open, write};
+use crate::test_store::{append_in_term, append_up_to, log_id, open, start_raft, temp_store, write};
 
 /// The last applied index. The other members committed it in term 3.
 const APPLIED: u64 = 8;
@@ -18,32 +15,15 @@ const APPLIED: u64 = 8;
 const SUPERSEDED_TAILS: [(u64, u64); 4] = [(2, 12), (4, 12), (4, APPLIED), (4, 6)];
 
 async fn dir_with_log(term: u64, last: u64) -> TempDir {
-    let dir = tempfile::tempdir().expect("a folder");
-    let mut store = open(dir.path());
-    let entries = (0..=last).map(|index| Entry {
-        log_id: LogId {
-            leader_id: CommittedLeaderId { term, node_id: 1 },
-            index,
-        },
-        payload: EntryPayload::Blank,
-    });
-    let (flushed, done) = TypeConfig::oneshot();
-    let appended = store
-        .log
-        .append(entries.collect::<Vec<_>>(), IOFlushed::signal(flushed));
-    appended.await.expect("the log takes entries");
-    done.await.expect("an answer").expect("the log is durable");
+    let (dir, mut store) = temp_store();
+    append_in_term(&mut store, term, last).await;
     dir
 }
 
 async fn assert_log_resumes_after_applied(dir: &Path) {
     for _ in 0..2 {
         let mut store = open(dir);
-        let initial = StorageHelper::new(&mut store.log, &mut store.state_machine)
-            .with_id(1)
-            .get_initial_state()
-            .await;
-        initial.expect("openraft accepts what it finds");
+        start_raft(&mut store).await;
         let log = store.log.get_log_state().await.expect("the log can be read");
         assert_eq!(log.last_log_id, Some(log_id(APPLIED)));
     }
@@ -62,8 +42,8 @@ async fn entries_superseded_by_state_are_dropped_on_open() {
 #[tokio::test]
 async fn entries_superseded_by_snapshot_are_dropped_on_open() {
     for (term, last) in SUPERSEDED_TAILS {
-        let (dir, leader_dir) = (dir_with_log(term, last).await, tempfile::tempdir().expect("a folder"));
-        let leader = open(leader_dir.path());
+        let dir = dir_with_log(term, last).await;
+        let (leader_dir, leader) = temp_store();
         write(&leader, APPLIED, Vec::new());
         build(&leader.stats.state).expect("a snapshot");
         drop(leader);

@@ -2,12 +2,10 @@
 
 use std::path::Path;
 
-use confman_core::cluster::{ClusterRecord, FIRST_VERSION, RecoveryCause};
-use confman_core::delegation::Delegations;
-use confman_core::identity::Identity;
+use confman_core::cluster::RecoveryCause;
 use confman_core::ids::ClusterId;
 use confman_core::state::Change;
-use confman_store_samples::{cluster_id, time};
+use confman_store_samples::{cluster_id, cluster_record, time};
 
 use super::{recover, resume, set_aside};
 use crate::open::OpenError;
@@ -41,26 +39,9 @@ fn new_cluster() -> NewCluster {
 /// Creates a member's volume whose state is at entry 5 and whose log ends at entry 9.
 async fn create_volume(dir: &Path) {
     let mut store = open(dir);
-    store
-        .identity
-        .set_cluster_id(&cluster_id())
-        .expect("the identity can be written");
+    store.identity.set_cluster_id(&cluster_id()).expect("a write");
     append_up_to(&mut store, 9).await;
-    let record = ClusterRecord {
-        cluster_id: cluster_id(),
-        kubernetes_namespace: "confman".to_owned(),
-        name: "main".to_owned(),
-        initialised_at: time(0),
-        identity: Identity::default(),
-        recoveries: Vec::new(),
-        version: FIRST_VERSION,
-        delegations: Delegations::default(),
-        governance_stamp: None,
-        governance_request: None,
-        identity_set_at: None,
-        initial_version: None,
-    };
-    write(&store, 5, vec![Change::PutCluster(record)]);
+    write(&store, 5, vec![Change::PutCluster(cluster_record())]);
 }
 
 async fn run(dir: &Path) -> Result<Option<RebuildSummary>, RebuildError> {
@@ -72,17 +53,10 @@ fn assert_recovered(dir: &Path, step: &str) {
     let new = new_cluster().cluster_id;
     assert_eq!(store.identity.get().cluster_id.as_ref(), Some(&new), "{step}");
     let cluster = store.reader.cluster().expect("a record");
-    assert_eq!(
-        (&cluster.cluster_id, cluster.recoveries[0].kept_index),
-        (&new, 9),
-        "{step}"
-    );
+    let recovery = &cluster.recoveries[0];
+    assert_eq!((&cluster.cluster_id, recovery.kept_index), (&new, 9), "{step}");
     let applied = store.reader.applied().expect("an entry");
-    assert_eq!(
-        (applied.term, applied.index),
-        (4, cluster.recoveries[0].at_index),
-        "{step}"
-    );
+    assert_eq!((applied.term, applied.index), (4, recovery.at_index), "{step}");
     assert!(applied.index > 1 << 50, "{step}");
 }
 
@@ -128,7 +102,7 @@ async fn interrupted_recovery_resumes_only_with_same_arguments() {
     };
     let result = resume(dir.path(), Some(&cluster_id()), &other);
     assert!(matches!(result, Err(RebuildError::OtherRun { .. })), "{result:?}");
-    assert_eq!(run(dir.path()).await.expect("it goes on"), None);
+    assert_eq!(run(dir.path()).await.expect("the recovery resumes"), None);
     assert_recovered(dir.path(), "other arguments");
 }
 

@@ -11,7 +11,6 @@ use openraft::RaftSnapshotBuilder;
 use rocksdb::checkpoint::Checkpoint;
 
 use super::BUILDING_PREFIX;
-use crate::codec::AppliedRow;
 use crate::generation::Generation;
 use crate::model::{SnapshotFile, SnapshotManifest, SnapshotMeta, TypeConfig};
 use crate::snapshot_dir::{FILES, Snapshot, SnapshotDir, SnapshotError, dir_name, is_state_file, write_manifest};
@@ -88,32 +87,31 @@ pub(super) fn promote_to_newest(
     Ok(snapshot)
 }
 
+/// Creates `dir`, first removing anything that a crash left there.
+pub(super) fn create_empty_dir(dir: &Path) -> Result<(), SnapshotError> {
+    if dir.exists() {
+        fs::remove_dir_all(dir).map_err(SnapshotError::file("remove", dir))?;
+    }
+    fs::create_dir(dir).map_err(SnapshotError::file("create", dir))
+}
+
 fn create_checkpoint(
     generation: &Generation,
     dir: &Path,
     previous: Option<&SnapshotDir>,
 ) -> Result<SnapshotManifest, SnapshotError> {
-    if dir.exists() {
-        fs::remove_dir_all(dir).map_err(SnapshotError::file("remove", dir))?;
-    }
-    fs::create_dir(dir).map_err(SnapshotError::file("create", dir))?;
+    create_empty_dir(dir)?;
     let files = dir.join(FILES);
     Checkpoint::new(generation.database())
         .and_then(|checkpoint| checkpoint.create_checkpoint(&files))
         .map_err(SnapshotError::Checkpoint)?;
     crash_point::reach("build-after-checkpoint");
     // Apply continues concurrently, so read the applied position from the checkpoint itself.
-    let AppliedRow {
-        last_applied,
-        membership,
-        replica_hash: _,
-        removed: _,
-        kept: _,
-    } = Generation::peek_applied(&files)?;
+    let applied = Generation::peek_applied(&files)?;
     Ok(SnapshotManifest {
         meta: SnapshotMeta {
-            last_log_id: last_applied,
-            last_membership: membership,
+            last_log_id: applied.last_applied,
+            last_membership: applied.membership,
         },
         files: describe_files(&files, previous)?,
     })

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use confman_core::causes::with_causes;
 use rocksdb::Cache;
 
-use super::build::promote_to_newest;
+use super::build::{create_empty_dir, promote_to_newest};
 use super::{BUILDING_PREFIX, INCOMING_PREFIX};
 use crate::generation::Generation;
 use crate::model::{SnapshotFile, SnapshotMeta};
@@ -75,10 +75,7 @@ fn store_as_newest(shared: &SharedState, snapshot: &SnapshotDir) -> Result<Snaps
         return Ok(current);
     }
     let dir = shared.snapshots_dir.join(format!("{BUILDING_PREFIX}received"));
-    if dir.exists() {
-        fs::remove_dir_all(&dir).map_err(SnapshotError::file("remove", &dir))?;
-    }
-    fs::create_dir(&dir).map_err(SnapshotError::file("create", &dir))?;
+    create_empty_dir(&dir)?;
     copy_files(snapshot, &dir.join(FILES))?;
     write_manifest(&dir, snapshot.manifest())?;
     promote_to_newest(shared, &dir, snapshot.manifest().clone())
@@ -86,10 +83,7 @@ fn store_as_newest(shared: &SharedState, snapshot: &SnapshotDir) -> Result<Snaps
 
 /// Hard-links the immutable files of `snapshot` into the new directory `to`, copies the others, and syncs them.
 fn copy_files(snapshot: &SnapshotDir, to: &Path) -> Result<(), SnapshotError> {
-    if to.exists() {
-        fs::remove_dir_all(to).map_err(SnapshotError::file("remove", to))?;
-    }
-    fs::create_dir(to).map_err(SnapshotError::file("create", to))?;
+    create_empty_dir(to)?;
     for SnapshotFile { name, .. } in &snapshot.manifest().files {
         let (from, target) = (snapshot.files_dir().join(name), to.join(name));
         let extension = from.extension();
@@ -116,10 +110,8 @@ fn set_current_generation(state_dir: &Path, number: u64) -> Result<(), SnapshotE
 fn current_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
     let path = state_dir.join(CURRENT);
     let content = fs::read_to_string(&path).map_err(SnapshotError::file("read", &path))?;
-    let number = content
-        .trim_end()
-        .strip_prefix(GENERATION_PREFIX)
-        .and_then(|number| number.parse().ok());
+    let digits = content.trim_end().strip_prefix(GENERATION_PREFIX);
+    let number = digits.and_then(|number| number.parse().ok());
     number.ok_or(SnapshotError::NoCurrent { path })
 }
 
@@ -150,13 +142,10 @@ pub(crate) fn open_state(
 fn init_first_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
     let generations: Vec<String> = list_dir(state_dir)?.iter().map(|path| file_name(path)).collect();
     let first = format!("{GENERATION_PREFIX}1");
-    if generations
-        .iter()
-        .any(|name| name.starts_with(GENERATION_PREFIX) && *name != first)
-    {
-        return Err(SnapshotError::NoCurrent {
-            path: state_dir.join(CURRENT),
-        });
+    let is_later = |name: &String| name.starts_with(GENERATION_PREFIX) && *name != first;
+    if generations.iter().any(is_later) {
+        let path = state_dir.join(CURRENT);
+        return Err(SnapshotError::NoCurrent { path });
     }
     set_current_generation(state_dir, 1)?;
     Ok(1)
@@ -193,14 +182,10 @@ fn load_newest_snapshot(snapshots_dir: &Path) -> Result<Option<SnapshotDir>, Sna
 
 fn list_dir(dir: &Path) -> Result<Vec<PathBuf>, SnapshotError> {
     let entries = fs::read_dir(dir).map_err(SnapshotError::file("list", dir))?;
-    entries
-        .map(|entry| entry.map(|entry| entry.path()))
-        .collect::<Result<_, _>>()
-        .map_err(SnapshotError::file("list", dir))
+    let paths: Result<_, _> = entries.map(|entry| entry.map(|entry| entry.path())).collect();
+    paths.map_err(SnapshotError::file("list", dir))
 }
 
 fn file_name(path: &Path) -> String {
-    path.file_name()
-        .map(|name| name.to_string_lossy().into_owned())
-        .unwrap_or_default()
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }

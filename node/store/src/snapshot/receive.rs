@@ -33,10 +33,8 @@ impl SnapshotInbox {
 
     /// Returns the indexes of the files in `manifest` that this node already has, and that need not be sent.
     pub fn existing_files(&self, manifest: &SnapshotManifest) -> Vec<u32> {
-        self.find_existing(manifest)
-            .into_iter()
-            .map(|(number, _)| number)
-            .collect()
+        let existing = self.find_existing(manifest);
+        existing.into_iter().map(|(number, _)| number).collect()
     }
 
     /// Finds the files of `manifest` in an interrupted transfer or in the newest snapshot, which may have come from the
@@ -101,8 +99,7 @@ fn file_identity(file: &SnapshotFile) -> (&str, u64, u32) {
     (&file.name, file.length, file.crc32c)
 }
 
-/// An incoming snapshot transfer. If dropped before [`Self::finish`], its complete files are kept for the next
-/// transfer.
+/// An incoming snapshot transfer. If dropped before [`Self::finish`], its complete files are kept for the next one.
 pub struct SnapshotReceiver {
     shared: Arc<SharedState>,
     snapshot: SnapshotDir,
@@ -118,8 +115,7 @@ impl SnapshotReceiver {
     /// Writes the next chunk. Blocking.
     ///
     /// # Errors
-    /// If the chunk is out of order, or a file does not match the manifest. The transfer cannot continue after an
-    /// error.
+    /// If the chunk is out of order, or a file does not match the manifest. Either ends the transfer.
     pub fn write(&mut self, chunk: &SnapshotChunk) -> Result<(), SnapshotError> {
         self.finish_full_files()?;
         let file = index_to_u32(self.file_index);

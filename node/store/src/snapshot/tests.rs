@@ -7,15 +7,17 @@ use bytes::Bytes;
 use confman_core::entry::ConfigEntry;
 use confman_core::state::Change;
 use confman_store_samples::{audit_event, key, namespace, path, version};
+use openraft::RaftSnapshotBuilder as _;
 use openraft::storage::RaftStateMachine as _;
-use openraft::{RaftSnapshotBuilder as _, StorageHelper};
 use tempfile::TempDir;
 
 use super::{SnapshotChunk, SnapshotDir, SnapshotError, SnapshotFile, SnapshotManifest};
 use crate::Store;
 use crate::keys::Family;
 use crate::model::SnapshotMeta;
-use crate::test_store::{append_up_to, child_dir, dump, log_id, open, run_crashing_child, write};
+use crate::test_store::{
+    append_up_to, child_dir, dump, log_id, open, run_crashing_child, start_raft, temp_store, write,
+};
 
 fn temp_dir() -> TempDir {
     tempfile::tempdir().expect("a folder")
@@ -72,11 +74,7 @@ async fn installed_snapshot_matches_source_state() {
     fill(&mut follower, 7, 3).await;
     let before = dump(&leader);
     for family in Family::ALL {
-        assert!(
-            before.iter().any(|(of, ..)| *of == family),
-            "{} has rows",
-            family.name()
-        );
+        assert!(before.iter().any(|(of, ..)| *of == family), "{family:?} has rows");
     }
     let built = build(&mut leader).await;
     fill(&mut leader, 51, 1).await;
@@ -89,28 +87,20 @@ async fn installed_snapshot_matches_source_state() {
     let mut follower = open(follower_dir.path());
     assert_eq!(dump(&follower), before);
     let current = follower.state_machine.get_current_snapshot().await.expect("a read");
-    assert_eq!(
-        current.map(|snapshot| snapshot.meta),
-        Some(built.manifest().meta.clone())
-    );
+    assert_eq!(current.expect("a snapshot").meta, built.manifest().meta);
     assert_eq!(list_names(&follower_dir.path().join("state")), ["CURRENT", "gen-2"]);
     assert_eq!(list_names(&follower_dir.path().join("snapshots")), ["50-3-1"]);
 }
 
 #[tokio::test]
 async fn old_snapshot_is_deleted_once_unused() {
-    let dir = temp_dir();
-    let mut store = open(dir.path());
+    let (dir, mut store) = temp_store();
     let snapshots = dir.path().join("snapshots");
     fill(&mut store, 9, 3).await;
     let older = build(&mut store).await;
     fill(&mut store, 10, 3).await;
     let newer = build(&mut store).await;
-    assert_eq!(
-        list_names(&snapshots),
-        ["10-3-1", "9-3-1"],
-        "somebody still reads the older one"
-    );
+    assert_eq!(list_names(&snapshots), ["10-3-1", "9-3-1"], "the older one is in use");
     assert!(older.chunks(1 << 20, &[]).all(|chunk| chunk.is_ok()));
     drop(older);
     assert_eq!(list_names(&snapshots), ["10-3-1"]);
@@ -124,8 +114,7 @@ async fn old_snapshot_is_deleted_once_unused() {
 
 #[tokio::test]
 async fn newest_snapshot_is_chosen_by_index_not_name() {
-    let dir = temp_dir();
-    let mut store = open(dir.path());
+    let (dir, mut store) = temp_store();
     fill(&mut store, 9, 3).await;
     // Skip the destructor, as a crash would.
     std::mem::forget(build(&mut store).await);
@@ -150,20 +139,10 @@ async fn replaced_state_stays_readable_until_dropped() {
     let reader = follower.reader.clone();
     let old = follower.stats.state.visible();
     install(&mut follower, &built.manifest().meta, built.clone()).await;
-    assert_eq!(
-        reader
-            .live(&path("/a"), &key("K1"))
-            .expect("a read")
-            .map(|version| version.number),
-        Some(50)
-    );
-    assert!(
-        old.generation
-            .applied()
-            .expect("the old state is still open")
-            .last_applied
-            == Some(log_id(7))
-    );
+    let live = reader.live(&path("/a"), &key("K1")).expect("a read");
+    assert_eq!(live.map(|version| version.number), Some(50));
+    let applied = old.generation.applied().expect("the old state is still open");
+    assert_eq!(applied.last_applied, Some(log_id(7)));
     let state = follower_dir.path().join("state");
     assert_eq!(list_names(&state), ["CURRENT", "gen-1", "gen-2"]);
     drop(old);
@@ -176,7 +155,7 @@ async fn corrupt_or_out_of_order_transfer_is_rejected() {
     let (mut leader, follower) = (open(leader_dir.path()), open(follower_dir.path()));
     fill(&mut leader, 50, 10).await;
     let built = build(&mut leader).await;
-    let chunks: Vec<SnapshotChunk> = built.chunks(100, &[]).map(|chunk| chunk.expect("a piece")).collect();
+    let chunks: Vec<SnapshotChunk> = built.chunks(100, &[]).map(|chunk| chunk.expect("a chunk")).collect();
     let begin = || follower.inbox.begin(built.manifest().clone()).expect("a receiver");
 
     let mut damaged = begin();
@@ -195,7 +174,7 @@ async fn corrupt_or_out_of_order_transfer_is_rejected() {
     assert!(matches!(result, Err(SnapshotError::OutOfOrder { .. })), "{result:?}");
 
     let mut overflowing = begin();
-    overflowing.write(&chunks[0]).expect("a piece");
+    overflowing.write(&chunks[0]).expect("a chunk");
     let length = built.manifest().files[0].length;
     let too_much = SnapshotChunk {
         file: 0,
@@ -217,9 +196,7 @@ fn count_sst_files(snapshot: &SnapshotDir, numbers: &[u32]) -> usize {
 }
 
 fn has_extension(name: &str, extension: &str) -> bool {
-    std::path::Path::new(name)
-        .extension()
-        .is_some_and(|found| found == extension)
+    Path::new(name).extension().is_some_and(|found| found == extension)
 }
 
 #[tokio::test]
@@ -231,9 +208,9 @@ async fn interrupted_transfer_resumes_with_missing_files() {
     assert_eq!(follower.inbox.existing_files(first.manifest()), [0; 0]);
     let last = u32::try_from(first.manifest().files.len() - 1).expect("few files");
     let mut interrupted = follower.inbox.begin(first.manifest().clone()).expect("a receiver");
-    for chunk in first.chunks(100, &[]).map(|chunk| chunk.expect("a piece")) {
+    for chunk in first.chunks(100, &[]).map(|chunk| chunk.expect("a chunk")) {
         if chunk.file < last {
-            interrupted.write(&chunk).expect("it follows");
+            interrupted.write(&chunk).expect("the next chunk");
         }
     }
     let result = interrupted.finish();
@@ -243,18 +220,15 @@ async fn interrupted_transfer_resumes_with_missing_files() {
     fill(&mut leader, 51, 3).await;
     let second = build(&mut leader).await;
     let existing = follower.inbox.existing_files(second.manifest());
-    assert!(
-        count_sst_files(&second, &existing) > 0,
-        "{existing:?} of {:?}",
-        second.manifest()
-    );
+    let manifest = second.manifest();
+    assert!(count_sst_files(&second, &existing) > 0, "{existing:?} of {manifest:?}");
     let mut receiver = follower.inbox.begin(second.manifest().clone()).expect("a receiver");
     for chunk in second.chunks(100, &existing) {
-        let chunk = chunk.expect("a piece");
+        let chunk = chunk.expect("a chunk");
         assert!(!existing.contains(&chunk.file));
-        receiver.write(&chunk).expect("it follows");
+        receiver.write(&chunk).expect("the next chunk");
     }
-    let snapshot = receiver.finish().expect("it is whole");
+    let snapshot = receiver.finish().expect("a complete snapshot");
     install(&mut follower, &second.manifest().meta, snapshot).await;
     assert_eq!(dump(&follower), dump(&leader));
     assert_eq!(list_names(&follower_dir.path().join("snapshots")), ["51-3-1"]);
@@ -266,8 +240,7 @@ async fn interrupted_transfer_resumes_with_missing_files() {
 
 #[tokio::test]
 async fn reused_checksums_match_unchanged_files() {
-    let dir = temp_dir();
-    let mut store = open(dir.path());
+    let (_dir, mut store) = temp_store();
     fill(&mut store, 9, 100).await;
     let first = build(&mut store).await;
     fill(&mut store, 10, 3).await;
@@ -282,16 +255,13 @@ async fn reused_checksums_match_unchanged_files() {
     }
     let large = files.iter().filter(|file| has_extension(&file.name, "blob"));
     let large: u64 = large.map(|file| file.length).sum();
-    assert!(
-        large > 0 && store.stats.state_disk_bytes() > large,
-        "large values are a part of the size"
-    );
+    assert!(large > 0);
+    assert!(store.stats.state_disk_bytes() > large, "the size includes blob files");
 }
 
 #[test]
 fn manifest_with_foreign_file_name_is_rejected() {
-    let dir = temp_dir();
-    let store = open(dir.path());
+    let (_dir, store) = temp_store();
     let file = |name: &str| SnapshotFile {
         name: name.to_owned(),
         length: 0,
@@ -329,13 +299,8 @@ async fn snapshot_with_mismatched_metadata_is_rejected() {
     assert!(result.is_err());
     assert!(follower.fault.current().is_some(), "the node must stop");
     drop(follower);
-    assert_eq!(
-        open(follower_dir.path())
-            .reader
-            .applied()
-            .map(|position| position.index),
-        Some(7)
-    );
+    let applied = open(follower_dir.path()).reader.applied();
+    assert_eq!(applied.map(|position| position.index), Some(7));
 }
 
 const BUILD_CRASH_POINTS: [&str; 4] = [
@@ -353,14 +318,6 @@ const INSTALL_CRASH_POINTS: [(&str, bool); 5] = [
     ("install-after-current", true),
 ];
 
-async fn recover(store: &mut Store) {
-    StorageHelper::new(&mut store.log, &mut store.state_machine)
-        .with_id(1)
-        .get_initial_state()
-        .await
-        .expect("openraft accepts what it finds");
-}
-
 #[tokio::test]
 async fn child_builds() {
     let Some(dir) = child_dir() else { return };
@@ -370,8 +327,7 @@ async fn child_builds() {
 #[tokio::test]
 async fn crash_during_build_leaves_no_partial_snapshot() {
     for step in BUILD_CRASH_POINTS {
-        let dir = temp_dir();
-        let mut store = open(dir.path());
+        let (dir, mut store) = temp_store();
         fill(&mut store, 9, 20).await;
         let before = dump(&store);
         drop(store);
@@ -382,12 +338,9 @@ async fn crash_during_build_leaves_no_partial_snapshot() {
         let renamed = step == "snapshot-after-rename";
         let kept: &[&str] = if renamed { &["9-3-1"] } else { &[] };
         assert_eq!(list_names(&dir.path().join("snapshots")), kept, "{step}");
-        recover(&mut store).await;
-        assert_eq!(
-            build(&mut store).await.manifest().meta.last_log_id,
-            Some(log_id(9)),
-            "{step}"
-        );
+        start_raft(&mut store).await;
+        let rebuilt = build(&mut store).await;
+        assert_eq!(rebuilt.manifest().meta.last_log_id, Some(log_id(9)), "{step}");
     }
 }
 
@@ -420,7 +373,7 @@ async fn crash_during_install_leaves_old_or_new_state() {
         let mut follower = open(&follower_dir);
         let expected = if is_new { new } else { old };
         assert_eq!(dump(&follower), expected, "{step}");
-        recover(&mut follower).await;
+        start_raft(&mut follower).await;
         assert_eq!(dump(&follower), expected, "{step}, after openraft's own recovery");
         let generations = list_names(&follower_dir.join("state")).len() - 1;
         assert_eq!(generations, 1, "{step}");

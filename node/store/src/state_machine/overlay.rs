@@ -84,10 +84,8 @@ impl Rows for Overlay {
             rows.take_while(|(key, _)| key.starts_with(prefix))
         };
         let deleted = changed().filter(|(_, row)| row.is_none()).count();
-        let base = self
-            .base
-            .generation
-            .keys_for_apply(family, prefix, limit.saturating_add(deleted))?;
+        let base_limit = limit.saturating_add(deleted);
+        let base = self.base.generation.keys_for_apply(family, prefix, base_limit)?;
         let mut found: BTreeSet<Vec<u8>> = base.into_iter().collect();
         for (key, row) in changed() {
             match row {
@@ -225,10 +223,8 @@ impl View<Overlay> {
             return Ok(());
         };
         let written = self.0.rows.get(&keys::version(namespace, key, *number));
-        if let Some(bytes) = written
-            .and_then(Option::as_deref)
-            .filter(|bytes| bytes.len() < LARGE_VALUE_BYTES)
-        {
+        let written = written.and_then(Option::as_deref);
+        if let Some(bytes) = written.filter(|bytes| bytes.len() < LARGE_VALUE_BYTES) {
             let row = InlineLiveRow::from_encoded_version(bytes);
             self.put(live_key, &row);
         } else if let Some(version) = self.version(namespace, key, *number)? {
@@ -263,10 +259,7 @@ impl View<Overlay> {
             return;
         }
         let submitted = request.steps.first().map_or(0, |step| step.position.index);
-        let subtrees: Vec<_> = std::iter::once(request.namespace.clone())
-            .chain(request.namespace.ancestors())
-            .collect();
-        for path in subtrees {
+        for path in std::iter::once(request.namespace.clone()).chain(request.namespace.ancestors()) {
             if before.is_none() {
                 let listed = keys::request_of_subtree(&path, false, (submitted, &request.id));
                 self.put_index_row(listed);

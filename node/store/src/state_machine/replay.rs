@@ -67,8 +67,7 @@ impl<'s> Replay<'s> {
         Ok(last)
     }
 
-    /// Applies a single entry, whose index may skip ahead, and replaces the membership. Writes nothing if it is
-    /// rejected.
+    /// Applies one entry, whose index may skip ahead, and replaces the membership. Writes nothing if it is rejected.
     pub(crate) fn apply_with_membership(
         shared: &'s Arc<SharedState>,
         entry: Entry,

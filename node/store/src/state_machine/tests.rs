@@ -7,7 +7,7 @@ use rocksdb::FlushOptions;
 
 use crate::Store;
 use crate::keys::Family;
-use crate::test_store::{child_dir, dump, open, run_crashing_child, write};
+use crate::test_store::{child_dir, dump, open, run_crashing_child, temp_store, write};
 
 const ENTRIES: u64 = 3;
 
@@ -15,17 +15,12 @@ const ENTRIES: u64 = 3;
 fn apply(store: &Store, index: u64) {
     let entry = ConfigEntry::plain(&path("/a"), &key("K"), index);
     let published = version("/a", "K", index, "value");
-    write(
-        store,
-        index,
-        vec![Change::PutEntry(entry), Change::PutVersion(Box::new(published))],
-    );
+    let changes = vec![Change::PutEntry(entry), Change::PutVersion(Box::new(published))];
+    write(store, index, changes);
     let state = store.stats.state.visible();
     let families = Family::ALL.map(|family| state.generation.family(family));
-    let flushed = state
-        .generation
-        .database()
-        .flush_cfs_opt(&families, &FlushOptions::default());
+    let database = state.generation.database();
+    let flushed = database.flush_cfs_opt(&families, &FlushOptions::default());
     flushed.expect("the state reaches the disk");
 }
 
@@ -41,24 +36,20 @@ fn child_applies() {
 #[test]
 fn crash_while_applying_leaves_whole_entries() {
     let expected = |applied| {
-        let dir = tempfile::tempdir().expect("a folder");
-        let store = open(dir.path());
+        let (_dir, store) = temp_store();
         (1..=applied).for_each(|index| apply(&store, index));
         dump(&store)
     };
     for step in ["apply-before-write", "apply-after-write"] {
         for hit in 1..=ENTRIES {
             let dir = tempfile::tempdir().expect("a folder");
-            let status = run_crashing_child(
-                "state_machine::tests::child_applies",
-                &format!("{step}:{hit}"),
-                dir.path(),
-            );
+            let at = format!("{step}:{hit}");
+            let status = run_crashing_child("state_machine::tests::child_applies", &at, dir.path());
             assert!(!status.success(), "{step} is reached {hit} times");
             let store = open(dir.path());
             let applied = store.reader.applied().map_or(0, |position| position.index);
-            assert!(applied == hit - 1 || applied == hit, "{step}:{hit}: {applied}");
-            assert_eq!(dump(&store), expected(applied), "{step}:{hit}");
+            assert!(applied == hit - 1 || applied == hit, "{at}: {applied}");
+            assert_eq!(dump(&store), expected(applied), "{at}");
         }
     }
 }

@@ -114,20 +114,16 @@ mod tests {
 
     use super::*;
     use crate::generation::LARGE_VALUE_BYTES;
-    use crate::test_store::{open, write};
+    use crate::test_store::{temp_store, write};
 
     fn entry(at: &str, name: &str, live: Option<u64>, is_final: bool) -> Change {
         Change::PutEntry(ConfigEntry {
-            namespace: path(at),
-            key: key(name),
             live,
-            last_version: 7,
-            oldest_version: 1,
             meta: EntryMeta {
                 is_final,
                 ..EntryMeta::default()
             },
-            rotation_noted: 0,
+            ..ConfigEntry::plain(&path(at), &key(name), 7)
         })
     }
 
@@ -141,8 +137,7 @@ mod tests {
 
     #[test]
     fn effective_view_is_paged_with_value_origins() {
-        let dir = tempfile::tempdir().expect("a folder");
-        let store = open(dir.path());
+        let (_dir, store) = temp_store();
         let large = "x".repeat(LARGE_VALUE_BYTES);
         let mut changes = Vec::new();
         changes.extend(publish("/", "FIXED", "root", true));
@@ -177,8 +172,7 @@ mod tests {
 
     #[test]
     fn single_key_lookup_respects_inheritance_and_final() {
-        let dir = tempfile::tempdir().expect("a folder");
-        let store = open(dir.path());
+        let (_dir, store) = temp_store();
         let mut changes = publish("/", "FIXED", "root", true).to_vec();
         changes.extend(publish("/a", "FIXED", "a", false));
         changes.extend(publish("/a", "NEAR", "a", false));

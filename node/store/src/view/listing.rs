@@ -103,8 +103,7 @@ impl Scan {
 }
 
 impl View<super::SnapshotRows<'_>> {
-    /// Calls `visit` for each row until `budget` is used up; `visit` returns the bytes to charge. Returns true if rows
-    /// remain.
+    /// Calls `visit`, which returns the bytes to charge, for each row within `budget`. Returns true if rows remain.
     pub(super) fn scan(
         &self,
         scan: Scan,
@@ -287,14 +286,11 @@ impl SnapshotView<'_> {
 
     pub fn stamp_keys(&self) -> Result<Vec<StampKey>, ReadError> {
         let mut found = Vec::new();
-        self.scan(
-            Scan::prefix(Family::State, vec![keys::STAMP_KEYS]),
-            &mut PageBudget::for_items(usize::MAX),
-            |key, bytes| {
-                found.push(decode_row(key, bytes)?);
-                Ok(0)
-            },
-        )?;
+        let scan = Scan::prefix(Family::State, vec![keys::STAMP_KEYS]);
+        self.scan(scan, &mut PageBudget::for_items(usize::MAX), |key, bytes| {
+            found.push(decode_row(key, bytes)?);
+            Ok(0)
+        })?;
         Ok(found)
     }
 }

@@ -5,7 +5,7 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::state::StateView as _;
 
 use super::SnapshotView;
-use super::listing::{Page, PageBudget, Scan};
+use super::listing::{PAGE_IS_FULL, Page, PageBudget, Scan};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
 use crate::view::rows::Rows as _;
@@ -94,13 +94,10 @@ impl SnapshotView<'_> {
             let submitted = request.steps.first().map_or(0, |step| step.position.index);
             last = Some((submitted, request.id.clone()));
             items.extend(keep(request));
-            // Use up the budget once the page is full.
-            Ok(if items.len() == limit { usize::MAX } else { bytes })
+            Ok(if items.len() == limit { PAGE_IS_FULL } else { bytes })
         })?;
-        Ok(Page {
-            items,
-            next: last.filter(|_| more),
-        })
+        let next = last.filter(|_| more);
+        Ok(Page { items, next })
     }
 
     /// Loads the request that an index row names, and estimates its size in bytes.
@@ -125,11 +122,10 @@ fn parse_request_id(bytes: &[u8]) -> Result<RequestId, ReadError> {
 mod tests {
     use confman_core::state::Change;
     use confman_store_samples::{path, request};
-    use tempfile::TempDir;
 
     use super::*;
     use crate::Store;
-    use crate::test_store::{open, write};
+    use crate::test_store::{temp_store, write};
 
     fn put(store: &Store, id: &str, at: &str, state: RequestState, submitted: u64) {
         let request = PublishRequest {
@@ -137,12 +133,6 @@ mod tests {
             ..request(id, state, submitted)
         };
         write(store, submitted, vec![Change::PutRequest(Box::new(request))]);
-    }
-
-    fn store() -> (TempDir, Store) {
-        let dir = tempfile::tempdir().expect("a folder");
-        let store = open(dir.path());
-        (dir, store)
     }
 
     /// Returns the request IDs on one page, and the cursor of the next.
@@ -172,44 +162,36 @@ mod tests {
 
     #[test]
     fn subtree_requests_are_listed_newest_first_and_filtered() {
-        let (_dir, store) = store();
+        let (_dir, store) = temp_store();
         let pending = RequestState::PendingReview;
-        for (id, at, index) in [
-            ("r1", "/a", 1),
-            ("r2", "/a/b", 2),
-            ("r3", "/a-b", 300),
-            ("r4", "/a", 301),
-        ] {
-            put(&store, id, at, pending, index);
-        }
+        put(&store, "r1", "/a", pending, 1);
+        put(&store, "r2", "/a/b", pending, 2);
+        put(&store, "r3", "/a-b", pending, 300);
+        put(&store, "r4", "/a", pending, 301);
         let all = |below, only_open| page(&store, below, only_open, None, 9, 9).0;
         assert_eq!(all("/", false), ["r4", "r3", "r2", "r1"]);
         assert_eq!(all("/a", false), ["r4", "r2", "r1"]);
         assert_eq!(all("/a/b", true), ["r2"]);
         put(&store, "r2", "/a/b", RequestState::Approved, 2);
-        assert_eq!(
-            all("/a", true),
-            ["r4", "r2", "r1"],
-            "what waits for a publisher is open"
-        );
+        assert_eq!(all("/a", true), ["r4", "r2", "r1"], "approved is still open");
         put(&store, "r2", "/a/b", RequestState::Published, 2);
         assert_eq!(all("/a", true), ["r4", "r1"]);
         assert_eq!(all("/", true), ["r4", "r3", "r1"]);
         assert_eq!(all("/a", false), ["r4", "r2", "r1"]);
         put(&store, "r5", "/a", RequestState::Published, 400);
-        assert_eq!(all("/a", true), ["r4", "r1"], "what begins as published never was open");
+        assert_eq!(all("/a", true), ["r4", "r1"], "created as published");
     }
 
     #[test]
     fn request_page_resumes_at_cursor_within_scan_limit() {
-        let (_dir, store) = store();
+        let (_dir, store) = temp_store();
         for index in 1..=4 {
             let id = format!("r{index}");
             put(&store, &id, "/a", RequestState::PendingReview, index);
         }
         put(&store, "hidden", "/a", RequestState::PendingReview, 5);
         let (first, next) = page(&store, "/a", false, None, 3, 2);
-        assert_eq!(first, ["r4"], "one of the two that were looked at is not shown");
+        assert_eq!(first, ["r4"], "one of the two scanned requests is filtered out");
         let (second, next) = page(&store, "/a", false, next.as_ref(), 2, 99);
         assert_eq!(second, ["r3", "r2"]);
         let (third, next) = page(&store, "/a", false, next.as_ref(), 2, 99);

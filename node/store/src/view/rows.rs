@@ -69,12 +69,9 @@ impl<R: Rows> View<R> {
         prefix: &str,
         limit: usize,
     ) -> Result<Vec<ConfigKey>, ReadError> {
-        let rows = self
-            .0
-            .keys(Family::State, &keys::live_prefix(namespace, prefix), limit)?;
-        rows.iter()
-            .map(|row_key| config_key_from_row(namespace, row_key))
-            .collect()
+        let row_prefix = keys::live_prefix(namespace, prefix);
+        let rows = self.0.keys(Family::State, &row_prefix, limit)?;
+        rows.iter().map(|row| config_key_from_row(namespace, row)).collect()
     }
 
     pub(crate) fn resolve_live_row(
@@ -90,9 +87,7 @@ impl<R: Rows> View<R> {
                 .ok_or(ReadError::Missing { prefix: keys::VERSIONS }),
         }
     }
-}
 
-impl<R: Rows> View<R> {
     /// Includes expired and revoked keys.
     pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<ApiKeyRecord>, ReadError> {
         match self.first_key_suffix(&keys::api_keys_by_hash(hash))? {
@@ -264,12 +259,11 @@ mod tests {
     use confman_store_samples::{key, path, version};
 
     use super::*;
-    use crate::test_store::{dump, open, write};
+    use crate::test_store::{dump, temp_store, write};
 
     #[test]
     fn entry_row_exists_only_for_non_plain_entries() {
-        let dir = tempfile::tempdir().expect("a folder");
-        let store = open(dir.path());
+        let (_dir, store) = temp_store();
         let (namespace, name) = (path("/a"), key("K"));
         let plain = ConfigEntry::plain(&namespace, &name, 1);
         let described = ConfigEntry {

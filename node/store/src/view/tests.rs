@@ -9,18 +9,15 @@ use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::RequestState;
 use confman_core::state::{Change, StateView as _};
 use confman_store_samples::{audit_event, key, namespace, path, request, request_id, stamp_key, version};
-use tempfile::TempDir;
 
 use super::rows::View;
-use super::{AuditPosition, AuditRange, FilterAction, LiveRange, Order, PageBudget};
+use super::{AuditPosition, AuditRange, FilterAction, LiveRange, Order, PageBudget, SnapshotView};
 use crate::Store;
-use crate::generation::LARGE_VALUE_BYTES;
-use crate::test_store::{open, write};
+use crate::generation::{LARGE_VALUE_BYTES, ReadError};
+use crate::test_store::{open, temp_store, write};
 
-fn store() -> (TempDir, Store) {
-    let dir = tempfile::tempdir().expect("a folder");
-    let store = open(dir.path());
-    (dir, store)
+fn read<T>(store: &Store, query: impl FnOnce(&SnapshotView<'_>) -> Result<T, ReadError>) -> T {
+    store.reader.read(query).expect("a read")
 }
 
 fn publish(at: &str, name: &str, number: u64, value: &str) -> [Change; 2] {
@@ -39,7 +36,7 @@ fn delete(at: &str, name: &str, number: u64) -> Change {
 
 #[test]
 fn api_keys_are_found_by_digest_and_listed() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     let named = |name: &str| confman_core::api_key::ApiKeyRecord {
         name: name.to_owned(),
         hash: Digest::of(name.as_bytes()),
@@ -48,12 +45,8 @@ fn api_keys_are_found_by_digest_and_listed() {
     let keys = ["reader", "writer", "zebra"].map(|name| Change::PutApiKey(Box::new(named(name))));
     write(&store, 1, keys.to_vec());
     let found = |text: &str| {
-        store
-            .reader
-            .api_key_by_hash(Digest::of(text.as_bytes()))
-            .expect("readable")
-            .as_deref()
-            .cloned()
+        let record = store.reader.api_key_by_hash(Digest::of(text.as_bytes()));
+        record.expect("a read").as_deref().cloned()
     };
     assert_eq!(found("writer"), Some(named("writer")));
     assert_eq!(found("write"), None);
@@ -62,21 +55,13 @@ fn api_keys_are_found_by_digest_and_listed() {
         ..named("writer")
     };
     write(&store, 2, vec![Change::PutApiKey(Box::new(revoked.clone()))]);
-    assert_eq!(found("writer"), Some(revoked.clone()), "also when it has ended");
-    let page = |after| {
-        store
-            .reader
-            .read(|view| view.api_keys(after, 2, |_| true))
-            .expect("readable")
-    };
+    assert_eq!(found("writer"), Some(revoked.clone()), "revoked keys are found too");
+    let page = |after| read(&store, |view| view.api_keys(after, 2, |_| true));
     assert_eq!(page(None).items, [named("reader"), revoked]);
     assert_eq!(page(None).next.as_deref(), Some("writer"));
     assert_eq!(page(Some("writer")).items, [named("zebra")]);
     assert_eq!(page(Some("writer")).next, None);
-    let writers = store
-        .reader
-        .read(|view| view.api_keys(None, 1, |key| key.name != "reader"));
-    let writers = writers.expect("readable");
+    let writers = read(&store, |view| view.api_keys(None, 1, |key| key.name != "reader"));
     assert_eq!((writers.items.len(), writers.next.as_deref()), (1, Some("writer")));
 }
 
@@ -96,15 +81,14 @@ fn list_live(
         prefix,
         after: after.as_ref(),
     };
-    let listing = store
-        .reader
-        .read(|view| view.live_versions(range, budget, |version| items.push(version)));
-    (items, listing.expect("a page").map(|key| key.to_string()))
+    let visit = |version| items.push(version);
+    let next = read(store, |view| view.live_versions(range, budget, visit));
+    (items, next.map(|key| key.to_string()))
 }
 
 #[test]
 fn live_values_are_listed_by_prefix_in_pages() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     for name in ["B_ONE", "A_ONE", "A_TWO", "A_THREE"] {
         write(&store, 1, publish("/a", name, 1, "v").to_vec());
     }
@@ -129,15 +113,12 @@ fn live_values_are_listed_by_prefix_in_pages() {
 
 #[test]
 fn live_value_is_latest_version_of_any_size() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     let large = "x".repeat(LARGE_VALUE_BYTES);
     for (number, value) in [(1, "small"), (2, large.as_str()), (3, "small again")] {
         write(&store, number, publish("/a", "K", number, value).to_vec());
-        let live = store
-            .reader
-            .live(&path("/a"), &key("K"))
-            .expect("a read")
-            .expect("a version");
+        let live = store.reader.live(&path("/a"), &key("K")).expect("a read");
+        let live = live.expect("a version");
         assert_eq!(*live, version("/a", "K", number, value));
         let (listed, _) = list_live(&store, "", None, &mut PageBudget::for_items(9));
         assert_eq!(listed, [Version::clone(&live)]);
@@ -148,7 +129,7 @@ fn live_value_is_latest_version_of_any_size() {
 
 #[test]
 fn page_ends_when_byte_budget_is_exhausted() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     let large = "x".repeat(LARGE_VALUE_BYTES);
     for name in ["A", "B", "C"] {
         write(&store, 1, publish("/a", name, 1, &large).to_vec());
@@ -169,7 +150,7 @@ fn page_ends_when_byte_budget_is_exhausted() {
 
 #[test]
 fn order_of_version_and_entry_changes_is_irrelevant() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     let mut changes = publish("/a", "K", 1, "v").to_vec();
     changes.reverse();
     write(&store, 1, changes);
@@ -179,15 +160,13 @@ fn order_of_version_and_entry_changes_is_irrelevant() {
 
 #[test]
 fn versions_are_listed_newest_first() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     for number in 1..=300 {
         write(&store, number, publish("/a", "K", number, "v").to_vec());
     }
     write(&store, 301, publish("/a", "KK", 1, "v").to_vec());
     let numbers = |before, limit| {
-        let page = store
-            .reader
-            .read(|view| view.versions(&path("/a"), &key("K"), before, limit).expect("a page"));
+        let page = read(&store, |view| view.versions(&path("/a"), &key("K"), before, limit));
         let numbers: Vec<u64> = page.items.iter().map(|version| version.number).collect();
         (numbers, page.next)
     };
@@ -197,20 +176,15 @@ fn versions_are_listed_newest_first() {
 
 #[test]
 fn request_is_listed_only_under_current_state() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     for (state, index) in [(RequestState::PendingReview, 1), (RequestState::Published, 2)] {
-        write(
-            &store,
-            index,
-            vec![Change::PutRequest(Box::new(request("r1", state, 1)))],
-        );
+        let change = Change::PutRequest(Box::new(request("r1", state, 1)));
+        write(&store, index, vec![change]);
     }
     let pending = request("r2", RequestState::PendingReview, 3);
     write(&store, 3, vec![Change::PutRequest(Box::new(pending))]);
     let listed = |state| {
-        let page = store
-            .reader
-            .read(|view| view.requests_by_state(state, None, 9).expect("a page"));
+        let page = read(&store, |view| view.requests_by_state(state, None, 9));
         let ids: Vec<String> = page.items.iter().map(|request| request.id.to_string()).collect();
         ids
     };
@@ -230,19 +204,14 @@ fn full_range(order: Order) -> AuditRange {
 }
 
 fn audit_positions(store: &Store, at: &str, range: AuditRange) -> Vec<(u64, u32)> {
-    let page = store.reader.read(|view| {
-        view.audit_below(&path(at), range, |_| FilterAction::Keep)
-            .expect("a page")
-    });
-    page.items
-        .iter()
-        .map(|event| (event.position.index, event.seq))
-        .collect()
+    let page = read(store, |view| view.audit_below(&path(at), range, |_| FilterAction::Keep));
+    let position = |event: &AuditEvent| (event.position.index, event.seq);
+    page.items.iter().map(position).collect()
 }
 
 #[test]
 fn namespace_audit_covers_subtree_in_time_order() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     for (index, at) in [
         (1, "/"),
         (2, "/a"),
@@ -254,10 +223,8 @@ fn namespace_audit_covers_subtree_in_time_order() {
         write(&store, index, vec![audit(at, index, 0), audit(at, index, 1)]);
     }
     let indexes = |at: &str| {
-        let mut indexes: Vec<u64> = audit_positions(&store, at, full_range(Order::OldestFirst))
-            .iter()
-            .map(|at| at.0)
-            .collect();
+        let positions = audit_positions(&store, at, full_range(Order::OldestFirst));
+        let mut indexes: Vec<u64> = positions.iter().map(|at| at.0).collect();
         indexes.dedup();
         indexes
     };
@@ -274,7 +241,7 @@ fn namespace_audit_covers_subtree_in_time_order() {
 
 #[test]
 fn audit_page_resumes_at_cursor() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     for index in 1..=5 {
         write(&store, index, vec![audit("/a", index, 0)]);
     }
@@ -285,9 +252,8 @@ fn audit_page_resumes_at_cursor() {
             ..full_range(Order::NewestFirst)
         };
         loop {
-            let page = store.reader.read(|view| {
+            let page = read(&store, |view| {
                 view.audit_below(&path(at), range, |_| FilterAction::Keep)
-                    .expect("a page")
             });
             seen.extend(page.items.iter().map(|event| event.position.index));
             match page.next {
@@ -307,7 +273,7 @@ fn audit_page_resumes_at_cursor() {
 
 #[test]
 fn filtered_audit_page_stops_at_scan_limit() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     for index in 1..=10 {
         write(&store, index, vec![audit("/a", index, 0)]);
     }
@@ -327,9 +293,7 @@ fn filtered_audit_page_stops_at_scan_limit() {
                 5 => FilterAction::Keep,
                 _ => FilterAction::PassOver,
             };
-            let page = store
-                .reader
-                .read(|view| view.audit_below(&path(at), range, filter).expect("a page"));
+            let page = read(&store, |view| view.audit_below(&path(at), range, filter));
             pages.push(page.items.len());
             match (page.next, order) {
                 (Some(next), Order::OldestFirst) => range.from = Bound::Excluded(next),
@@ -344,31 +308,27 @@ fn filtered_audit_page_stops_at_scan_limit() {
         _ => FilterAction::End,
     };
     let range = full_range(Order::OldestFirst);
-    let page = store
-        .reader
-        .read(|view| view.audit_below(&path("/"), range, until_five).expect("a page"));
+    let page = read(&store, |view| view.audit_below(&path("/"), range, until_five));
     assert_eq!((page.items.len(), page.next), (4, None));
 }
 
 #[test]
 fn audit_head_counts_every_event() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     write(&store, 1, vec![audit("/", 1, 0), audit("/", 1, 1)]);
     write(&store, 2, vec![audit("/", 2, 0)]);
-    let head = store.reader.read(|view| view.audit_head().expect("a head"));
+    let head = read(&store, |view| view.audit_head());
     assert_eq!((head.count, head.hash), (3, audit_event("/", 2, 0).hash));
 }
 
 #[test]
 fn descendants_are_in_path_order_after_restart() {
-    let (dir, store) = store();
+    let (dir, store) = temp_store();
     for at in ["/a/b", "/", "/a-b", "/a", "/a/b/c", "/b"] {
         write(&store, 1, vec![Change::PutNamespace(Box::new(namespace(at)))]);
     }
     let below = |store: &Store, at: &str| {
-        let found = store
-            .reader
-            .read(|view| view.namespaces_below(&path(at)).expect("a list"));
+        let found = read(store, |view| view.namespaces_below(&path(at)));
         let paths: Vec<String> = found.iter().map(|namespace| namespace.path.to_string()).collect();
         paths
     };
@@ -380,23 +340,24 @@ fn descendants_are_in_path_order_after_restart() {
     assert_eq!(store.reader.namespace(&path("/a")).as_deref(), Some(&namespace("/a")));
 }
 
-#[test]
-fn deleted_claim_is_not_found() {
-    let (_dir, store) = store();
+fn put_and_delete_claim() -> (Change, Change) {
     let put = Change::PutClaim {
         kubernetes_namespace: "team".to_owned(),
         name: "payments".to_owned(),
         path: path("/a"),
     };
-    let gone = Change::DeleteClaim {
+    let delete = Change::DeleteClaim {
         kubernetes_namespace: "team".to_owned(),
         name: "payments".to_owned(),
     };
-    let claimed = || {
-        store
-            .reader
-            .read(|view| view.claimed_path("team", "payments").expect("a read"))
-    };
+    (put, delete)
+}
+
+#[test]
+fn deleted_claim_is_not_found() {
+    let (_dir, store) = temp_store();
+    let (put, gone) = put_and_delete_claim();
+    let claimed = || read(&store, |view| view.claimed_path("team", "payments"));
     write(&store, 1, vec![put.clone()]);
     assert_eq!(claimed(), Some(path("/a")));
     write(&store, 2, vec![gone.clone(), put, gone]);
@@ -405,20 +366,12 @@ fn deleted_claim_is_not_found() {
 
 #[test]
 fn staged_changes_are_visible_only_within_batch() {
-    let (_dir, store) = store();
-    let put = Change::PutClaim {
-        kubernetes_namespace: "team".to_owned(),
-        name: "payments".to_owned(),
-        path: path("/a"),
-    };
+    let (_dir, store) = temp_store();
+    let (put, gone) = put_and_delete_claim();
     let mut changes = publish("/a", "K", 1, "v").to_vec();
     changes.extend([put, Change::PutNamespace(Box::new(namespace("/a/b")))]);
     write(&store, 1, changes);
     let mut batch = View::with_overlay(store.stats.state.visible());
-    let gone = Change::DeleteClaim {
-        kubernetes_namespace: "team".to_owned(),
-        name: "payments".to_owned(),
-    };
     let mut changes = publish("/a", "K", 2, "w").to_vec();
     let revised = ConfigNamespace {
         revision: 99,
@@ -437,19 +390,13 @@ fn staged_changes_are_visible_only_within_batch() {
         .map(|found| (found.path.as_str(), found.revision))
         .collect();
     assert_eq!(below, [("/a/b", 99), ("/a/c", 12)]);
-    let before = store
-        .reader
-        .read(|view| view.entry(&path("/a"), &key("K")).expect("a read"));
-    assert_eq!(
-        before.and_then(|entry| entry.live),
-        Some(1),
-        "nothing is published before it is written"
-    );
+    let before = read(&store, |view| view.entry(&path("/a"), &key("K")));
+    assert_eq!(before.and_then(|entry| entry.live), Some(1), "not yet written");
 }
 
 #[test]
 fn applied_specs_are_found_by_object_and_digest() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     let digest = Digest::from_bytes([7; 32]);
     let applied = Change::PutAppliedSpec {
         kubernetes_namespace: "apps".to_owned(),
@@ -469,7 +416,7 @@ fn applied_specs_are_found_by_object_and_digest() {
 
 #[test]
 fn stamp_keys_and_nonces_are_found() {
-    let (_dir, store) = store();
+    let (_dir, store) = temp_store();
     let used = Change::PutNonce {
         nonce: "n1".to_owned(),
         request_id: request_id("r1"),

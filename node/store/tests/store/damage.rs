@@ -14,10 +14,25 @@ use openraft::storage::{RaftLogStorage as _, RaftStateMachine as _};
 use openraft::{RaftSnapshotBuilder as _, entry::RaftEntry as _};
 use tempfile::TempDir;
 
-use crate::fixtures::{append_durably, copy_dir, entry, error_chain, log_id, open, try_open};
+use crate::fixtures::{append_durably, copy_dir, entry, error_chain, log_id, open, temp_dir, try_open};
 
-fn temp_dir() -> TempDir {
-    tempfile::tempdir().expect("a folder")
+fn open_error(dir: &Path) -> OpenError {
+    try_open(dir).err().expect("an error")
+}
+
+/// Asserts that the log in `dir` is rejected, with advice to empty the data directory.
+fn assert_log_is_rejected(dir: &Path, case: &str) {
+    let error = open_error(dir);
+    assert!(matches!(error, OpenError::Log(_)), "{case}: {error:?}");
+    let message = error_chain(&error);
+    assert!(message.contains("empty"), "{case}: {message}");
+}
+
+/// Truncates the newest WAL to `new_length(length)` bytes.
+fn truncate_wal(dir: &Path, new_length: impl FnOnce(u64) -> u64) {
+    let file = OpenOptions::new().write(true).open(newest_wal(dir)).expect("the WAL");
+    let length = file.metadata().expect("the WAL").len();
+    file.set_len(new_length(length)).expect("truncated");
 }
 
 async fn append(store: &mut Store, indexes: std::ops::Range<u64>) {
@@ -77,13 +92,7 @@ async fn flipped_bit_inside_wal_is_rejected() {
         let mut damaged = pristine.clone();
         damaged[at] ^= 0x10;
         fs::write(&wal, &damaged).expect("damaged");
-        let error = try_open(dir.path()).err().expect("an error");
-        assert!(matches!(error, OpenError::Log(_)), "byte {at}: {error:?}");
-        assert!(
-            error_chain(&error).contains("empty"),
-            "it says what to do: {}",
-            error_chain(&error)
-        );
+        assert_log_is_rejected(dir.path(), &format!("byte {at}"));
     }
     fs::write(&wal, &pristine).expect("restored");
     assert_eq!(last_index(&mut open(dir.path())).await, Some(99));
@@ -96,8 +105,7 @@ async fn unacknowledged_torn_wal_tail_is_dropped() {
     let before = fs::metadata(&wal).expect("the WAL").len();
     let mut store = confman_store::open(dir.path(), &lazy_floor()).expect("the folder opens");
     append(&mut store, 100..101).await;
-    // The floor does not cover the last entry until a delay has passed or the store is closed. Copying now simulates a
-    // crash.
+    // Copying simulates a crash: the floor covers the last entry only after a delay, or once the store is closed.
     let copy = temp_dir();
     copy_dir(dir.path(), copy.path());
     drop(store);
@@ -107,27 +115,20 @@ async fn unacknowledged_torn_wal_tail_is_dropped() {
         torn.file_name() != wal.file_name() || length > before,
         "the entry went to the WAL"
     );
-    let file = OpenOptions::new().write(true).open(&torn).expect("the WAL");
-    file.set_len(length - 20).expect("cut");
+    truncate_wal(copy.path(), |length| length - 20);
     assert_eq!(last_index(&mut open(copy.path())).await, Some(99));
 }
 
 #[tokio::test]
 async fn wal_truncated_below_floor_is_rejected() {
     let dir = filled_store().await;
-    let wal = newest_wal(dir.path());
-    let length = fs::metadata(&wal).expect("the WAL").len();
-    let file = OpenOptions::new().write(true).open(&wal).expect("the WAL");
-    file.set_len(length / 2).expect("cut");
-    let error = try_open(dir.path()).err().expect("an error");
+    truncate_wal(dir.path(), |length| length / 2);
+    let error = open_error(dir.path());
     let OpenError::Log(OpenLogError::BehindFloor { complaint }) = &error else {
         unreachable!("{error:?}")
     };
     assert!(complaint.contains("up to"), "{complaint}");
-    assert!(
-        error_chain(&error).contains("joins as a new member"),
-        "it says what to do"
-    );
+    assert!(error_chain(&error).contains("joins as a new member"), "{error:?}");
 }
 
 #[tokio::test]
@@ -136,20 +137,14 @@ async fn missing_wal_is_rejected() {
     for wal in wal_files(dir.path()) {
         fs::remove_file(wal).expect("removed");
     }
-    let error = try_open(dir.path()).err().expect("an error");
-    assert!(matches!(error, OpenError::Log(_)), "{error:?}");
-    assert!(
-        error_chain(&error).contains("empty"),
-        "it says what to do: {}",
-        error_chain(&error)
-    );
+    assert_log_is_rejected(dir.path(), "no WAL");
 }
 
 #[tokio::test]
 async fn missing_log_is_rejected() {
     let dir = filled_store().await;
     fs::remove_dir_all(dir.path().join("log")).expect("removed");
-    let error = try_open(dir.path()).err().expect("an error");
+    let error = open_error(dir.path());
     assert!(
         matches!(error, OpenError::Log(OpenLogError::BehindFloor { .. })),
         "{error:?}"
@@ -168,7 +163,7 @@ async fn lost_vote_is_rejected_despite_floor_lag() {
     fs::remove_dir_all(after.path().join("log")).expect("removed");
     fs::create_dir(after.path().join("log")).expect("a folder");
     copy_dir(before.path(), &after.path().join("log"));
-    let error = try_open(after.path()).err().expect("an error");
+    let error = open_error(after.path());
     assert!(error_chain(&error).contains("vote"), "{}", error_chain(&error));
 }
 
@@ -184,10 +179,7 @@ async fn floor_is_raised_without_clean_shutdown() {
         fs::remove_dir_all(copy.path()).expect("removed");
         fs::create_dir(copy.path()).expect("a folder");
         copy_dir(dir.path(), copy.path());
-        let wal = newest_wal(copy.path());
-        let length = fs::metadata(&wal).expect("the WAL").len();
-        let file = OpenOptions::new().write(true).open(&wal).expect("the WAL");
-        file.set_len(length - 20).expect("cut");
+        truncate_wal(copy.path(), |length| length - 20);
         // A copy of files that are being written may be rejected for other reasons.
         if let Err(OpenError::Log(OpenLogError::BehindFloor { .. })) = try_open(copy.path()) {
             return;
@@ -202,10 +194,10 @@ async fn damaged_floor_is_rejected() {
     let floor = dir.path().join("floor");
     let file = OpenOptions::new().write(true).open(&floor).expect("the floor");
     file.write_all_at(&[0xff; 8192], 0).expect("damaged");
-    let error = try_open(dir.path()).err().expect("an error");
+    let error = open_error(dir.path());
     assert!(matches!(error, OpenError::Floor { .. }), "{error:?}");
     fs::remove_file(&floor).expect("removed");
-    let error = try_open(dir.path()).err().expect("an error");
+    let error = open_error(dir.path());
     assert!(matches!(error, OpenError::Floor { .. }), "{error:?}");
 }
 
@@ -216,7 +208,7 @@ async fn damaged_or_missing_identity_is_rejected() {
     let mut bytes = fs::read(&identity).expect("the identity");
     bytes[10] ^= 1;
     fs::write(&identity, &bytes).expect("damaged");
-    let error = try_open(dir.path()).err().expect("an error");
+    let error = open_error(dir.path());
     assert!(
         matches!(error, OpenError::Identity(IdentityError::Unreadable { .. })),
         "{error:?}"
@@ -224,7 +216,7 @@ async fn damaged_or_missing_identity_is_rejected() {
     bytes[10] ^= 1;
     fs::remove_file(&identity).expect("removed");
     let floor = fs::read(dir.path().join("floor")).expect("the floor");
-    let error = try_open(dir.path()).err().expect("an error");
+    let error = open_error(dir.path());
     assert!(
         matches!(error, OpenError::Identity(IdentityError::Missing { .. })),
         "{error:?}"
@@ -249,20 +241,14 @@ async fn state_behind_purged_log_is_rejected() {
     store.log.close().await.expect("a clean end");
     drop((store, builder, snapshot));
     let mut store = open(dir.path());
-    let left: Vec<u64> = store
-        .log
-        .try_get_log_entries(..)
-        .await
-        .expect("the log")
-        .iter()
-        .map(|entry| entry.log_id().index)
-        .collect();
+    let entries = store.log.try_get_log_entries(..).await.expect("the log");
+    let left: Vec<u64> = entries.iter().map(|entry| entry.log_id().index).collect();
     assert_eq!(left, [16, 17, 18, 19], "the purge is on disk");
     drop(store);
     for part in ["state", "snapshots"] {
         fs::remove_dir_all(dir.path().join(part)).expect("removed");
     }
-    let error = try_open(dir.path()).err().expect("an error");
+    let error = open_error(dir.path());
     assert!(matches!(error, OpenError::StateBehindLog { .. }), "{error:?}");
 }
 
@@ -270,19 +256,14 @@ async fn state_behind_purged_log_is_rejected() {
 async fn locked_data_directory_cannot_be_opened() {
     let dir = temp_dir();
     let store = open(dir.path());
-    let error = confman_store::open(dir.path(), &Options::default())
-        .err()
-        .expect("an error");
+    let error = open_error(dir.path());
     assert!(
         matches!(error, OpenError::Identity(IdentityError::Locked { .. })),
         "{error:?}"
     );
     let reader = store.reader.clone();
     drop(store);
-    assert!(
-        confman_store::open(dir.path(), &Options::default()).is_err(),
-        "a reader still uses it"
-    );
+    assert!(try_open(dir.path()).is_err(), "a reader still uses it");
     drop(reader);
     open(dir.path());
 }
@@ -294,18 +275,14 @@ async fn identity_persists_and_counts_incarnations() {
     assert!(first.node_id > 0 && first.node_id < 1 << 53);
     let store = open(dir.path());
     let second = store.identity.get();
-    assert_eq!(
-        (second.node_id, second.incarnation),
-        (first.node_id, first.incarnation + 1)
-    );
+    assert_eq!(second.node_id, first.node_id);
+    assert_eq!(second.incarnation, first.incarnation + 1);
     let cluster = ClusterId::parse("c1").expect("an id");
     store.identity.set_cluster_id(&cluster).expect("bound");
     store.identity.set_cluster_id(&cluster).expect("bound already");
     let other = ClusterId::parse("c2").expect("an id");
-    assert!(matches!(
-        store.identity.set_cluster_id(&other),
-        Err(IdentityError::OtherCluster { .. })
-    ));
+    let result = store.identity.set_cluster_id(&other);
+    assert!(matches!(result, Err(IdentityError::OtherCluster { .. })));
     drop(store);
     assert_eq!(open(dir.path()).identity.get().cluster_id, Some(cluster));
 }

@@ -7,6 +7,11 @@ use confman_store::types::{CommittedLeaderId, Entry, LogId, Payload};
 use confman_store::{OpenError, Options, Store, TypeConfig};
 use openraft::storage::{IOFlushed, RaftLogStorage as _};
 use openraft::type_config::TypeConfigExt as _;
+use tempfile::TempDir;
+
+pub(crate) fn temp_dir() -> TempDir {
+    tempfile::tempdir().expect("a directory")
+}
 
 pub(crate) fn open(dir: &Path) -> Store {
     try_open(dir).expect("the folder opens")
@@ -34,8 +39,8 @@ pub(crate) fn entry(term: u64, index: u64, payload: Payload) -> Entry {
 pub(crate) async fn append_durably(store: &mut Store, entries: Vec<Entry>) {
     let (flushed, done) = TypeConfig::oneshot();
     let appended = store.log.append(entries, IOFlushed::signal(flushed));
-    appended.await.expect("taken");
-    done.await.expect("an answer").expect("durable");
+    appended.await.expect("accepted");
+    done.await.expect("a response").expect("durable");
 }
 
 pub(crate) fn error_chain(error: &OpenError) -> String {

@@ -29,7 +29,7 @@ use openraft::{EntryPayload, RaftLogReader as _, RaftSnapshotBuilder as _, Stora
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use crate::fixtures::{append_durably, copy_dir, entry, error_chain, log_id, try_open};
+use crate::fixtures::{append_durably, copy_dir, entry, error_chain, log_id, temp_dir, try_open};
 
 const DEFAULT_CASES: u64 = 200;
 const LAST_INDEX: u64 = 400;
@@ -61,10 +61,8 @@ struct StateContents {
 fn command(index: u64) -> Command {
     if index > 1 {
         // Some values are large enough to be stored in blob files.
-        let value = format!(
-            "{index}-{}",
-            "v".repeat(usize::try_from(index * 97 % 6000).expect("small"))
-        );
+        let length = usize::try_from(index * 97 % 6000).expect("small");
+        let value = format!("{index}-{}", "v".repeat(length));
         return put("/", &format!("K{}", index % 23), &value);
     }
     Command::InitialiseCluster(InitialiseCluster {
@@ -127,11 +125,8 @@ async fn fill(dir: &Path) {
         }
     }
     apply_up_to(&mut store, LAST_INDEX - 20).await.expect("applied");
-    store
-        .log
-        .save_committed(Some(log_id(1, LAST_INDEX - 10)))
-        .await
-        .expect("queued");
+    let committed = Some(log_id(1, LAST_INDEX - 10));
+    store.log.save_committed(committed).await.expect("queued");
     store.log.close().await.expect("a clean end");
 }
 
@@ -148,10 +143,7 @@ async fn start(dir: &Path) -> Result<RecoveredVolume, String> {
     let first = state.last_purged_log_id.map_or(0, |purged| purged.index + 1);
     let entries = store.log.try_get_log_entries(first..).await.ok();
     let is_applied = apply_up_to(&mut store, LAST_INDEX).await.is_ok();
-    let contents = store
-        .reader
-        .read(|view| read_contents(view).ok())
-        .filter(|_| is_applied);
+    let contents = store.reader.read(read_contents).ok().filter(|_| is_applied);
     Ok(RecoveredVolume {
         vote,
         last: state.last_log_id,
@@ -241,11 +233,7 @@ fn find_problem(found: &Result<RecoveredVolume, String>, intact: &RecoveredVolum
     }
     let intact_entries = intact.entries.as_ref()?;
     let is_written = |(index, entry): (&u64, &Entry)| intact_entries.get(index).is_none_or(|intact| intact == entry);
-    if found
-        .entries
-        .as_ref()
-        .is_some_and(|entries| !entries.iter().all(is_written))
-    {
+    if !found.entries.iter().flatten().all(is_written) {
         return Some("its log has other entries".to_owned());
     }
     if found.contents.is_none() && found.keeps_running {
@@ -266,10 +254,7 @@ async fn corrupt_volume_reads_correctly_or_is_rejected() {
     // The same corruptions on every run, unless `make corruption` sets another seed.
     let seed = env_number("SEED").unwrap_or(1);
     eprintln!("SEED={seed}");
-    let (pristine, copy) = (
-        tempfile::tempdir().expect("a folder"),
-        tempfile::tempdir().expect("a folder"),
-    );
+    let (pristine, copy) = (temp_dir(), temp_dir());
     fill(pristine.path()).await;
     let volume = copy.path().join("volume");
     let reset_volume = || {
@@ -297,17 +282,14 @@ async fn corrupt_volume_reads_correctly_or_is_rejected() {
     }
     eprintln!("{cases} damages, {rejected} volumes refused");
     assert!(wrong.is_empty(), "{} of {cases}:\n{}", wrong.len(), wrong.join("\n"));
-    assert!(
-        rejected >= cases / 10,
-        "only {rejected} of {cases} volumes were refused"
-    );
+    assert!(rejected >= cases / 10, "only {rejected} of {cases} were rejected");
 }
 
 #[tokio::test]
 async fn record_flipped_to_recyclable_is_rejected_without_hanging() {
     const HEADER_BYTES: usize = 7;
     for (database, name) in [("log", ".log"), ("log", "MANIFEST"), ("state", "MANIFEST")] {
-        let volume = tempfile::tempdir().expect("a folder");
+        let volume = temp_dir();
         fill(volume.path()).await;
         let mut paths = files(&volume.path().join(database)).into_iter().map(|(path, _)| path);
         let path = paths

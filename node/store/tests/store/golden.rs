@@ -10,10 +10,9 @@ use std::fs;
 use std::path::PathBuf;
 
 use confman_core::audit::{AuditEvent, AuditHead};
-use confman_core::cluster::{ClusterRecord, FIRST_VERSION, Recovery, RecoveryCause};
-use confman_core::delegation::Delegations;
+use confman_core::cluster::{ClusterRecord, Recovery, RecoveryCause};
 use confman_core::digest::Digest;
-use confman_core::entry::ConfigEntry;
+use confman_core::entry::{ConfigEntry, Version};
 use confman_core::loosening::Loosening;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
@@ -33,9 +32,9 @@ use confman_store::{
 };
 use confman_store_samples::commands::commands;
 use confman_store_samples::{
-    api_key, audit_event, change_set_request, cluster_id, delegations, delivery, draft, governance_request,
-    idempotency, identity, key, meta, namespace, path, position, proposal, put, request, request_id, schema, stamp_key,
-    time, undo_event, undone_request, version,
+    api_key, audit_event, change_set_request, cluster_id, cluster_record, delegations, delivery, draft,
+    governance_request, idempotency, identity, key, meta, namespace, path, position, proposal, put, request,
+    request_id, schema, stamp_key, time, undo_event, undone_request, version,
 };
 use openraft::EntryPayload;
 use openraft::raft::StreamAppendError;
@@ -126,17 +125,11 @@ fn hex_lines(bytes: &[u8]) -> String {
 }
 
 fn membership() -> Membership {
-    let member = |port: u32| Member {
+    let member = |port: u64| Member {
         address: format!("node-{port}.confman:{port}"),
     };
     let configs = vec![BTreeSet::from([1, 2, 3]), BTreeSet::from([2, 3, 4])];
-    let members = [
-        (1, member(1)),
-        (2, member(2)),
-        (3, member(3)),
-        (4, member(4)),
-        (5, member(5)),
-    ];
+    let members = [1, 2, 3, 4, 5].map(|id| (id, member(id)));
     Membership::new(configs, std::collections::BTreeMap::from(members)).expect("a joint membership")
 }
 
@@ -179,52 +172,41 @@ fn check_raft(golden: &mut Golden) {
     golden.check("committed", &Vote::new_committed(7, 9));
     golden.check("", &log_id(3, u64::from(u32::MAX) + 9));
     golden.check("empty", &AppliedRow::default());
-    let kept = [(7, 69), (u64::MAX, 70)].into();
-    golden.check(
-        "kept",
-        &AppliedRow {
-            kept,
-            ..AppliedRow::default()
+    let kept = AppliedRow {
+        kept: [(7, 69), (u64::MAX, 70)].into(),
+        ..AppliedRow::default()
+    };
+    golden.check("kept", &kept);
+    let applied = AppliedRow {
+        last_applied: Some(log_id(3, 77)),
+        membership: StoredMembership::new(Some(log_id(2, 5)), membership()),
+        ..AppliedRow::default()
+    };
+    golden.check("", &applied);
+    let removed = AppliedRow {
+        removed: [6, 7].into(),
+        ..AppliedRow::default()
+    };
+    golden.check("removed", &removed);
+    let compared = AppliedRow {
+        replica_hash: ReplicaHash {
+            rolling: Digest::of(b"rolling"),
+            version: "1.2.3".to_owned(),
+            checkpoint: Some(Checkpoint {
+                index: 70,
+                hash: Digest::of(b"checkpoint"),
+                version: "1.2.2".to_owned(),
+            }),
         },
-    );
-    golden.check(
-        "",
-        &AppliedRow {
-            last_applied: Some(log_id(3, 77)),
-            membership: StoredMembership::new(Some(log_id(2, 5)), membership()),
-            ..AppliedRow::default()
-        },
-    );
-    golden.check(
-        "removed",
-        &AppliedRow {
-            removed: [6, 7].into(),
-            ..AppliedRow::default()
-        },
-    );
-    golden.check(
-        "compared",
-        &AppliedRow {
-            replica_hash: ReplicaHash {
-                rolling: Digest::of(b"rolling"),
-                version: "1.2.3".to_owned(),
-                checkpoint: Some(Checkpoint {
-                    index: 70,
-                    hash: Digest::of(b"checkpoint"),
-                    version: "1.2.2".to_owned(),
-                }),
-            },
-            ..AppliedRow::default()
-        },
-    );
-    golden.check(
-        "",
-        &FloorRecord {
-            sequence: 4,
-            last: Some(log_id(3, 77)),
-            vote: Some(Vote::new_committed(3, 1)),
-        },
-    );
+        ..AppliedRow::default()
+    };
+    golden.check("compared", &compared);
+    let floor = FloorRecord {
+        sequence: 4,
+        last: Some(log_id(3, 77)),
+        vote: Some(Vote::new_committed(3, 1)),
+    };
+    golden.check("", &floor);
 }
 
 fn encrypted_value() -> Result<ConfigValue, ValueError> {
@@ -245,61 +227,43 @@ fn event_with_policy() -> AuditEvent {
 
 fn check_clusters(golden: &mut Golden) {
     let cluster = ClusterRecord {
-        cluster_id: cluster_id(),
-        kubernetes_namespace: "confman".to_owned(),
-        name: "main".to_owned(),
-        initialised_at: time(0),
         identity: identity(),
-        recoveries: Vec::new(),
-        version: FIRST_VERSION,
-        delegations: Delegations::default(),
-        governance_stamp: None,
-        governance_request: None,
-        identity_set_at: None,
-        initial_version: None,
+        ..cluster_record()
     };
     golden.check("", &cluster);
-    golden.check(
-        "recovered",
-        &ClusterRecord {
-            recoveries: vec![Recovery {
-                from: cluster_id(),
-                cause: RecoveryCause::Backup,
-                kept_index: 70,
-                at_index: 4_294_967_366,
-                at: time(5),
-            }],
-            ..cluster.clone()
-        },
-    );
-    golden.check(
-        "delegating",
-        &ClusterRecord {
-            delegations: delegations(),
-            governance_stamp: Some(Digest::of(b"stamp")),
-            governance_request: Some(request_id("pr-70")),
-            ..cluster.clone()
-        },
-    );
-    golden.check(
-        "identity-set",
-        &ClusterRecord {
-            identity_set_at: Some(time(6)),
-            ..cluster
-        },
-    );
+    let recovered = ClusterRecord {
+        recoveries: vec![Recovery {
+            from: cluster_id(),
+            cause: RecoveryCause::Backup,
+            kept_index: 70,
+            at_index: 4_294_967_366,
+            at: time(5),
+        }],
+        ..cluster.clone()
+    };
+    golden.check("recovered", &recovered);
+    let delegating = ClusterRecord {
+        delegations: delegations(),
+        governance_stamp: Some(Digest::of(b"stamp")),
+        governance_request: Some(request_id("pr-70")),
+        ..cluster.clone()
+    };
+    golden.check("delegating", &delegating);
+    let identity_set = ClusterRecord {
+        identity_set_at: Some(time(6)),
+        ..cluster
+    };
+    golden.check("identity-set", &identity_set);
 }
 
 fn check_rows(golden: &mut Golden) {
     check_clusters(golden);
     golden.check("", &stamp_key());
     let request_id = request_id("request-1");
-    golden.check(
-        "",
-        &NonceUse {
-            request_id: request_id.clone(),
-        },
-    );
+    let nonce_use = NonceUse {
+        request_id: request_id.clone(),
+    };
+    golden.check("", &nonce_use);
     golden.check("", &AppliedSpec { request_id });
     golden.check("", &namespace("/teams/payments"));
     let mut with_headers = namespace("/teams/payments");
@@ -308,12 +272,10 @@ fn check_rows(golden: &mut Golden) {
         webhook.headers = WebhookHeaders::parse(headers.into()).expect("a header");
     }
     golden.check("webhook-headers", &with_headers);
-    golden.check(
-        "",
-        &ClaimedPath {
-            path: path("/teams/payments"),
-        },
-    );
+    let claimed = ClaimedPath {
+        path: path("/teams/payments"),
+    };
+    golden.check("", &claimed);
     let entry = ConfigEntry {
         namespace: path("/teams/payments"),
         key: key("MAX_RETRIES"),
@@ -324,13 +286,11 @@ fn check_rows(golden: &mut Golden) {
         rotation_noted: 0,
     };
     golden.check("", &entry);
-    golden.check(
-        "rotation-noted",
-        &ConfigEntry {
-            rotation_noted: 5,
-            ..entry.clone()
-        },
-    );
+    let rotation_noted = ConfigEntry {
+        rotation_noted: 5,
+        ..entry.clone()
+    };
+    golden.check("rotation-noted", &rotation_noted);
     golden.check("deleted", &ConfigEntry { live: None, ..entry });
     let text = version("/teams/payments", "MAX_RETRIES", 5, "five");
     golden.check("inline", &LiveRow::Inline(Box::new(text.clone())));
@@ -346,18 +306,16 @@ fn check_rows(golden: &mut Golden) {
     ];
     for (name, value) in values {
         let value = Some(value.expect("a value"));
-        golden.check(name, &confman_core::entry::Version { value, ..text.clone() });
+        golden.check(name, &Version { value, ..text.clone() });
     }
-    golden.check(
-        "tombstone",
-        &confman_core::entry::Version {
-            value: None,
-            digest: None,
-            request_id: None,
-            approvers: Vec::new(),
-            ..text.clone()
-        },
-    );
+    let tombstone = Version {
+        value: None,
+        digest: None,
+        request_id: None,
+        approvers: Vec::new(),
+        ..text.clone()
+    };
+    golden.check("tombstone", &tombstone);
     golden.check("text", &text);
 }
 
@@ -382,10 +340,8 @@ fn check_other_rows(golden: &mut Golden) {
         text: Some(Digest::of(b"schema")),
         written_by: BTreeSet::from([Principal::user("ann"), Principal::user("amy")]),
     };
-    golden.check(
-        "governance-written-by",
-        &governance_request(Some(time(7)), vec![loosened]),
-    );
+    let written_by = governance_request(Some(time(7)), vec![loosened]);
+    golden.check("governance-written-by", &written_by);
     golden.check("", &request("request-1", RequestState::Published, 20));
     let mut by_group = request("request-2", RequestState::Published, 20);
     for step in &mut by_group.steps {
@@ -397,14 +353,12 @@ fn check_other_rows(golden: &mut Golden) {
     golden.check("undo", &undo_event());
     golden.check("", &audit_event("/teams/payments", 21, 1));
     golden.check("with-policy", &event_with_policy());
-    golden.check(
-        "",
-        &AuditHead {
-            count: 9,
-            hash: Digest::from_bytes([7; 32]),
-            time: time(5),
-        },
-    );
+    let head = AuditHead {
+        count: 9,
+        hash: Digest::from_bytes([7; 32]),
+        time: time(5),
+    };
+    golden.check("", &head);
 }
 
 fn manifest() -> SnapshotManifest {
@@ -421,34 +375,27 @@ fn manifest() -> SnapshotManifest {
 
 fn check_files(golden: &mut Golden) {
     golden.check("", &manifest());
-    golden.check(
-        "",
-        &Identity {
-            node_id: (1 << 53) - 1,
-            incarnation: 3,
-            cluster_id: Some(cluster_id()),
-        },
-    );
+    let node_identity = Identity {
+        node_id: (1 << 53) - 1,
+        incarnation: 3,
+        cluster_id: Some(cluster_id()),
+    };
+    golden.check("", &node_identity);
 }
 
 fn check_wire(golden: &mut Golden) {
+    let encoded = EncodedProposal::encode(&proposal(put("/a", "K", "v")));
     let entries: Vec<Entry> = vec![
         entry(3, 8, EntryPayload::Blank),
-        entry(
-            3,
-            9,
-            EntryPayload::Normal(EncodedProposal::encode(&proposal(put("/a", "K", "v")))),
-        ),
+        entry(3, 9, EntryPayload::Normal(encoded)),
     ];
-    let stored = golden.check_bytes(
-        "",
-        &AppendRequest {
-            vote: Vote::new_committed(3, 1),
-            prev_log_id: Some(log_id(2, 7)),
-            entries: entries.clone(),
-            leader_commit: Some(log_id(2, 6)),
-        },
-    );
+    let append_request = AppendRequest {
+        vote: Vote::new_committed(3, 1),
+        prev_log_id: Some(log_id(2, 7)),
+        entries: entries.clone(),
+        leader_commit: Some(log_id(2, 6)),
+    };
+    let stored = golden.check_bytes("", &append_request);
     let decoded: AppendRequest = decode(stored.into()).expect("the golden bytes decode");
     assert_eq!((decoded.entries, decoded.prev_log_id), (entries, Some(log_id(2, 7))));
     let matching: Option<LogId> = Some(log_id(3, 9));
@@ -464,14 +411,12 @@ fn check_wire(golden: &mut Golden) {
     golden.check("", &vote_request);
     golden.check("", &VoteResponse::new(Vote::new(9, 2), matching, true));
     golden.check("", &TransferRequest::new(Vote::new_committed(3, 1), 2, matching));
-    golden.check(
-        "",
-        &SnapshotChunk {
-            file: 1,
-            offset: 1 << 32,
-            bytes: bytes::Bytes::from_static(b"piece"),
-        },
-    );
+    let chunk = SnapshotChunk {
+        file: 1,
+        offset: 1 << 32,
+        bytes: bytes::Bytes::from_static(b"piece"),
+    };
+    golden.check("", &chunk);
     let outcome = Outcome::EntryWritten {
         version: 5,
         digest: Some(Digest::from_bytes([5; 32])),
@@ -485,12 +430,7 @@ fn check_wire(golden: &mut Golden) {
         ("refused", Some(Err(rejection))),
         ("membership", None),
     ] {
-        golden.check(
-            name,
-            &EntryResult {
-                position: position(20),
-                verdict,
-            },
-        );
+        let position = position(20);
+        golden.check(name, &EntryResult { position, verdict });
     }
 }

@@ -51,11 +51,8 @@ async fn child_writes_until_killed() {
     recover(&mut store).await;
     let stdout = std::io::stdout();
     let report = |line: String| writeln!(stdout.lock(), "{line}").expect("the parent listens");
-    store
-        .log
-        .save_vote(&Vote::new_committed(term, 1))
-        .await
-        .expect("a vote");
+    let vote = Vote::new_committed(term, 1);
+    store.log.save_vote(&vote).await.expect("a vote");
     report(format!("vote {term}"));
     let last = store.log.get_log_state().await.expect("bounds").last_log_id;
     let mut next = last.map_or(0, |last| last.index + 1);
@@ -65,17 +62,14 @@ async fn child_writes_until_killed() {
         let entries: Vec<Entry> = (next..next + count).map(|index| entry_at(term, index)).collect();
         next += count;
         let (flushed, done) = TypeConfig::oneshot();
-        store
-            .log
-            .append(entries, IOFlushed::signal(flushed))
-            .await
-            .expect("taken");
+        let appended = store.log.append(entries, IOFlushed::signal(flushed));
+        appended.await.expect("accepted");
         waiting.push_back((next - 1, done));
         if waiting.len() < 8 {
             continue;
         }
         let (index, done) = waiting.pop_front().expect("there are eight");
-        done.await.expect("an answer").expect("durable");
+        done.await.expect("a response").expect("durable");
         report(format!("ack {index}"));
         apply_up_to(&mut store, index).await;
         if index % 20 == 0 {
@@ -88,13 +82,13 @@ async fn child_writes_until_killed() {
 }
 
 fn spawn(dir: &Path, term: u64) -> Child {
-    Command::new(std::env::current_exe().expect("the test knows its own program"))
+    Command::new(std::env::current_exe().expect("the test binary"))
         .args(["--exact", "kill::child_writes_until_killed", "--nocapture"])
         .env(DIR_VARIABLE, dir)
         .env(TERM_VARIABLE, term.to_string())
         .stdout(Stdio::piped())
         .spawn()
-        .expect("the test starts itself")
+        .expect("the child starts")
 }
 
 /// Runs a child and kills it after about `acks` acknowledgements. Returns the last acknowledged index and their count.
@@ -113,10 +107,7 @@ fn run_and_kill(dir: &Path, term: u64, acks: u64) -> (Option<u64>, u64) {
         }
     }
     child.wait().expect("the child is gone");
-    assert!(
-        count >= acks,
-        "the child ended by itself after {count} acknowledgements"
-    );
+    assert!(count >= acks, "the child exited after {count} acknowledgements");
     (last, count)
 }
 
@@ -133,10 +124,7 @@ async fn check(store: &mut Store, acknowledged: u64, term: u64) {
     recover(store).await;
     let state = store.log.get_log_state().await.expect("bounds");
     let last = state.last_log_id.expect("a log").index;
-    assert!(
-        last >= acknowledged,
-        "the log ends at {last}, acknowledged was {acknowledged}"
-    );
+    assert!(last >= acknowledged, "the log ends at {last}, before {acknowledged}");
     let vote = store.log.read_vote().await.expect("a vote");
     assert_eq!(vote, Some(Vote::new_committed(term, 1)));
     let first = state.last_purged_log_id.map_or(0, |purged| purged.index + 1);
@@ -147,10 +135,7 @@ async fn check(store: &mut Store, acknowledged: u64, term: u64) {
         assert_eq!(entry, entry_at(found.leader_id.term, found.index));
     }
     let (applied, _) = store.state_machine.applied_state().await.expect("the state");
-    assert!(
-        applied >= state.last_purged_log_id,
-        "the state is behind the purged log"
-    );
+    assert!(applied >= state.last_purged_log_id, "the state is behind the log");
     assert!(applied <= Some(log_id(term, last)), "the state is ahead of the log");
 }
 
@@ -165,8 +150,5 @@ async fn killed_writer_loses_nothing_acknowledged() {
         let mut store = open(dir.path());
         check(&mut store, last.expect("something was acknowledged"), round).await;
     }
-    assert!(
-        total > ROUNDS * 20,
-        "{total} acknowledgements are too few to say anything"
-    );
+    assert!(total > ROUNDS * 20, "only {total} acknowledgements");
 }

@@ -3,14 +3,12 @@
 use std::path::Path;
 
 use confman_core::cluster::ClusterRecord;
-use confman_core::delegation::Delegations;
-use confman_core::identity::Identity;
 use confman_core::proposal::{Command, RaiseClusterVersion};
 use confman_store::codec::{SUPPORTED_CLUSTER_VERSION, decode, encode};
 use confman_store::keys::{self, Family};
 use confman_store::types::Entry;
 use confman_store::{CodecError, EncodedProposal, SnapshotDir, Store};
-use confman_store_samples::{cluster_id, initialise, proposal, put, time};
+use confman_store_samples::{cluster_record, initialise, proposal, put};
 use openraft::storage::RaftStateMachine as _;
 use openraft::{EntryPayload, RaftSnapshotBuilder as _};
 use rocksdb::DB;
@@ -43,10 +41,10 @@ async fn newer_command_stops_node_and_is_not_skipped() {
     };
     let mut store = open(dir.path());
     let first = vec![command_entry(1, initialise(false))];
-    apply(&mut store, first).await.expect("it is known");
+    apply(&mut store, first).await.expect("a known command");
     for _ in 0..2 {
-        apply(&mut store, newer()).await.expect_err("it is not known");
-        let fault = store.fault.current().expect("the node has to end").to_string();
+        apply(&mut store, newer()).await.expect_err("an unknown command");
+        let fault = store.fault.current().expect("a storage fault").to_string();
         assert!(fault.contains("at index 2"), "{fault}");
         assert!(fault.contains("Run the same Confman version"), "{fault}");
         assert_eq!(store.reader.applied().map(|position| position.index), Some(1));
@@ -61,22 +59,12 @@ async fn newer_command_stops_node_and_is_not_skipped() {
 #[test]
 fn upgraded_cluster_record_is_rejected() {
     let record = |version| ClusterRecord {
-        cluster_id: cluster_id(),
-        kubernetes_namespace: "confman".to_owned(),
-        name: "main".to_owned(),
-        initialised_at: time(0),
-        identity: Identity::default(),
-        recoveries: Vec::new(),
         version,
-        delegations: Delegations::default(),
-        governance_stamp: None,
-        governance_request: None,
-        identity_set_at: None,
-        initial_version: None,
+        ..cluster_record()
     };
     let read = |version| decode::<ClusterRecord>(encode(&record(version)).into());
     assert_eq!(read(SUPPORTED_CLUSTER_VERSION), Ok(record(SUPPORTED_CLUSTER_VERSION)));
-    let error = read(SUPPORTED_CLUSTER_VERSION + 1).expect_err("it is ahead");
+    let error = read(SUPPORTED_CLUSTER_VERSION + 1).expect_err("a newer version");
     assert!(matches!(error, CodecError::NewerClusterVersion { .. }), "{error}");
     assert!(error.to_string().contains("members cannot be downgraded"), "{error}");
 }
@@ -101,7 +89,7 @@ fn in_next_format(bytes: &[u8]) -> Vec<u8> {
 }
 
 fn expect_open_error(dir: &Path) -> String {
-    let message = error_chain(&try_open(dir).map(drop).expect_err("it is refused"));
+    let message = error_chain(&try_open(dir).map(drop).expect_err("an error"));
     assert!(message.contains(UPGRADE_ADVICE), "{message}");
     message
 }
@@ -112,7 +100,7 @@ async fn volume() -> tempfile::TempDir {
     let mut store = open(dir.path());
     let first = command_entry(1, initialise(false));
     append_durably(&mut store, vec![first.clone()]).await;
-    apply(&mut store, vec![first]).await.expect("it is known");
+    apply(&mut store, vec![first]).await.expect("a known command");
     let mut builder = store.state_machine.get_snapshot_builder().await;
     builder.build_snapshot().await.expect("a snapshot");
     store.log.close().await.expect("a clean end");
@@ -123,16 +111,12 @@ async fn volume() -> tempfile::TempDir {
 async fn volume_with_newer_format_is_rejected_unchanged() {
     let dir = volume().await;
     let (log, state) = (dir.path().join("log"), dir.path().join("state/gen-1"));
+    let state_family = Family::State.name();
     let rows = [
         (&log, keys::META, keys::LOG_FORMAT, "the log has format 3"),
         (&log, keys::LOG, &keys::log_entry(1), "entry 1 of the log"),
-        (
-            &state,
-            Family::State.name(),
-            keys::STATE_FORMAT,
-            "the state has format 3",
-        ),
-        (&state, Family::State.name(), keys::APPLIED, "envelope format 2"),
+        (&state, state_family, keys::STATE_FORMAT, "the state has format 3"),
+        (&state, state_family, keys::APPLIED, "envelope format 2"),
     ];
     for (database, family, key, expected) in rows {
         let before = replace_row(database, family, key, in_next_format);
@@ -158,7 +142,7 @@ async fn unreadable_newer_state_keeps_its_snapshot() {
     let state = dir.path().join("state/gen-1");
     replace_row(&state, Family::State.name(), keys::STATE_FORMAT, in_next_format);
     expect_open_error(dir.path());
-    assert_eq!(std::fs::read(&snapshot).ok(), Some(newer), "the newer program needs it");
+    assert_eq!(std::fs::read(&snapshot).ok(), Some(newer), "the newer binary needs it");
 }
 
 #[tokio::test]
@@ -169,7 +153,7 @@ async fn newer_snapshot_format_is_rejected_with_advice() {
     let manifest = snapshot.join("manifest");
     let newer = in_next_format(&std::fs::read(&manifest).expect("it is there"));
     std::fs::write(&manifest, newer).expect("it can be written");
-    let error = SnapshotDir::load(&snapshot).expect_err("it is refused");
+    let error = SnapshotDir::load(&snapshot).expect_err("an error");
     let error = confman_core::causes::with_causes(&error);
     assert!(error.contains(UPGRADE_ADVICE), "{error}");
 }
