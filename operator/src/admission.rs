@@ -37,6 +37,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::args::AdmissionArgs;
 use crate::runtime::guards::AdmissionGuards;
+use crate::runtime::signal::sleep_unless_stopped;
 use crate::telemetry;
 
 pub use crate::compat::in_admission::*;
@@ -129,11 +130,7 @@ async fn renew_credentials(
     stop: CancellationToken,
 ) {
     let mut last_key_renewal = Instant::now();
-    while stop
-        .run_until_cancelled(tokio::time::sleep(CERTIFICATE_CHECK_INTERVAL))
-        .await
-        .is_some()
-    {
+    while sleep_unless_stopped(CERTIFICATE_CHECK_INTERVAL, &stop).await {
         let mut results = vec![certificate.renew(&client, &args).await];
         if last_key_renewal.elapsed() >= KEY_RENEWAL_INTERVAL {
             last_key_renewal = Instant::now();

@@ -15,7 +15,7 @@ pub enum Error {
     },
     #[error("{doing}")]
     Node {
-        /// The action that failed, such as "read the `StatefulSet`".
+        /// The action that failed, such as "submit the request".
         doing: &'static str,
         source: Box<ClientError>,
     },

@@ -32,16 +32,14 @@ pub(super) fn has_recorded_id(cluster: &ConfmanCluster) -> bool {
     matches!(&cluster.status, Some(status) if status.cluster_id.is_some())
 }
 
-/// Returns the UID of the object that first created the cluster: its own, or that of the deleted object that it
-/// adopted.
+/// The UID of the object that first created the cluster: its own, or that of the deleted object that it adopted.
 pub(super) fn original_uid(cluster: &ConfmanCluster) -> String {
     let adopted = cluster.spec.adopt_cluster_id.as_deref();
     let first = adopted.map(|id| id.get(..UID_LEN).unwrap_or(id).to_owned());
     first.or_else(|| cluster.uid()).unwrap_or_default()
 }
 
-/// Returns 1 if `id` is `uid`, and N if it is `uid-N` (after N - 1 recoveries). `None` if `id` belongs to another
-/// cluster.
+/// 1 if `id` is `uid`, and N if it is `uid-N` (after N - 1 recoveries). `None` if `id` belongs to another cluster.
 pub(super) fn incarnation(id: &str, uid: &str) -> Option<u32> {
     match id.strip_prefix(uid)? {
         "" => Some(1),

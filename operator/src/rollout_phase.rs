@@ -1,5 +1,4 @@
-//! Derives the phase of the rollouts and the watch in a `ConfigNamespace`'s status, for planners, conditions and
-//! metrics.
+//! Derives the phase of the rollouts and the watch from a `ConfigNamespace`, for planners, conditions and metrics.
 
 use confman_crds::{ConfigNamespaceStatus, DeliveryState, RolloutStatus, StageStatus, WatchProgress, WorkloadStatus};
 
@@ -20,8 +19,7 @@ pub(crate) fn has_passed(rollout: &RolloutStatus, stage: &StageStatus) -> bool {
     stage.digest == rollout.digest && stage.restart.is_none()
 }
 
-/// Returns the log index up to which every change is fully rolled out. Release 0.2 had no bake, and recorded it per
-/// stage.
+/// The log index up to which every change is fully rolled out. Release 0.2 had no bake, and recorded it per stage.
 pub(crate) fn last_good_revision(rollout: &RolloutStatus) -> i64 {
     let passed = rollout.stages.iter().map(|stage| stage.delivered_revision).min();
     let good = rollout.last_good.as_ref().map(|good| good.revision);
@@ -30,10 +28,8 @@ pub(crate) fn last_good_revision(rollout: &RolloutStatus) -> i64 {
 
 /// Whether all stages have passed, and the content is still being monitored before it becomes the last good one.
 pub(crate) fn is_baking(rollout: &RolloutStatus) -> bool {
-    let is_new = rollout
-        .last_good
-        .as_ref()
-        .is_some_and(|good| good.digest != rollout.digest);
+    let last_good = rollout.last_good.as_ref();
+    let is_new = last_good.is_some_and(|good| good.digest != rollout.digest);
     is_new && rollout.stages.iter().all(|stage| has_passed(rollout, stage))
 }
 
@@ -56,14 +52,9 @@ fn describe_in_state(workloads: &[WorkloadStatus], state: DeliveryState) -> impl
         .map(describe_workload)
 }
 
-/// Returns the failure messages of `rollout`, including pods that fail with the last good content, which no stage
-/// records.
+/// The failure messages of `rollout`, including pods that fail with the last good content, which no stage records.
 pub(crate) fn rollout_failures(rollout: &RolloutStatus) -> Vec<String> {
-    let failures: Vec<_> = rollout
-        .stages
-        .iter()
-        .filter_map(|stage| stage.failure.clone())
-        .collect();
+    let failures: Vec<_> = rollout.stages.iter().filter_map(|it| it.failure.clone()).collect();
     if !failures.is_empty() {
         return failures;
     }
@@ -116,11 +107,9 @@ fn watch_phase(watch: &WatchProgress) -> RolloutPhase {
 
 /// Returns the worst phase of all rollouts and the watch in `status`; `None` if there are none.
 pub(crate) fn worst_phase(status: &ConfigNamespaceStatus) -> Option<RolloutPhase> {
-    let unwritable = |rollout: &RolloutStatus| {
-        rollout
-            .blocked
-            .as_ref()
-            .map_or(RolloutPhase::Complete, |_| RolloutPhase::Blocked)
+    let unwritable = |rollout: &RolloutStatus| match rollout.blocked {
+        Some(_) => RolloutPhase::Blocked,
+        None => RolloutPhase::Complete,
     };
     let rollouts = status.rollouts.iter().map(|it| phase(it).max(unwritable(it)));
     rollouts.chain(status.watch_progress.iter().map(watch_phase)).max()

@@ -10,8 +10,7 @@ pub(crate) fn text<'s>(secret: &'s Secret, entry: &str) -> Option<&'s str> {
     std::str::from_utf8(&secret.data.as_ref()?.get(entry)?.0).ok()
 }
 
-/// Creates the Secret `name`, or replaces `found` at its resource version. Returns `None` if another replica wrote
-/// first.
+/// Creates the Secret `name`, or replaces `found` at its resource version. `None` if another replica wrote first.
 pub(crate) async fn write(
     api: &Api<Secret>,
     name: &str,

@@ -165,11 +165,9 @@ fn issue_secret_data(hosts: &[String], previous_ca: Option<&str>) -> anyhow::Res
     let leaf = authority.issue_leaf("confman-admission", hosts, None, CERTIFICATE_TTL)?;
     let renew_at = Timestamp::now() + CERTIFICATE_TTL - RENEW_BEFORE_EXPIRY;
     let entry = |name: &str, text: String| (name.to_owned(), ByteString(text.into_bytes()));
+    let bundle = authority.certificate_pem().to_owned() + first_certificate(previous_ca.unwrap_or_default());
     Ok([
-        entry(
-            CA_ENTRY,
-            authority.certificate_pem().to_owned() + first_certificate(previous_ca.unwrap_or_default()),
-        ),
+        entry(CA_ENTRY, bundle),
         entry(CERTIFICATE_ENTRY, leaf.certificate_pem),
         entry(KEY_ENTRY, leaf.key_pem),
         entry(RENEW_AT_ENTRY, renew_at.to_string()),

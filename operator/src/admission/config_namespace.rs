@@ -1,5 +1,4 @@
-//! Admission for `ConfigNamespace`: stamps the author of its governance fields, and reviews of changes that loosen
-//! them.
+//! Admission for `ConfigNamespace`: stamps the author of its governance fields, and reviews of their loosening.
 
 use confman_api::ids::Timestamp;
 use confman_crds::ConfigNamespace;
@@ -16,10 +15,8 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let path = translate::namespace_path(&new.spec)?;
     let digest = translate::governance_digest(&new.spec)?;
     validate("spec", &new.spec)?;
-    let cluster = admission
-        .lookup
-        .cluster(&request.namespace, &new.spec.cluster_ref)
-        .await;
+    let cluster_ref = &new.spec.cluster_ref;
+    let cluster = admission.lookup.cluster(&request.namespace, cluster_ref).await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
     // The digest does not cover plain rollout stages, so only a new stamp records who changed them.
     let safeguards = |namespace: &ConfigNamespace| {
@@ -29,12 +26,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let write = GovernanceWrite {
         new: &new.metadata,
         old: with_same_safeguards.map(|old| &old.metadata),
-        active_stamp: status.and_then(|status| {
-            status
-                .signed_governance_stamp
-                .as_deref()
-                .or(status.governance_stamp.as_deref())
-        }),
+        active_stamp: status.and_then(|it| it.signed_governance_stamp.as_deref().or(it.governance_stamp.as_deref())),
         cluster: request.cluster_or_placeholder(cluster)?,
         path,
         digest,

@@ -51,10 +51,8 @@ async fn stamp_edit(
     if name.is_empty() {
         return Err(Denial::invalid("metadata.generateName: give the ConfigSet a name"));
     }
-    let (cluster, nonce) = (
-        admission.lookup.cluster_for_request(request, &spec).await?,
-        signer::nonce()?,
-    );
+    let cluster = admission.lookup.cluster_for_request(request, &spec).await?;
+    let nonce = signer::nonce()?;
     let statement = RequesterStatement {
         user: signer::stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,

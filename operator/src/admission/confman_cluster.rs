@@ -34,12 +34,7 @@ pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -
     let written = GovernanceWrite {
         new: &new.metadata,
         old: Some(&old.metadata),
-        active_stamp: status.and_then(|status| {
-            status
-                .signed_governance_stamp
-                .as_deref()
-                .or(status.governance_stamp.as_deref())
-        }),
+        active_stamp: status.and_then(|it| it.signed_governance_stamp.as_deref().or(it.governance_stamp.as_deref())),
         // Filter by the new group patterns, or a user in too many groups could never narrow them down.
         cluster: TargetCluster {
             group_patterns: TargetCluster::group_patterns(&new),

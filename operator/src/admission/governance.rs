@@ -36,10 +36,8 @@ pub(super) fn stamp_governance(
 ) -> AdmissionResult {
     let active_stamp = write.active_stamp.and_then(|text| Digest::parse(text).ok());
     let old = write.old.filter(|_| stamp_annotation(write.new) != Some(RESTAMP_VALUE));
-    if let Some(stamp) = old
-        .and_then(stamp_annotation)
-        .filter(|text| is_stamp_reusable(text, &write, active_stamp))
-    {
+    let stored = old.and_then(stamp_annotation);
+    if let Some(stamp) = stored.filter(|text| is_stamp_reusable(text, &write, active_stamp)) {
         return Ok(set_stamp_annotation(write.new, stamp));
     }
     let name = write.new.name.as_deref().unwrap_or(&request.name);
@@ -67,10 +65,7 @@ pub(super) fn annotation_text(stamp: &Signed<GovernanceStatement>) -> String {
 }
 
 pub(super) fn remove_stamp(new: &ObjectMeta) -> Vec<PatchOp> {
-    stamp_annotation(new)
-        .map(|_| PatchOp::remove(annotation_path()))
-        .into_iter()
-        .collect()
+    Vec::from_iter(stamp_annotation(new).map(|_| PatchOp::remove(annotation_path())))
 }
 
 fn annotation_path() -> String {
@@ -99,10 +94,8 @@ fn set_stamp_annotation(new: &ObjectMeta, stamp: &str) -> Vec<PatchOp> {
         return Vec::new();
     }
     if new.annotations.is_none() {
-        return vec![PatchOp::set(
-            "/metadata/annotations",
-            json!({ GOVERNANCE_STAMP: stamp }),
-        )];
+        let annotations = json!({ GOVERNANCE_STAMP: stamp });
+        return vec![PatchOp::set("/metadata/annotations", annotations)];
     }
     vec![PatchOp::set(annotation_path(), json!(stamp))]
 }
@@ -202,10 +195,8 @@ fn check_review(
 /// Denies a review in another user's name, or with a stamp that admission did not write.
 pub(super) fn check_reviewer(review: &Review, previous: Option<&Review>, user: &UserInfo) -> Result<(), Denial> {
     if review.reviewer != user.username {
-        let message = format!(
-            "status.reviews: you can review only in your own name, {}",
-            user.username
-        );
+        let name = &user.username;
+        let message = format!("status.reviews: you can review only in your own name, {name}");
         return Err(Denial::forbidden(message));
     }
     if review.stamp.is_some() && review.stamp != previous.and_then(|previous| previous.stamp.clone()) {

@@ -80,15 +80,12 @@ pub(super) struct KeyRing {
 }
 
 impl KeyRing {
-    /// Drops expired keys, and adds a successor if the newest key expires within a month. Returns `None` if nothing
-    /// changes.
+    /// Drops expired keys, and adds a successor if the newest key expires within a month. `None` if nothing changes.
     pub(super) fn rotate(&self, now: Timestamp) -> anyhow::Result<Option<Self>> {
         let mut pairs = self.pairs.clone();
         pairs.retain(|pair| !pair.is_expired(now));
-        if pairs
-            .last()
-            .is_none_or(|last| last.remaining_ms(now) <= ROTATE_BEFORE_EXPIRY_MS)
-        {
+        let newest = pairs.last();
+        if newest.is_none_or(|last| last.remaining_ms(now) <= ROTATE_BEFORE_EXPIRY_MS) {
             pairs.push(StampKeyPair::new(now)?);
         }
         let is_same =
@@ -127,6 +124,10 @@ mod tests {
         Timestamp::from_millis(day * DAY_MS)
     }
 
+    fn rotated(ring: &KeyRing, day: i64) -> KeyRing {
+        ring.rotate(on_day(day)).expect("randomness").expect("a new key")
+    }
+
     #[test]
     fn signing_key_is_always_known_weeks_in_advance() {
         let mut ring = KeyRing::default();
@@ -135,10 +136,10 @@ mod tests {
         let cluster = [ClusterId::parse("cluster-1").expect("an id")];
         let mut used = std::collections::BTreeSet::new();
         for day in 0..3650 {
-            if let Some(renewed) = ring.rotate(on_day(day)).expect("randomness is there") {
+            if let Some(renewed) = ring.rotate(on_day(day)).expect("randomness") {
                 ring = renewed;
             }
-            assert!(ring.rotate(on_day(day)).expect("randomness is there").is_none());
+            assert!(ring.rotate(on_day(day)).expect("randomness").is_none());
             let [current, next @ ..] = ring.current_and_next(on_day(day)) else {
                 unreachable!("no key on day {day}");
             };
@@ -146,7 +147,7 @@ mod tests {
             if known.is_empty() {
                 known.push((current.public.key_id.clone(), day - 21));
             }
-            for voucher in ring.vouchers(&cluster).expect("keys are whole") {
+            for voucher in ring.vouchers(&cluster).expect("valid keys") {
                 let new = &voucher.statement.key.key_id;
                 let vouches = known.iter().any(|(id, _)| *id == voucher.key_id);
                 if vouches && !known.iter().any(|(id, _)| id == new) {
@@ -164,11 +165,9 @@ mod tests {
 
     #[test]
     fn voucher_verifies_with_previous_key() {
-        let first = KeyRing::default().rotate(on_day(0)).expect("randomness is there");
-        let both = first.and_then(|ring| ring.rotate(on_day(60)).expect("randomness is there"));
-        let both = both.expect("a month before the end");
+        let both = rotated(&rotated(&KeyRing::default(), 0), 60);
         let cluster = ClusterId::parse("cluster-1").expect("an id");
-        let vouchers = both.vouchers(std::slice::from_ref(&cluster)).expect("keys are whole");
+        let vouchers = both.vouchers(std::slice::from_ref(&cluster)).expect("valid keys");
         let [voucher] = vouchers.as_slice() else {
             unreachable!("{vouchers:?}");
         };
@@ -179,19 +178,13 @@ mod tests {
 
     #[test]
     fn key_created_after_all_expired_has_no_voucher() {
-        let first = KeyRing::default()
-            .rotate(on_day(0))
-            .expect("randomness is there")
-            .expect("new");
-        let after = first
-            .rotate(on_day(89))
-            .expect("randomness is there")
-            .expect("it has ended");
+        let first = rotated(&KeyRing::default(), 0);
+        let after = rotated(&first, 89);
         let [only] = after.current_and_next(on_day(89)) else {
             unreachable!("{} keys", after.pairs.len());
         };
         assert_ne!(only.public.key_id, first.pairs[0].public.key_id);
         let vouchers = after.vouchers(&[ClusterId::parse("cluster-1").expect("an id")]);
-        assert!(vouchers.expect("keys are whole").is_empty());
+        assert!(vouchers.expect("valid keys").is_empty());
     }
 }

@@ -21,8 +21,7 @@ const EXPOSED_ENTRY: &str = "keys.json";
 pub(super) struct StampKeys {
     /// The active keys, which sign new stamps.
     pub(super) ring: KeyRing,
-    /// Expired and exposed keys. Kept because a governance stamp outlives its key, and nodes recognise it by its
-    /// signature.
+    /// Expired and exposed keys. Kept because a governance stamp outlives its key, and nodes know it by its signature.
     retired: Vec<StampKeyPair>,
     exposed: Vec<StampKeyPair>,
 }

@@ -23,6 +23,7 @@ use tokio_util::sync::CancellationToken;
 use super::review::{AdmissionRequest, AdmissionResult, Denial, PatchOp, parse, require_object, validate};
 use super::signer::{now, stamped_user};
 use super::state::Admission;
+use crate::runtime::signal::sleep_unless_stopped;
 
 /// How long after its creation a `ConfmanLogin` can be signed. Older objects are deleted.
 const LOGIN_OBJECT_TTL: Duration = Duration::from_mins(1);
@@ -34,10 +35,8 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     let object: ConfmanLogin = parse(require_object(request.object)?)?;
     validate("spec", &object.spec)?;
     let public_key = parse_public_key(&object)?;
-    let cluster = admission
-        .lookup
-        .cluster(&request.namespace, &object.spec.cluster_ref)
-        .await?;
+    let cluster_ref = &object.spec.cluster_ref;
+    let cluster = admission.lookup.cluster(&request.namespace, cluster_ref).await?;
     let statement = LoginStatement {
         user: stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
@@ -78,10 +77,8 @@ pub(super) async fn on_status(admission: &Admission, request: &AdmissionRequest<
             "this ConfmanLogin is over a minute old; create a new one",
         ));
     }
-    let cluster = admission
-        .lookup
-        .cluster(&request.namespace, &object.spec.cluster_ref)
-        .await?;
+    let cluster_ref = &object.spec.cluster_ref;
+    let cluster = admission.lookup.cluster(&request.namespace, cluster_ref).await?;
     admission.lookup.check_owns_cluster_id(&cluster).await?;
     let verified = admission.signer.verify_mac(Signed {
         statement: LoginStatement {
@@ -98,10 +95,8 @@ pub(super) async fn on_status(admission: &Admission, request: &AdmissionRequest<
         signature: STANDARD.decode(user.mac).map_err(|_| not_stamped())?,
     })?;
     let signed = admission.signer.sign(verified.statement, request.dry_run)?;
-    Ok(vec![PatchOp::set(
-        "/status",
-        json!({"stamp": json!(signed).to_string()}),
-    )])
+    let status = json!({"stamp": json!(signed).to_string()});
+    Ok(vec![PatchOp::set("/status", status)])
 }
 
 fn parse_public_key(object: &ConfmanLogin) -> Result<Vec<u8>, Denial> {
@@ -118,11 +113,7 @@ fn is_expired(created_millis: i64) -> bool {
 
 /// Periodically deletes expired `ConfmanLogin` objects, used or not, until `stop` is cancelled.
 pub(super) async fn run_cleanup(client: Client, stop: CancellationToken) {
-    while stop
-        .run_until_cancelled(tokio::time::sleep(LOGIN_OBJECT_TTL))
-        .await
-        .is_some()
-    {
+    while sleep_unless_stopped(LOGIN_OBJECT_TTL, &stop).await {
         match delete_expired(&client).await {
             Ok(()) => {}
             // The CRD is not installed yet.

@@ -6,9 +6,7 @@ use confman_api::ids::ClusterId;
 use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster, PublishRequestSpec};
 use confman_translate::terms;
 use k8s_openapi::NamespaceResourceScope;
-use k8s_openapi::api::authorization::v1::{
-    ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec, SubjectAccessReviewStatus,
-};
+use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec};
 use kube::api::{ListParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::de::DeserializeOwned;
@@ -190,14 +188,9 @@ impl Lookup {
             ..SubjectAccessReview::default()
         };
         let api = Api::<SubjectAccessReview>::all(self.client.clone());
-        let response = api
-            .create(&PostParams::default(), &review)
-            .await
-            .map_err(|error| lookup_failed(&error))?;
-        Ok(matches!(
-            response.status,
-            Some(SubjectAccessReviewStatus { allowed: true, .. })
-        ))
+        let response = api.create(&PostParams::default(), &review).await;
+        let status = response.map_err(|error| lookup_failed(&error))?.status;
+        Ok(status.is_some_and(|status| status.allowed))
     }
 }
 

@@ -76,10 +76,8 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
         time: super::signer::now(),
     };
     let stamp = admission.signer.mac(statement, request.dry_run)?;
-    Ok(vec![PatchOp::set(
-        "/spec/requestedBy",
-        json!(translate::requested_by(&stamp)),
-    )])
+    let requested_by = json!(translate::requested_by(&stamp));
+    Ok(vec![PatchOp::set("/spec/requestedBy", requested_by)])
 }
 
 /// Warns if a new request has a number so large that the API server may have rounded it.
@@ -93,11 +91,7 @@ pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<&'static str> {
         let change_values = object.spec.changes.iter().flat_map(|change| &change.value);
         object.spec.value.iter().chain(change_values)
     });
-    values
-        .any(translate::has_large_number)
-        .then_some(ROUNDING_WARNING)
-        .into_iter()
-        .collect()
+    Vec::from_iter(values.any(translate::has_large_number).then_some(ROUNDING_WARNING))
 }
 
 /// Denies deeply nested JSON before it is parsed.
@@ -239,11 +233,8 @@ async fn review_statement(
     decision: Decision,
 ) -> Result<ReviewStatement, Denial> {
     let digest = reviewed_digest(review)?;
-    let config_namespace = &object.spec.namespace_ref.name;
-    let cluster = admission
-        .lookup
-        .cluster_of_namespace(&request.namespace, config_namespace);
-    let cluster = cluster.await?;
+    let (lookup, name) = (&admission.lookup, &object.spec.namespace_ref.name);
+    let cluster = lookup.cluster_of_namespace(&request.namespace, name).await?;
     Ok(ReviewStatement {
         user: super::signer::stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,

@@ -85,10 +85,8 @@ pub async fn serve(
     }
     closing.cancel();
     let all_closed = connections.acquire_many(MAX_CONNECTIONS.into());
-    if tokio::time::timeout(CONNECTION_LIMITS.grace_period + HANDSHAKE_TIMEOUT, all_closed)
-        .await
-        .is_err()
-    {
+    let limit = CONNECTION_LIMITS.grace_period + HANDSHAKE_TIMEOUT;
+    if tokio::time::timeout(limit, all_closed).await.is_err() {
         tracing::warn!("some connections did not close in time");
     }
 }
@@ -232,11 +230,8 @@ async fn handle_review(
     http_request: axum::extract::Request,
 ) -> Response {
     if !may_review {
-        return (
-            StatusCode::FORBIDDEN,
-            "reviews need the API server's client certificate",
-        )
-            .into_response();
+        let message = "reviews need the API server's client certificate";
+        return (StatusCode::FORBIDDEN, message).into_response();
     }
     let body = match Bytes::from_request(http_request, &()).await {
         Ok(body) => body,
@@ -320,10 +315,10 @@ mod tests {
             let (mut peer, stream) = tokio::io::duplex(4096);
             let router = Router::new().route("/", get(|| async { "ok" }));
             let served = tokio::spawn(serve_connection(stream, router, CancellationToken::new(), limits));
-            peer.write_all(sent).await.expect("it is read");
-            served.await.expect("it ends by itself");
+            peer.write_all(sent).await.expect("a write");
+            served.await.expect("the connection closes");
             let mut responses = Vec::new();
-            peer.read_to_end(&mut responses).await.expect("it is closed");
+            peer.read_to_end(&mut responses).await.expect("end of stream");
             assert_eq!(responses.ends_with(b"ok"), sent.starts_with(b"GET"));
         }
     }
@@ -341,12 +336,12 @@ mod tests {
         let router = Router::new().route("/", get(handler));
         let served = tokio::spawn(serve_connection(stream, router, closing.clone(), CONNECTION_LIMITS));
         let request = b"GET / HTTP/1.1\r\nhost: here\r\n\r\n";
-        peer.write_all(request).await.expect("it is read");
+        peer.write_all(request).await.expect("a write");
         received.cancelled().await;
         closing.cancel();
         let mut responses = Vec::new();
-        peer.read_to_end(&mut responses).await.expect("it is closed");
+        peer.read_to_end(&mut responses).await.expect("end of stream");
         assert!(responses.ends_with(b"in the end"));
-        served.await.expect("it ends");
+        served.await.expect("the connection closes");
     }
 }

@@ -167,12 +167,9 @@ async fn publish_public_keys(client: &Client, namespace: &str, keys: &StampKeys)
         .filter_map(|cluster| ClusterId::parse(&cluster_id(&cluster)).ok())
         .collect();
     let now = now();
-    let public: Vec<_> = keys
-        .ring
-        .current_and_next(now)
-        .iter()
-        .map(|pair| &pair.public)
-        .collect();
+    let pairs = keys.ring.current_and_next(now);
+    let public: Vec<_> = pairs.iter().map(|pair| &pair.public).collect();
+    let (vouchers, retirements) = (keys.vouchers(&ids, now)?, keys.retirements(&ids, now)?);
     let map = ConfigMap {
         metadata: ObjectMeta {
             name: Some(NAME.to_owned()),
@@ -181,11 +178,8 @@ async fn publish_public_keys(client: &Client, namespace: &str, keys: &StampKeys)
         },
         data: Some(BTreeMap::from([
             (PUBLIC_ENTRY.to_owned(), json!(public).to_string()),
-            (VOUCHERS_ENTRY.to_owned(), json!(keys.vouchers(&ids, now)?).to_string()),
-            (
-                RETIREMENTS_ENTRY.to_owned(),
-                json!(keys.retirements(&ids, now)?).to_string(),
-            ),
+            (VOUCHERS_ENTRY.to_owned(), json!(vouchers).to_string()),
+            (RETIREMENTS_ENTRY.to_owned(), json!(retirements).to_string()),
         ])),
         ..ConfigMap::default()
     };
@@ -245,6 +239,10 @@ mod tests {
 
     use super::*;
 
+    fn rotated(keys: &StampKeys, at: Timestamp) -> StampKeys {
+        keys.rotate(at).expect("randomness").expect("a new key")
+    }
+
     #[test]
     fn stamp_includes_only_groups_matching_cluster_patterns() {
         let mut groups: Vec<_> = (0..70).map(|number| format!("everyone-{number}")).collect();
@@ -264,22 +262,18 @@ mod tests {
             stamped_user(&user, &cluster).map(|user| user.groups)
         };
         let denied = stamped(&groups, &[]).expect_err("72 are too many");
-        let said = denied.message();
-        assert!(
-            said.contains("72 groups")
-                && said.contains("spec.identity.groups: kubectl -n config edit confmancluster demo"),
-            "{said}"
-        );
+        for part in [
+            "72 groups",
+            "spec.identity.groups: kubectl -n config edit confmancluster demo",
+        ] {
+            assert!(denied.message().contains(part), "{denied:?}");
+        }
         assert_eq!(
             stamped(&groups, &["group:team-*", "group:*/team-*"]),
             Ok(vec!["arn:x/team-b".to_owned(), "team-a".to_owned()])
         );
         assert_eq!(stamped(&groups[70..], &[]).map(|groups| groups.len()), Ok(2));
-        assert_eq!(
-            stamped(&["x".repeat(300)], &[]),
-            Ok(vec![]),
-            "no role can be given to it"
-        );
+        assert_eq!(stamped(&["x".repeat(300)], &[]), Ok(vec![]), "too long for a role");
     }
 
     #[test]
@@ -295,43 +289,30 @@ mod tests {
         let signer = |keys: StampKeys| Signer {
             keys: RwLock::new(keys),
         };
-        let long_ago = Timestamp::from_millis(0);
-        let expired = StampKeys::default()
-            .rotate(long_ago)
-            .expect("randomness is there")
-            .expect("new");
+        let expired = rotated(&StampKeys::default(), Timestamp::from_millis(0));
         for dry_run in [false, true] {
-            let denied = signer(expired.clone())
-                .sign(statement(), dry_run)
-                .expect_err("it has ended");
+            let denied = signer(expired.clone()).sign(statement(), dry_run).expect_err("no key");
             assert!(denied.message().contains("stamp keys of admission have expired"));
         }
-        let good = expired
-            .rotate(now())
-            .expect("randomness is there")
-            .expect("it has ended");
-        let stamp = signer(good).sign(statement(), false).expect("it has not ended");
+        let renewed = signer(rotated(&expired, now()));
+        let stamp = renewed.sign(statement(), false).expect("a current key");
         assert_eq!(stamp.signature.len(), 64);
     }
 
     #[test]
     fn mac_yields_original_signature_after_key_expiry() {
-        let old = StampKeys::default().rotate(Timestamp::from_millis(0));
-        let old = old.expect("randomness").expect("a first key");
+        let old = rotated(&StampKeys::default(), Timestamp::from_millis(0));
         let pair = &old.ring.pairs[0];
         let cluster_id = ClusterId::parse("cluster-1").expect("an id");
         let stamp = pair.vouch_for(pair, &cluster_id).expect("a valid key");
         let stored = with_mac(stamp.clone());
         assert!(stored.verify(&pair.public).is_err());
         let signer = Signer {
-            keys: RwLock::new(old.rotate(now()).expect("randomness").expect("a new key")),
+            keys: RwLock::new(rotated(&old, now())),
         };
         assert_eq!(signer.verify_mac(stored.clone()), Ok(stamp.clone()));
-        assert_eq!(
-            signer.sign_with_current_key(stamp.clone()),
-            Ok(stamp.clone()),
-            "it stays expired"
-        );
+        let resigned = signer.sign_with_current_key(stamp.clone());
+        assert_eq!(resigned, Ok(stamp.clone()), "an expired stamp stays expired");
 
         let dry_run = signer.mac(stamp.statement, true).expect("a current key");
         let mut changed = stored;

@@ -68,28 +68,27 @@ pub(super) async fn sign(admission: &Admission, request: &SignRequest) -> Result
 
 async fn find_stamp(admission: &Admission, request: &SignRequest) -> Result<Option<StoredStamp>, Denial> {
     let (lookup, namespace, name, mac) = (&admission.lookup, &request.namespace, &request.name, &request.mac);
-    let found = match request.resource.as_str() {
-        "publishrequests" => match lookup.get_object::<PublishRequest>(namespace, name).await? {
-            Some(object) => {
-                let stamp = find_in_request(&object, mac)?;
-                if stamp.as_ref().is_some_and(StoredStamp::advances_request) {
-                    check_matches_latest_edit(lookup, namespace, name, &object.spec).await?;
-                }
-                Some(Ok(stamp))
+    match request.resource.as_str() {
+        "publishrequests" => {
+            let Some(object) = lookup.get_object::<PublishRequest>(namespace, name).await? else {
+                return Ok(None);
+            };
+            let stamp = find_in_request(&object, mac)?;
+            if stamp.as_ref().is_some_and(StoredStamp::advances_request) {
+                check_matches_latest_edit(lookup, namespace, name, &object.spec).await?;
             }
-            None => None,
-        },
-        "confignamespaces" => lookup
-            .get_object(namespace, name)
-            .await?
-            .map(|object| find_in_namespace(&object, mac)),
-        "confmanclusters" => lookup
-            .get_object(namespace, name)
-            .await?
-            .map(|object| find_in_cluster(&object, mac)),
-        _ => None,
-    };
-    found.unwrap_or(Ok(None))
+            Ok(stamp)
+        }
+        "confignamespaces" => {
+            let found = lookup.get_object::<ConfigNamespace>(namespace, name).await?;
+            found.map_or(Ok(None), |object| find_in_namespace(&object, mac))
+        }
+        "confmanclusters" => {
+            let found = lookup.get_object::<ConfmanCluster>(namespace, name).await?;
+            found.map_or(Ok(None), |object| find_in_cluster(&object, mac))
+        }
+        _ => Ok(None),
+    }
 }
 
 fn find_in_request(object: &PublishRequest, mac: &[u8]) -> Result<Option<StoredStamp>, Denial> {
@@ -139,10 +138,8 @@ fn find_governance_stamp(object: &impl ResourceExt, mac: &[u8]) -> Result<Option
     }
     let statement = &stamp.statement;
     let is_same_namespace = object.namespace().as_ref() == Some(&statement.kubernetes_namespace);
-    ensure_stamp_matches(
-        is_same_namespace && statement.name == object.name_any(),
-        "another object",
-    )?;
+    let is_same_name = statement.name == object.name_any();
+    ensure_stamp_matches(is_same_namespace && is_same_name, "another object")?;
     Ok(Some(stamp))
 }
 

@@ -113,10 +113,8 @@ where
         dry_run: true,
         ..PostParams::default()
     };
-    match Api::<K>::namespaced(client.clone(), namespace)
-        .create(&params, &object)
-        .await
-    {
+    let api = Api::<K>::namespaced(client.clone(), namespace);
+    match api.create(&params, &object).await {
         Err(kube::Error::Api(status)) => Ok(status.message),
         Err(error) => Err(with_causes(&error)),
         Ok(_) => Err("the API server accepts an object that admission must deny; is everything installed?".to_owned()),
@@ -152,15 +150,9 @@ mod tests {
         let address = socket.local_addr().expect("it is bound").to_string();
         assert_eq!(check_port_blocked(&address).await, Ok(()));
         let _listener = socket.listen(1).expect("it listens");
-        assert!(
-            check_port_blocked(&address)
-                .await
-                .is_err_and(|why| why.contains("does not enforce"))
-        );
-        assert!(
-            check_port_blocked("no-port")
-                .await
-                .is_err_and(|why| why.starts_with("resolve"))
-        );
+        for (address, expected) in [(address.as_str(), "does not enforce"), ("no-port", "resolve no-port")] {
+            let error = check_port_blocked(address).await.expect_err(address);
+            assert!(error.contains(expected), "{error}");
+        }
     }
 }

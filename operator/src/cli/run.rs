@@ -65,13 +65,8 @@ async fn run_term(config: &Config, run: &RunConfig, stop: &CancellationToken) ->
         .with_context(|| format!("listen on {}", args.observe_address))?;
     let (metrics, stop_server) = (context.metrics.clone(), CancellationToken::new());
     let _stop_guard = stop_server.clone().drop_guard();
-    let exposition = metrics.exposition.clone();
-    let server_task = tokio::spawn(server::serve(
-        listener,
-        exposition,
-        debug::router(&context),
-        stop_server,
-    ));
+    let (exposition, debug_page) = (metrics.exposition.clone(), debug::router(&context));
+    let server_task = tokio::spawn(server::serve(listener, exposition, debug_page, stop_server));
     let lease = LeaseLock::new(client, &args.namespace, &args.identity);
     tracing::info!(identity = args.identity, "waiting for the lease");
     if !lease.acquire(stop).await {

@@ -81,11 +81,8 @@ async fn reconcile(cluster: Arc<ConfmanCluster>, context: Arc<Context>) -> Resul
     };
     let status = status::stalled_status(&cluster, &cause, &conditions::now());
     if cluster.status.as_ref() != Some(&status) {
-        tracing::warn!(
-            cluster = cluster.name_any(),
-            error = with_causes(&error),
-            "a cluster is stalled"
-        );
+        let (cluster, error) = (cluster.name_any(), with_causes(&error));
+        tracing::warn!(cluster, error, "a cluster is stalled");
     }
     status::write(&cluster, &status, &context).await?;
     Ok(Action::requeue(STALLED_REQUEUE_INTERVAL))
@@ -126,15 +123,9 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
 }
 
 fn bootstrapped_event(cluster: &ConfmanCluster) -> EventSpec {
-    EventSpec {
-        is_warning: false,
-        reason: "Bootstrapped".to_owned(),
-        action: "Bootstrap".to_owned(),
-        note: format!(
-            "the cluster exists, its root admins are {}",
-            cluster.spec.root_admins.join(", ")
-        ),
-    }
+    let admins = cluster.spec.root_admins.join(", ");
+    let note = format!("the cluster exists, its root admins are {admins}");
+    EventSpec::normal("Bootstrapped", "Bootstrap".to_owned(), note)
 }
 
 #[expect(
@@ -142,14 +133,9 @@ fn bootstrapped_event(cluster: &ConfmanCluster) -> EventSpec {
     reason = "kube's error policy signature takes owned arguments"
 )]
 fn error_policy(cluster: Arc<ConfmanCluster>, error: &Error, context: Arc<Context>) -> Action {
-    let delay = context
-        .backoffs
-        .next_error_delay(error, &cluster.uid().unwrap_or_default());
-    tracing::warn!(
-        cluster = cluster.name_any(),
-        error = with_causes(error),
-        ?delay,
-        "retrying a cluster"
-    );
+    let uid = cluster.uid().unwrap_or_default();
+    let delay = context.backoffs.next_error_delay(error, &uid);
+    let (cluster, error) = (cluster.name_any(), with_causes(error));
+    tracing::warn!(cluster, error, ?delay, "retrying a cluster");
     Action::requeue(delay)
 }

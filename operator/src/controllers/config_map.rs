@@ -50,11 +50,8 @@ pub(super) fn classify_denial(error: Error, object: &ConfigNamespace, context: &
         if !detail.contains("\" cannot ") {
             return Ok(Reason::WriteDenied.with(format!("a ConfigMap cannot be written: {detail}")));
         }
-        let fix = missing_rbac_message(
-            &object.namespace().unwrap_or_default(),
-            &context.namespace,
-            PROJECTOR_ROLE,
-        );
+        let namespace = object.namespace().unwrap_or_default();
+        let fix = missing_rbac_message(&namespace, &context.namespace, PROJECTOR_ROLE);
         return Ok(Reason::Forbidden.with(format!("{fix} ({detail})")));
     }
     Err(error)
@@ -75,18 +72,13 @@ pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context
 
 /// Whether `existing` is the projection of another `ConfigNamespace` that has been deleted.
 async fn is_orphan(object: &ConfigNamespace, existing: &ConfigMap, context: &Context) -> Result<bool, Error> {
-    let Some(owner) = existing
-        .annotations()
-        .get(PROJECTION_OWNER)
-        .filter(|owner| **owner != object.name_any())
-    else {
+    let owner = existing.annotations().get(PROJECTION_OWNER);
+    let Some(owner) = owner.filter(|owner| **owner != object.name_any()) else {
         return Ok(false);
     };
     let api = context.namespaced_api::<ConfigNamespace>(&object.namespace().unwrap_or_default());
-    let found = api
-        .get_opt(owner)
-        .await
-        .map_err(Error::kubernetes("look for a ConfigNamespace"))?;
+    let found = api.get_opt(owner).await;
+    let found = found.map_err(Error::kubernetes("look for a ConfigNamespace"))?;
     Ok(found.is_none())
 }
 
@@ -120,14 +112,9 @@ pub(super) async fn write(object: &ConfigNamespace, write: ConfigMapWrite, conte
 }
 
 fn edit_reverted_event(name: &str) -> EventSpec {
-    EventSpec {
-        is_warning: true,
-        reason: "EditUndone".to_owned(),
-        action: format!("Restore {name}"),
-        note: format!(
-            "ConfigMap {name} was changed by hand and holds the published values again: ask for a change instead"
-        ),
-    }
+    let note =
+        format!("ConfigMap {name} was changed by hand and holds the published values again: ask for a change instead");
+    EventSpec::warning("EditUndone", format!("Restore {name}"), note)
 }
 
 /// Deletes the projected `ConfigMap`s of `object` whose names satisfy `is_unused`.

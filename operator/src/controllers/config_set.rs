@@ -117,9 +117,8 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     reason = "kube's error policy signature takes owned arguments"
 )]
 fn error_policy(summary: Arc<ConfigSetSummary>, error: &Error, context: Arc<Context>) -> Action {
-    let delay = context
-        .backoffs
-        .next_error_delay(error, &summary.uid().unwrap_or_default());
+    let uid = summary.uid().unwrap_or_default();
+    let delay = context.backoffs.next_error_delay(error, &uid);
     let (config_set, error) = (summary.name_any(), with_causes(error));
     tracing::warn!(config_set, error, ?delay, "a ConfigSet is retried");
     Action::requeue(delay)
@@ -152,20 +151,16 @@ mod tests {
         context.backoffs.next_delay("u");
         let context = Arc::new(context);
         let sets = controller(&context.client, &context).reconcile_on(futures::stream::iter([deleted]));
-        let running = Box::pin(run(
-            sets,
-            &context.client,
-            Arc::clone(&context),
-            CancellationToken::new(),
-        ));
+        let stop = CancellationToken::new();
+        let running = Box::pin(run(sets, &context.client, Arc::clone(&context), stop));
         let evicted = async {
             while context.backoffs.count("u") > 0 {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };
         tokio::select! {
-                    () = running => unreachable!("the controller was not stopped"),
-                    waited = tokio::time::timeout(Duration::from_secs(10), evicted) => waited.expect("the set is evicted"),
+            () = running => unreachable!("the controller was not stopped"),
+            waited = tokio::time::timeout(Duration::from_secs(10), evicted) => waited.expect("the set is evicted"),
         }
     }
 }

@@ -58,10 +58,8 @@ pub(super) async fn add_to_request_status(
         }
         (None, None) => stored.filter(|stored| stored.reason.is_final()),
         (None, Some((_, namespace))) => {
-            let is_unchanged = status
-                .conditions
-                .iter()
-                .any(|found| found.reason == Reason::AlreadyPublished);
+            let mut reported = status.conditions.iter();
+            let is_unchanged = reported.any(|found| found.reason == Reason::AlreadyPublished);
             let change = if is_unchanged {
                 find_original_change(request, namespace, client).await?
             } else {
@@ -89,21 +87,15 @@ pub(super) async fn add_to_set_status(
     client: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<(), Error> {
-    let stored_report = set
-        .status
-        .as_ref()
-        .and_then(|old| final_report_for_same_edit(old, status));
+    let old = set.status.as_ref();
+    let stored_report = old.and_then(|old| final_report_for_same_edit(old, status));
     let published = request.and_then(|request| request.status.as_ref());
     let report = match published.filter(|status| request_state::is_published(status.state.as_deref())) {
         Some(published) => report_from_status(&published.conditions, &published.delivery),
         None if !conditions::is_true(&status.conditions, "Ready") => stored_report,
         None => {
-            let namespace = get_rollout_status(
-                &set.namespace().unwrap_or_default(),
-                &set.spec.namespace_ref.name,
-                context,
-            )
-            .await?;
+            let name = &set.spec.namespace_ref.name;
+            let namespace = get_rollout_status(&set.namespace().unwrap_or_default(), name, context).await?;
             let mut current = namespace.as_ref().and_then(|(_, status)| namespace_report(status));
             if let Some((path, status)) = namespace.as_ref().filter(|_| stored_report.is_none())
                 && has_unprocessed_publish(path, status, client).await?
@@ -113,7 +105,7 @@ pub(super) async fn add_to_set_status(
             prefer_final(stored_report, current)
         }
     };
-    apply_report(report, set.status.as_ref().map_or(&[], |old| &old.conditions), status);
+    apply_report(report, old.map_or(&[], |old| &old.conditions), status);
     Ok(())
 }
 
@@ -174,15 +166,9 @@ fn prefer_final(stored: Option<DeliveryReport>, current: Option<DeliveryReport>)
 pub(super) fn crash_looping_revisions(namespace: &ConfigNamespace) -> Option<Vec<i64>> {
     let status = namespace.status.as_ref()?;
     namespace_report(status).filter(|report| report.reason == DeliveryReason::CrashLooping)?;
-    let changes = status
-        .rollouts
-        .iter()
-        .flat_map(|rollout| rollout.changes.iter().copied());
-    Some(
-        changes
-            .chain(status.watch_progress.iter().map(|it| it.delivered_revision))
-            .collect(),
-    )
+    let changes = status.rollouts.iter().flat_map(|it| it.changes.iter().copied());
+    let watched = status.watch_progress.iter().map(|it| it.delivered_revision);
+    Some(changes.chain(watched).collect())
 }
 
 /// Returns the path and status of the `ConfigNamespace` `name`, if it has rollouts or a watch. Reads it live, because
@@ -231,22 +217,17 @@ async fn find_original_change(
     let Some(first) = first_revisions(status).min() else {
         return Ok(None);
     };
-    let writes = client.publications_of_keys(&request.namespace, &request.id, first.unsigned_abs());
+    let (first, published) = (first.unsigned_abs(), publish_index(request).unsigned_abs());
+    let writes = client.publications_of_keys(&request.namespace, &request.id, first);
     let writes = match writes.await {
         Ok(writes) => writes,
         Err(error) if error.is_transient() => return Err(Error::node("list what was published")(error)),
         // Nodes before version 0.3 cannot filter by key.
         Err(_) => {
-            let all = client.publications(
-                &request.namespace,
-                false,
-                first.unsigned_abs(),
-                publish_index(request).unsigned_abs(),
-            );
+            let all = client.publications(&request.namespace, false, first, published);
             all.await.map_err(Error::node("list what was published"))?
         }
     };
-    let published = publish_index(request).unsigned_abs();
     let Some(written) = writes.iter().rfind(|write| write.index <= published) else {
         let finished = status.rollouts.iter().map(last_good_revision);
         let finished = finished.chain(status.watch_progress.iter().map(|watch| watch.delivered_revision));

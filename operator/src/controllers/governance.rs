@@ -20,8 +20,7 @@ use crate::runtime::signing::StampSigner;
 
 /// Returns a hint with the command by which a user with the `govern` verb gets the object stamped again.
 pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
-    // If the annotation already says `again`, setting it is no change and admission is not called, so remove it
-    // instead.
+    // If the annotation already says `again`, setting it is no change and admission is not called, so remove it.
     let change = match object.annotations().get(GOVERNANCE_STAMP) {
         Some(stored) if stored == RESTAMP_VALUE => "-".to_owned(),
         _ => format!("={RESTAMP_VALUE} --overwrite"),

@@ -178,36 +178,28 @@ fn declaration_event(plan: &Plan, result: &DeclareResult, view: &ClusterView) ->
     };
     let path = &command.path;
     let actor = Principal::from_kubernetes_username(&command.governance.statement.user.username);
-    match result {
-        DeclareResult::NotSent => None,
-        DeclareResult::Declared(revision) if view.has_active_stamp(&command.governance) => Some(EventSpec {
-            is_warning: false,
-            reason: "Declared".to_owned(),
-            action: format!("Declare at {revision}"),
-            note: format!("{path} is declared, revision {revision}"),
-        }),
-        DeclareResult::Declared(revision) => Some(EventSpec {
-            is_warning: false,
-            reason: "Declared".to_owned(),
-            action: format!("Declare at {revision} as {actor}"),
-            note: format!("{actor} declared {path}, revision {revision}"),
-        }),
-        DeclareResult::Pending(request) => Some(EventSpec {
-            is_warning: false,
-            reason: "GovernancePending".to_owned(),
-            action: format!("Declare as {actor}"),
-            note: format!(
+    Some(match result {
+        DeclareResult::NotSent => return None,
+        DeclareResult::Declared(revision) if view.has_active_stamp(&command.governance) => {
+            let note = format!("{path} is declared, revision {revision}");
+            EventSpec::normal("Declared", format!("Declare at {revision}"), note)
+        }
+        DeclareResult::Declared(revision) => {
+            let note = format!("{actor} declared {path}, revision {revision}");
+            EventSpec::normal("Declared", format!("Declare at {revision} as {actor}"), note)
+        }
+        DeclareResult::Pending(request) => {
+            let note = format!(
                 "{actor} requests looser governance: {path} is unchanged until others approve publish request {request}"
-            ),
-        }),
+            );
+            EventSpec::normal("GovernancePending", format!("Declare as {actor}"), note)
+        }
         // Name no author, since the stamp may be what is wrong.
-        DeclareResult::Rejected(Cause { reason, message }) => Some(EventSpec {
-            is_warning: true,
-            reason: reason.to_string(),
-            action: "Declare".to_owned(),
-            note: format!("the cluster refuses {path}: {message}"),
-        }),
-    }
+        DeclareResult::Rejected(Cause { reason, message }) => {
+            let note = format!("the cluster refuses {path}: {message}");
+            EventSpec::warning(&reason.to_string(), "Declare".to_owned(), note)
+        }
+    })
 }
 
 #[expect(
@@ -215,15 +207,10 @@ fn declaration_event(plan: &Plan, result: &DeclareResult, view: &ClusterView) ->
     reason = "kube's error policy signature takes owned arguments"
 )]
 fn error_policy(object: Arc<ConfigNamespace>, error: &Error, context: Arc<Context>) -> Action {
-    let delay = context
-        .backoffs
-        .next_error_delay(error, &object.uid().unwrap_or_default());
-    tracing::warn!(
-        namespace = object.name_any(),
-        error = with_causes(error),
-        ?delay,
-        "retrying a namespace"
-    );
+    let uid = object.uid().unwrap_or_default();
+    let delay = context.backoffs.next_error_delay(error, &uid);
+    let (namespace, error) = (object.name_any(), with_causes(error));
+    tracing::warn!(namespace, error, ?delay, "retrying a namespace");
     Action::requeue(delay)
 }
 
@@ -244,23 +231,20 @@ mod tests {
             "governance": {"keyId": "k", "signature": "", "statement": {"clusterId": "c", "kubernetesNamespace": "config",
                 "name": "payments", "path": "/payments", "governanceDigest": digest, "previous": null,
                 "user": {"username": "ann", "uid": null, "groups": []}, "time": "2026-01-02T03:04:05.000Z"}}});
-        let command = serde_json::from_value(command).expect("a declaration");
-        let command: confman_api::internal::DeclareNamespace = command;
+        let command: confman_api::internal::DeclareNamespace = serde_json::from_value(command).expect("a declaration");
         let governed_by = |stamp: Option<Digest>| {
             let namespace = json!({"path": "/payments", "claim": null, "settings": command.settings, "governanceStamp": stamp,
                 "createdAt": "2026-01-02T03:04:05.000Z", "createdBy": "user:eve", "updatedAt": "2026-01-02T03:04:05.000Z",
                 "updatedBy": "user:eve", "revision": 3});
-            ClusterView::Namespaces(
-                vec![serde_json::from_value(namespace).expect("a namespace")],
-                "c".to_owned(),
-            )
+            let namespace = serde_json::from_value(namespace).expect("a namespace");
+            ClusterView::Namespaces(vec![namespace], "c".to_owned())
         };
         let (new, same) = (governed_by(None), governed_by(Some(stamp_digest(&command.governance))));
         let plan = Plan::Declare(Vec::new(), Box::new(command));
         // No stamp covers a change such as new labels, so its author is unknown.
-        let labelled = declaration_event(&plan, &DeclareResult::Declared(8), &same).expect("it is told");
+        let labelled = declaration_event(&plan, &DeclareResult::Declared(8), &same).expect("an Event");
         assert_eq!(labelled.note, "/payments is declared, revision 8");
-        let note = |result| declaration_event(&plan, &result, &new).expect("it is told").note;
+        let note = |result| declaration_event(&plan, &result, &new).expect("an Event").note;
         assert_eq!(
             note(DeclareResult::Declared(7)),
             "user:ann declared /payments, revision 7"

@@ -63,11 +63,8 @@ pub async fn run(
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
         let crash_looping = delivery::crash_looping_revisions(&config_namespace).unwrap_or_default();
         let needs_reconcile = |summary: &RequestSummary| {
-            let has_crashed = summary
-                .status
-                .recorded
-                .iter()
-                .any(|step| crash_looping.contains(&step.index));
+            let mut steps = summary.status.recorded.iter();
+            let has_crashed = steps.any(|step| crash_looping.contains(&step.index));
             if has_crashed {
                 synced.by_uid.forget(&summary.uid().unwrap_or_default());
             }
@@ -145,8 +142,7 @@ enum Requeue {
     Scheduled(Action),
 }
 
-/// The fast path: returns the requeue action if neither the object nor the cluster's view has changed since the last
-/// sync.
+/// The fast path: the requeue action if neither the object nor the cluster's view has changed since the last sync.
 async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) -> Option<Action> {
     let synced = context.synced_requests();
     if summary.status.is_delivering || !synced.is_unchanged(uid, summary.resource_version().as_deref()) {
@@ -163,11 +159,8 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
     // On an error, fall through to a full reconcile, which reports it.
     let view = connection.client.publish_request(&id).await.ok().flatten();
     let view = view.filter(|view| synced.matches_view(uid, view))?;
-    Some(requeue_or_evict(
-        requeue::delay(&view, jiff::Timestamp::now()),
-        uid,
-        context,
-    ))
+    let delay = requeue::delay(&view, jiff::Timestamp::now());
+    Some(requeue_or_evict(delay, uid, context))
 }
 
 async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Result<Requeue, Error> {
@@ -232,14 +225,9 @@ fn requeue_or_evict(delay: Option<Duration>, uid: &str, context: &Context) -> Ac
     reason = "kube's error policy signature takes owned arguments"
 )]
 fn error_policy(summary: Arc<RequestSummary>, error: &Error, context: Arc<Context>) -> Action {
-    let delay = context
-        .backoffs
-        .next_error_delay(error, &summary.uid().unwrap_or_default());
-    tracing::warn!(
-        request = summary.name_any(),
-        error = with_causes(error),
-        ?delay,
-        "retrying a request"
-    );
+    let uid = summary.uid().unwrap_or_default();
+    let delay = context.backoffs.next_error_delay(error, &uid);
+    let (request, error) = (summary.name_any(), with_causes(error));
+    tracing::warn!(request, error, ?delay, "retrying a request");
     Action::requeue(delay)
 }

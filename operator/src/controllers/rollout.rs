@@ -1,5 +1,4 @@
-//! The rollout controller: delivers each publish to workloads in stages, monitors their health, and reverts harmful
-//! changes.
+//! The rollout controller: delivers each publish to workloads in stages, monitors them, and reverts harmful changes.
 //!
 //! It uses the settings in effect, which the namespace controller copies to `status.projections` and `status.watch`
 //! once the nodes have accepted them. It owns `status.rollouts` and `status.watchProgress`, from which the other

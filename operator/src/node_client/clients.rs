@@ -1,5 +1,4 @@
-//! Builds and caches the operator's client for each cluster, from the node addresses and the operator's client
-//! certificate.
+//! Builds and caches the operator's client for each cluster, from the node addresses and the client certificate.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -129,12 +128,9 @@ impl NodeClients {
             let bytes = data.get(entry).map(|bytes| bytes.0.clone());
             bytes.ok_or_else(|| NodeClientError::Missing(name.clone()))
         };
+        let nodes = self.addresses(cluster, count);
         let options = OperatorClientOptions {
-            endpoints: self
-                .addresses(cluster, count)
-                .into_iter()
-                .map(|node| node.courier_url)
-                .collect(),
+            endpoints: nodes.into_iter().map(|node| node.courier_url).collect(),
             ca_pem: entry(CA_ENTRY)?,
             certificate_pem: entry(CERTIFICATE_ENTRY)?,
             key_pem: entry(KEY_ENTRY)?,

@@ -33,16 +33,9 @@ pub fn classify_response<T>(response: Result<T, ClientError>, doing: &'static st
         }
         Err(error) if error.is_transient() => Err(Error::node(doing)(error)),
         Err(ClientError::Problem(problem)) => {
-            let field = problem
-                .field
-                .as_ref()
-                .map(|field| format!("{field}: "))
-                .unwrap_or_default();
-            let limit = problem
-                .limit
-                .as_ref()
-                .map(|limit| format!(" (limit: {limit})"))
-                .unwrap_or_default();
+            let field = problem.field.as_ref().map(|field| format!("{field}: "));
+            let limit = problem.limit.as_ref().map(|limit| format!(" (limit: {limit})"));
+            let (field, limit) = (field.unwrap_or_default(), limit.unwrap_or_default());
             let message = format!("{field}{}{limit}", problem.detail);
             Ok(CommandResult::Refused("NodeRefused".to_owned(), message))
         }

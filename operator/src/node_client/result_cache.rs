@@ -66,8 +66,7 @@ impl CachedResults {
     }
 }
 
-/// Returns the cache key for relaying `review`. It includes the config namespace's `revision`, which changes with its
-/// rules.
+/// The cache key for relaying `review`. It includes the config namespace's `revision`, which changes with its rules.
 pub fn review_cache_key(review: &Review, revision: Option<i64>) -> Digest {
     Digest::of_canonical(&json!([review, revision]))
 }
@@ -77,8 +76,7 @@ pub fn is_stamped_after(review: &Review, instant: Timestamp) -> bool {
     stamped.is_some_and(|time| time.is_ok_and(|time| time > instant))
 }
 
-/// Sorts reviews for relaying: withdrawals and rejections first, so that a retracted approval cannot complete a
-/// request.
+/// Sorts withdrawals and rejections first, so that a retracted approval cannot complete a request.
 pub fn sort_for_relay<'a>(reviews: impl Iterator<Item = &'a Review>) -> Vec<&'a Review> {
     let mut reviews: Vec<_> = reviews.collect();
     reviews.sort_by_key(|review| match translate::parse_decision(&review.decision) {

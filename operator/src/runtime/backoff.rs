@@ -77,8 +77,7 @@ impl Backoffs {
     }
 }
 
-/// Returns the delay after `failures` earlier failures, up to `max_delay`. A `jitter` of 0 to 255 cuts it by up to a
-/// fifth.
+/// The delay after `failures` earlier failures, up to `max_delay`. A `jitter` of 0 to 255 cuts it by up to a fifth.
 fn delay(failures: u32, max_delay: Duration, jitter: u8) -> Duration {
     let doubled = INITIAL_DELAY.saturating_mul(1 << failures.min(16));
     let full = doubled.min(max_delay);
@@ -92,8 +91,7 @@ fn jitter() -> u8 {
     byte[0]
 }
 
-/// Returns the delay until just after `time`, allowing for the nodes' clocks to lag slightly. `None` once that has
-/// passed.
+/// The delay until just after `time`, allowing for the nodes' clocks to lag slightly. `None` once that has passed.
 pub(crate) fn delay_until(time: Timestamp, now: jiff::Timestamp) -> Option<Duration> {
     const SKEW_MILLIS: i64 = 1000;
     let millis = u64::try_from(time.as_millis() + SKEW_MILLIS - now.as_millisecond());

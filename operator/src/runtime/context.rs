@@ -84,8 +84,7 @@ pub struct Context {
     event_limiter: RateLimiter,
 }
 
-/// Builds the client for requests other than watches. It has timeouts and no retries, so failures reach the
-/// controllers.
+/// Builds the client for requests other than watches, with timeouts and no retries, so failures reach the controllers.
 pub fn request_client(config: &Config) -> kube::Result<Client> {
     let mut config = config.clone();
     config.default_retry = false;
@@ -294,12 +293,8 @@ impl Context {
         if self.backoffs.count(object.meta().uid.as_deref().unwrap_or_default()) < MAX_UNREPORTED_FAILURES {
             return;
         }
-        let event = EventSpec {
-            is_warning: true,
-            reason: "ReconcileFailed".to_owned(),
-            action: error.to_string(),
-            note: format!("{}; it is tried again", with_causes(error)),
-        };
+        let note = format!("{}; it is tried again", with_causes(error));
+        let event = EventSpec::warning("ReconcileFailed", error.to_string(), note);
         self.publish_event(object, event).await;
     }
 }
@@ -333,6 +328,24 @@ pub struct EventSpec {
     /// Who did what. This keeps Events with the same object and reason distinct, since deduplication ignores the note.
     pub action: String,
     pub note: String,
+}
+
+impl EventSpec {
+    pub(crate) fn normal(reason: &str, action: String, note: String) -> Self {
+        Self {
+            is_warning: false,
+            reason: reason.to_owned(),
+            action,
+            note,
+        }
+    }
+
+    pub(crate) fn warning(reason: &str, action: String, note: String) -> Self {
+        Self {
+            is_warning: true,
+            ..Self::normal(reason, action, note)
+        }
+    }
 }
 
 pub type SharedContext = Arc<Context>;

@@ -61,9 +61,7 @@ struct ObjectReport {
 impl ObjectReport {
     fn new(state: &ReconcileState, failures: BackoffState) -> Self {
         let last = state.last.as_ref();
-        let retry_in = failures
-            .retry_at
-            .map(|retry_in| retry_in.saturating_duration_since(Instant::now()));
+        let retry_in = failures.retry_at.map(|at| at.saturating_duration_since(Instant::now()));
         Self {
             kind: format!("{:?}", state.kind),
             namespace: state.namespace.clone(),
@@ -79,8 +77,7 @@ impl ObjectReport {
     }
 }
 
-/// Returns the `GET /debug` route. It serves loopback only, as through a port-forward, to hide object names from other
-/// pods.
+/// The `GET /debug` route. It serves loopback only, as through a port-forward, to hide object names from other pods.
 pub fn router(context: &Context) -> Router {
     let context = context.clone();
     let show = async move |ConnectInfo(caller): ConnectInfo<SocketAddr>| {
@@ -94,13 +91,7 @@ pub fn router(context: &Context) -> Router {
 }
 
 fn build_page(context: &Context) -> DebugPage {
-    let failures = |uid: &str| {
-        context
-            .backoffs
-            .by_uid
-            .get_with(uid, |failures| *failures)
-            .unwrap_or_default()
-    };
+    let failures = |uid: &str| context.backoffs.by_uid.get_with(uid, |it| *it).unwrap_or_default();
     let states: Vec<_> = context
         .reconcile_log()
         .by_uid
@@ -109,17 +100,9 @@ fn build_page(context: &Context) -> DebugPage {
         .iter()
         .map(|(uid, state)| ObjectReport::new(state, failures(uid)))
         .collect();
-    objects.sort_by(|one, other| {
-        let sort_key = |object: &ObjectReport| {
-            (
-                object.result != Some("Failed"),
-                Reverse(object.tries),
-                object.kind.clone(),
-                object.namespace.clone(),
-                object.name.clone(),
-            )
-        };
-        sort_key(one).cmp(&sort_key(other))
+    objects.sort_by_cached_key(|object| {
+        let id = (object.kind.clone(), object.namespace.clone(), object.name.clone());
+        (object.result != Some("Failed"), Reverse(object.tries), id)
     });
     let more = objects.len().saturating_sub(MAX_OBJECTS);
     objects.truncate(MAX_OBJECTS);
@@ -136,33 +119,19 @@ fn build_page(context: &Context) -> DebugPage {
 
 #[cfg(test)]
 mod tests {
-    use clap::Parser as _;
     use confman_api::client::ClientError;
     use confman_api::problem::{Problem, ProblemType};
     use confman_crds::PublishRequest;
     use kube::core::Status;
-    use kube::{Client, Config};
     use serde_json::{Value, json};
 
     use super::*;
     use crate::error::{Error, NodeClientError};
-    use crate::runtime::args::RunArgs;
+    use crate::runtime::context::tests::context_with_unresponsive_api;
     use crate::telemetry::metrics::ControllerKind;
 
     /// Stands for a value or a Secret, which must never appear on the page.
     const SENSITIVE: &str = "open-sesame";
-
-    #[derive(clap::Parser)]
-    struct CommandLine {
-        #[command(flatten)]
-        args: RunArgs,
-    }
-
-    fn context() -> Context {
-        let client = Client::try_from(Config::new("http://127.0.0.1:1".parse().expect("a URL")));
-        let line = CommandLine::try_parse_from(["run", "--unguarded"]).expect("it makes sense");
-        Context::new(client.expect("a client"), &line.args).expect("a context")
-    }
 
     fn request(name: &str) -> PublishRequest {
         let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest",
@@ -190,7 +159,7 @@ mod tests {
             },
             Error::Courier(NodeClientError::Missing("demo-courier".to_owned())),
         ];
-        let context = context();
+        let (context, _api_server) = context_with_unresponsive_api();
         let count = failures.len();
         for (index, error) in failures.into_iter().enumerate() {
             let object = request(&format!("number-{index}"));
@@ -209,13 +178,13 @@ mod tests {
 
     #[tokio::test]
     async fn page_lists_failing_and_busy_but_not_deleted_objects() {
-        let context = context();
+        let (context, _api_server) = context_with_unresponsive_api();
         let (good, bad, busy, gone) = (request("good"), request("bad"), request("busy"), request("gone"));
         for object in [&good, &bad] {
             let result = context
                 .record_reconcile(ControllerKind::PublishRequest, object, async { Ok(()) })
                 .await;
-            result.expect("it goes well");
+            result.expect("success");
         }
         context.backoffs.next_delay("bad");
         context.backoffs.next_delay("bad");
@@ -227,7 +196,7 @@ mod tests {
         context
             .record_reconcile(ControllerKind::PublishRequest, &gone, evict)
             .await
-            .expect("it goes well");
+            .expect("success");
         let shown = page_json(&context);
         assert_eq!(shown["leads"], false);
         let objects = shown["objects"].as_array().expect("objects");

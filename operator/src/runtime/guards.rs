@@ -151,7 +151,10 @@ mod tests {
         assert!(
             text.contains("system:serviceaccount:elsewhere:confman-admission") && !text.contains(MANIFEST_NAMESPACE)
         );
-        assert!(guards.violation().is_some(), "nothing is relayed before the first look");
+        assert!(
+            guards.violation().is_some(),
+            "nothing is relayed before the first check"
+        );
     }
 
     #[test]

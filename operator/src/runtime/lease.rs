@@ -11,6 +11,8 @@ use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, Client};
 use tokio_util::sync::CancellationToken;
 
+use super::signal::sleep_unless_stopped;
+
 pub const NAME: &str = "confman-operator";
 const LEASE_DURATION_SECONDS: i32 = 15;
 const LEASE_DURATION: Duration = Duration::from_secs(15);
@@ -65,11 +67,7 @@ impl LeaseLock {
                     tracing::warn!(error, "the lease could not be acquired; retrying");
                 }
             }
-            if stop
-                .run_until_cancelled(tokio::time::sleep(RETRY_INTERVAL))
-                .await
-                .is_none()
-            {
+            if !sleep_unless_stopped(RETRY_INTERVAL, stop).await {
                 return false;
             }
         }
@@ -91,11 +89,7 @@ impl LeaseLock {
                 }
             }
             let remaining = RENEW_DEADLINE.saturating_sub(renewed.elapsed());
-            if stop
-                .run_until_cancelled(tokio::time::sleep(RETRY_INTERVAL.min(remaining)))
-                .await
-                .is_none()
-            {
+            if !sleep_unless_stopped(RETRY_INTERVAL.min(remaining), stop).await {
                 return;
             }
         }
@@ -104,11 +98,10 @@ impl LeaseLock {
     /// Releases the lease so that another replica can take over immediately.
     pub async fn release(&self) {
         let released = tokio::time::timeout(ATTEMPT_TIMEOUT, async {
-            let lease = self.api.get(NAME).await?;
+            let mut lease = self.api.get(NAME).await?;
             if holder(&lease) != Some(self.identity.as_str()) {
                 return Ok(());
             }
-            let mut lease = lease;
             if let Some(spec) = &mut lease.spec {
                 spec.holder_identity = None;
                 spec.lease_duration_seconds = Some(1);
@@ -157,10 +150,8 @@ impl LeaseLock {
             Some(_) => match observed {
                 Some(previous) if previous.spec == spec => previous.since.elapsed() > LEASE_DURATION,
                 Some(_) | None => {
-                    *observed = Some(ObservedRecord {
-                        spec,
-                        since: Instant::now(),
-                    });
+                    let since = Instant::now();
+                    *observed = Some(ObservedRecord { spec, since });
                     false
                 }
             },

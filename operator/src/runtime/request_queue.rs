@@ -61,8 +61,7 @@ struct QueueState {
 }
 
 impl FairQueue {
-    /// Returns true if `request` has been dispatched and may be reconciled now. Otherwise enqueues it for a later
-    /// trigger.
+    /// Whether `request` has been dispatched and may be reconciled now. If not, enqueues it for a later trigger.
     pub fn admit_or_enqueue(&self, request: &RequestSummary) -> bool {
         let namespace = request.namespace().unwrap_or_default();
         let name = (namespace.clone(), request.name_any());
@@ -178,6 +177,16 @@ mod tests {
         serde_json::from_value(json).expect("a request")
     }
 
+    /// Dispatches `count` requests, freeing the slot of each, and returns their names.
+    fn dispatch(fair_queue: &FairQueue, count: usize) -> Vec<String> {
+        let next = |_| {
+            let name = fair_queue.dispatch_next().expect("a queued request").name;
+            fair_queue.forget("apps", &name);
+            name
+        };
+        (0..count).map(next).collect()
+    }
+
     #[test]
     fn single_request_overtakes_burst_in_other_namespace() {
         let fair_queue = FairQueue::default();
@@ -186,31 +195,22 @@ mod tests {
         }
         let lone = request("calm", "lone");
         assert!(!fair_queue.admit_or_enqueue(&lone) && !fair_queue.admit_or_enqueue(&lone));
-        let dispatched: Vec<_> = (0..4)
-            .filter_map(|_| fair_queue.dispatch_next())
-            .map(|next| next.name)
-            .collect();
+        let dispatched = std::iter::from_fn(|| fair_queue.dispatch_next()).take(4);
+        let dispatched: Vec<_> = dispatched.map(|next| next.name).collect();
         assert_eq!(dispatched, ["storm-0", "lone", "storm-1", "storm-2"]);
-        assert!(fair_queue.admit_or_enqueue(&lone), "it is its turn");
+        assert!(fair_queue.admit_or_enqueue(&lone), "it was dispatched");
         assert!(!fair_queue.admit_or_enqueue(&lone), "once");
     }
 
     #[test]
     fn single_request_skips_round_robin_over_many_namespaces() {
         let fair_queue = FairQueue::default();
-        let next = || {
-            let name = fair_queue.dispatch_next().expect("somebody waits").name;
-            fair_queue.forget("apps", &name);
-            name
-        };
         for number in 0..10_000 {
             assert!(!fair_queue.admit_or_enqueue(&request(&format!("team-{}", number % 500), &number.to_string())));
         }
-        for _ in 0..1000 {
-            next();
-        }
+        dispatch(&fair_queue, 1000);
         assert!(!fair_queue.admit_or_enqueue(&request("calm", "lone")));
-        assert!([next(), next()].contains(&"lone".to_owned()));
+        assert!(dispatch(&fair_queue, 2).contains(&"lone".to_owned()));
     }
 
     #[test]
@@ -220,14 +220,11 @@ mod tests {
             assert!(!fair_queue.admit_or_enqueue(&request(&format!("team-{}", number % 500), &number.to_string())));
         }
         assert!(!fair_queue.admit_or_enqueue(&request("calm", "lone")));
-        let dispatched: Vec<_> = (0..4)
-            .filter_map(|_| fair_queue.dispatch_next())
-            .map(|next| next.name)
-            .collect();
+        let dispatched = dispatch(&fair_queue, 4);
         assert!(dispatched.contains(&"lone".to_owned()), "{dispatched:?}");
         assert!(
             dispatched.contains(&"1".to_owned()),
-            "nor do those that came first: {dispatched:?}"
+            "earlier ones are not starved: {dispatched:?}"
         );
     }
 
@@ -245,17 +242,10 @@ mod tests {
             let storm = in_stage(&format!("team-{}", number % 500), &number.to_string(), state);
             assert!(!fair_queue.admit_or_enqueue(&storm));
         }
-        let next = || {
-            let name = fair_queue.dispatch_next().expect("somebody waits").name;
-            fair_queue.forget("apps", &name);
-            name
-        };
-        for _ in 0..9_000 {
-            next();
-        }
+        dispatch(&fair_queue, 9_000);
         for state in [None, Some("PendingReview")] {
             assert!(!fair_queue.admit_or_enqueue(&in_stage("calm", "lone", state)));
-            assert!([next(), next()].contains(&"lone".to_owned()), "{state:?}");
+            assert!(dispatch(&fair_queue, 2).contains(&"lone".to_owned()), "{state:?}");
         }
     }
 
@@ -268,11 +258,7 @@ mod tests {
             assert!(!fair_queue.admit_or_enqueue(&decided));
         }
         assert!(!fair_queue.admit_or_enqueue(&request("payments", "new")));
-        let dispatched: Vec<_> = (0..2)
-            .filter_map(|_| fair_queue.dispatch_next())
-            .map(|next| next.name)
-            .collect();
-        assert_eq!(dispatched, ["old-0", "new"]);
+        assert_eq!(dispatch(&fair_queue, 2), ["old-0", "new"]);
     }
 
     #[test]
@@ -284,11 +270,7 @@ mod tests {
             assert!(!fair_queue.admit_or_enqueue(&reviewed));
         }
         assert!(!fair_queue.admit_or_enqueue(&request("calm", "new")));
-        let dispatched: Vec<_> = (0..2)
-            .filter_map(|_| fair_queue.dispatch_next())
-            .map(|next| next.name)
-            .collect();
-        assert_eq!(dispatched, ["0", "new"]);
+        assert_eq!(dispatch(&fair_queue, 2), ["0", "new"]);
     }
 
     #[test]

@@ -1,4 +1,6 @@
-//! Shutdown on SIGTERM and SIGINT.
+//! Shutdown on SIGTERM and SIGINT, and waits that it interrupts.
+
+use std::time::Duration;
 
 use anyhow::Context as _;
 use tokio::signal::unix::{SignalKind, signal};
@@ -18,4 +20,9 @@ pub fn stop_on_signal() -> anyhow::Result<CancellationToken> {
         stopped.cancel();
     });
     Ok(stop)
+}
+
+/// Sleeps for `delay`. Returns false if `stop` is cancelled first.
+pub(crate) async fn sleep_unless_stopped(delay: Duration, stop: &CancellationToken) -> bool {
+    stop.run_until_cancelled(tokio::time::sleep(delay)).await.is_some()
 }

@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::error::with_causes;
 use crate::runtime::guards::{AdmissionGuards, GuardObject};
+use crate::runtime::signal::sleep_unless_stopped;
 use crate::telemetry::metrics::Metrics;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -33,10 +34,7 @@ impl AdmissionGuards {
 
     /// Waits for `CHECK_INTERVAL`, then checks. Returns false if `stop` was cancelled.
     async fn wait_and_check(&self, client: &Client, stop: &CancellationToken) -> bool {
-        let is_running = stop
-            .run_until_cancelled(tokio::time::sleep(CHECK_INTERVAL))
-            .await
-            .is_some();
+        let is_running = sleep_unless_stopped(CHECK_INTERVAL, stop).await;
         if is_running {
             self.check(client).await;
         }
@@ -50,10 +48,8 @@ impl AdmissionGuards {
         let results = match results {
             Ok(results) => results,
             Err(error) => {
-                tracing::warn!(
-                    error = with_causes(&error),
-                    "cannot check admission policies, webhook and CRDs"
-                );
+                let error = with_causes(&error);
+                tracing::warn!(error, "cannot check admission policies, webhook and CRDs");
                 return;
             }
         };
@@ -61,7 +57,7 @@ impl AdmissionGuards {
         for guard in results {
             match guard {
                 Ok(namespaces) => excluded.extend(namespaces),
-                Err(violations) => found.push(violations),
+                Err(violation) => found.push(violation),
             }
         }
         *self.excluded_namespaces.write() = excluded;

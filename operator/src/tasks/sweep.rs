@@ -7,9 +7,7 @@
 use std::time::Duration;
 
 use confman_api::client::OperatorClient;
-use confman_api::internal::{
-    self, Claim, ReleaseNamespace, RequestReference, RequestState, WithdrawCause, WithdrawRequest,
-};
+use confman_api::internal::{self, ReleaseNamespace, RequestReference, RequestState, WithdrawCause, WithdrawRequest};
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::runtime::reflector::{ObjectRef, Store};
@@ -24,6 +22,7 @@ use crate::rollout_phase::worst_phase;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::conditions;
 use crate::runtime::context::{Context, SharedContext};
+use crate::runtime::signal::sleep_unless_stopped;
 use crate::telemetry::metrics::{ControllerKind, ObjectHealth};
 
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
@@ -33,15 +32,10 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
     if stop.run_until_cancelled(context.stores().wait_until_ready()).await != Some(true) {
         return;
     }
-    while stop
-        .run_until_cancelled(tokio::time::sleep(SWEEP_INTERVAL))
-        .await
-        .is_some()
-    {
+    while sleep_unless_stopped(SWEEP_INTERVAL, &stop).await {
         context.evict_deleted_objects();
         update_metrics(&context);
-        // The admission policies control who may delete an object. Without them, a deletion is not an authorized
-        // decision.
+        // The admission policies control who may delete an object. Without them, a deletion is not authorized.
         if context.guards.violation().is_some() {
             continue;
         }
@@ -132,11 +126,8 @@ async fn withdraw_orphaned_requests(context: &SharedContext, client: &OperatorCl
     for request in open {
         let uid = request.id.to_string();
         let object = ObjectRef::new(&request.name).within(&request.kubernetes_namespace);
-        let is_cached = context
-            .stores()
-            .requests
-            .get(&object)
-            .is_some_and(|cached| cached.uid().as_ref() == Some(&uid));
+        let cached = context.stores().requests.get(&object);
+        let is_cached = cached.is_some_and(|cached| cached.uid().as_ref() == Some(&uid));
         // An object missing from the cache may just be new, so confirm with the API server.
         if is_cached || request_object_exists(context, &request, &uid).await? {
             continue;
@@ -168,11 +159,7 @@ async fn release_orphaned_namespaces(
         let Some(claim) = namespace.claim else {
             continue;
         };
-        let Claim {
-            kubernetes_namespace,
-            name,
-            uid: _,
-        } = &claim;
+        let (kubernetes_namespace, name) = (&claim.kubernetes_namespace, &claim.name);
         // A new object with the same name takes over or releases the path when it is reconciled.
         let object = ObjectRef::new(name).within(kubernetes_namespace);
         let cached = context.stores().namespaces.get(&object);
@@ -180,10 +167,8 @@ async fn release_orphaned_namespaces(
             continue;
         }
         let api = context.namespaced_api::<ConfigNamespace>(kubernetes_namespace);
-        let found = api
-            .get_opt(name)
-            .await
-            .map_err(Error::kubernetes("look for a ConfigNamespace"))?;
+        let found = api.get_opt(name).await;
+        let found = found.map_err(Error::kubernetes("look for a ConfigNamespace"))?;
         if found.is_some_and(|object| refers_to(&object, cluster)) {
             continue;
         }
@@ -209,10 +194,8 @@ fn refers_to(object: &ConfigNamespace, cluster: &ConfmanCluster) -> bool {
 
 async fn request_object_exists(context: &SharedContext, request: &RequestReference, uid: &str) -> Result<bool, Error> {
     let api = context.namespaced_api::<RequestSummary>(&request.kubernetes_namespace);
-    let found = api
-        .get_opt(&request.name)
-        .await
-        .map_err(Error::kubernetes("look for a PublishRequest"))?;
+    let found = api.get_opt(&request.name).await;
+    let found = found.map_err(Error::kubernetes("look for a PublishRequest"))?;
     Ok(found.is_some_and(|object| object.uid().as_deref() == Some(uid)))
 }
 

@@ -31,21 +31,14 @@ pub(super) async fn start_if_requested(observed: &Observed, context: &Context) {
     if !is_backup_requested(&observed.cluster, &observed.node_statuses, now) {
         return;
     }
-    let is_leader = |node_status: &Option<NodeStatus>| {
-        node_status
-            .as_ref()
-            .is_some_and(|status| status.role == MemberRole::Leader)
-    };
-    let nodes = observed.nodes.iter().zip(&observed.node_statuses);
-    let Some((leader, _)) = nodes.into_iter().find(|(_, node_status)| is_leader(node_status)) else {
+    let mut nodes = observed.nodes.iter().zip(&observed.node_statuses);
+    let is_leader = |status: &NodeStatus| status.role == MemberRole::Leader;
+    let Some((leader, _)) = nodes.find(|(_, status)| status.as_ref().is_some_and(is_leader)) else {
         return;
     };
     let (cluster, pod) = (observed.cluster.name_any(), &leader.pod);
     let client = context.node_clients().get(&observed.cluster).await;
-    let Some(client) = client
-        .ok()
-        .and_then(|client| client.for_endpoint(leader.internal_url()).ok())
-    else {
+    let Ok(Ok(client)) = client.map(|client| client.for_endpoint(leader.internal_url())) else {
         return;
     };
     match client.begin_backup().await {
@@ -56,10 +49,8 @@ pub(super) async fn start_if_requested(observed: &Observed, context: &Context) {
 
 /// Whether the annotation requests a backup newer than the latest attempt. A failed attempt also satisfies the request.
 fn is_backup_requested(cluster: &ConfmanCluster, statuses: &[Option<NodeStatus>], now: Timestamp) -> bool {
-    let after = cluster
-        .annotations()
-        .get(BACKUP_AFTER_ANNOTATION)
-        .and_then(|text| Timestamp::parse(text).ok());
+    let after = cluster.annotations().get(BACKUP_AFTER_ANNOTATION);
+    let after = after.and_then(|text| Timestamp::parse(text).ok());
     let (Some(after), Some(_)) = (after, &cluster.spec.backup) else {
         return false;
     };
@@ -77,10 +68,8 @@ pub(super) fn succeeded_condition(
     now: Timestamp,
 ) -> Option<ConditionSpec> {
     let interval = cluster.spec.backup.as_ref()?.interval_seconds;
-    let after = cluster
-        .annotations()
-        .get(BACKUP_AFTER_ANNOTATION)
-        .map(|text| Timestamp::parse(text));
+    let after = cluster.annotations().get(BACKUP_AFTER_ANNOTATION);
+    let after = after.map(|text| Timestamp::parse(text));
     if let Some(Err(error)) = &after {
         let message = format!("annotation {BACKUP_AFTER_ANNOTATION}: {error}");
         return Some(Reason::InvalidTime.with(message).condition(BACKUP_SUCCEEDED, "False"));
@@ -96,11 +85,8 @@ pub(super) fn succeeded_condition(
         return condition("False", Reason::Failed, format!("{}; {before}", failed.error));
     }
     let Some(newest) = newest else {
-        return condition(
-            "Unknown",
-            Reason::NoneYet,
-            "the nodes know of none since they started".to_owned(),
-        );
+        let message = "the nodes know of none since they started".to_owned();
+        return condition("Unknown", Reason::NoneYet, message);
     };
     if let Some(Ok(after)) = after
         && newest < after
@@ -120,16 +106,10 @@ pub(super) fn succeeded_condition(
 /// Whether a backup request for the time `after` is still open. The requester's clock may be slightly ahead.
 fn is_pending(after: Timestamp, now: Timestamp) -> bool {
     let apart = Duration::from_millis(now.as_millis().abs_diff(after.as_millis()));
-    apart
-        < if after <= now {
-            BACKUP_REQUEST_TTL
-        } else {
-            MIN_BACKUP_INTERVAL
-        }
+    apart < MIN_BACKUP_INTERVAL || (after <= now && apart < BACKUP_REQUEST_TTL)
 }
 
-/// Returns `BackupsPruned=False` while old backups cannot be deleted. Never `True`, as 0.1.0 nodes do not report
-/// pruning.
+/// `BackupsPruned=False` while old backups cannot be deleted. Never `True`, as 0.1.0 nodes do not report pruning.
 pub(super) fn pruning_condition(statuses: &[Option<NodeStatus>]) -> Option<ConditionSpec> {
     let reported = || statuses.iter().flatten().map(|status| &status.backup);
     let failures = reported().filter_map(|backup| backup.prune_failed.as_ref());
@@ -142,7 +122,7 @@ pub(super) fn pruning_condition(statuses: &[Option<NodeStatus>]) -> Option<Condi
 
 #[cfg(test)]
 mod tests {
-    use confman_api::internal::{BackupStatus, FailedBackup};
+    use confman_api::internal::FailedBackup;
     use serde_json::json;
 
     use super::*;
@@ -176,19 +156,12 @@ mod tests {
             serde_json::from_value(cluster).expect("a cluster")
         };
         let is_requested = |last: Option<i64>, failed: Option<i64>, now: i64| {
-            let failed = failed.map(|minute| FailedBackup {
+            let mut status = node_status(None, None);
+            status.backup.last_at = last.map(at);
+            status.backup.failed = failed.map(|minute| FailedBackup {
                 at: at(minute),
-                error: "no room".to_owned(),
+                error: "disk full".to_owned(),
             });
-            let backup = BackupStatus {
-                last_at: last.map(at),
-                failed,
-                prune_failed: None,
-            };
-            let status = NodeStatus {
-                backup,
-                ..node_status(None, None)
-            };
             is_backup_requested(&cluster("1970-01-01T00:10:00Z"), &[None, Some(status)], at(now))
         };
         assert!(is_requested(None, None, 11));

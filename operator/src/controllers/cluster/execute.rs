@@ -97,12 +97,10 @@ async fn retire_stamp_key(
     let (cluster, key_id) = (observed.cluster.name_any(), &order.statement.key_id);
     match client.retire_stamp_key(&RetireStampKey { order: order.clone() }).await {
         Ok(_) => tracing::info!(cluster, key_id, "retired a stamp key"),
-        Err(error) => tracing::warn!(
-            cluster,
-            key_id,
-            error = with_causes(&error),
-            "could not retire a stamp key"
-        ),
+        Err(error) => {
+            let error = with_causes(&error);
+            tracing::warn!(cluster, key_id, error, "could not retire a stamp key");
+        }
     }
     Ok(())
 }
@@ -264,13 +262,9 @@ impl ClusterSecrets {
 
     async fn apply(&self, secret: Secret) -> Result<(), Error> {
         let params = PatchParams::apply(FIELD_MANAGER).force();
-        let written = self
-            .api
-            .patch(&secret.name_any(), &params, &Patch::Apply(&secret))
-            .await;
-        written
-            .map(|_| ())
-            .map_err(Error::kubernetes("write a Secret of the cluster"))
+        let (name, patch) = (secret.name_any(), Patch::Apply(&secret));
+        let written = self.api.patch(&name, &params, &patch).await.map(drop);
+        written.map_err(Error::kubernetes("write a Secret of the cluster"))
     }
 }
 

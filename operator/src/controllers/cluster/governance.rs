@@ -183,12 +183,10 @@ fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
 fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> String {
     let admins: Vec<_> = live.root_admins.iter().map(ToString::to_string).collect();
     let admins = format!("rootAdmins ({} in force)", admins.join(", "));
+    let identity = desired.identity.replacing(&live.identity);
     let fields = [
         (desired.root_admins != live.root_admins, admins),
-        (
-            desired.identity.replacing(&live.identity) != live.identity,
-            "identity".to_owned(),
-        ),
+        (identity != live.identity, "identity".to_owned()),
         (desired.delegations != live.delegations, "delegations".to_owned()),
     ];
     let fields = fields.into_iter().filter(|(differs, _)| *differs);
@@ -223,26 +221,17 @@ impl GovernanceResult {
         }
     }
 
-    /// Returns Events for what the stored status does not show yet: a newly pending loosening, or a change that took
-    /// effect.
+    /// Returns Events for what the stored status lacks: a newly pending loosening, or a change that took effect.
     pub(super) fn new_events(&self, cluster: &ConfmanCluster) -> Vec<EventSpec> {
         let old = cluster.status.clone().unwrap_or_default();
         let reported_digest = old.governance.map(|before| before.digest);
         let pending = self.live.pending.as_ref();
-        let pending = pending
-            .filter(|pending| reported_digest != Some(pending.digest.to_string()))
-            .map(|pending| {
-                let (requester, request) = (&pending.requested_by, &pending.request_id);
-                EventSpec {
-                    is_warning: false,
-                    reason: GOVERNANCE_PENDING.to_owned(),
-                    action: format!("Ask for {request} as {requester}"),
-                    note: format!(
-                        "{requester} requests looser governance, publish request {request}: {}",
-                        pending.loosens
-                    ),
-                }
-            });
+        let pending = pending.filter(|pending| reported_digest != Some(pending.digest.to_string()));
+        let pending = pending.map(|pending| {
+            let (requester, request, loosens) = (&pending.requested_by, &pending.request_id, &pending.loosens);
+            let note = format!("{requester} requests looser governance, publish request {request}: {loosens}");
+            EventSpec::normal(GOVERNANCE_PENDING, format!("Ask for {request} as {requester}"), note)
+        });
         let active_stamp = self.live.governance_stamp;
         let is_new =
             active_stamp.map(|digest| digest.to_string()) != old.signed_governance_stamp.or(old.governance_stamp);
@@ -255,12 +244,9 @@ impl GovernanceResult {
             } else {
                 format!("; approved by {}", approvers.join(", "))
             };
-            EventSpec {
-                is_warning: false,
-                reason: "Governed".to_owned(),
-                action: format!("Govern as {author} at {}", stamp.statement.time),
-                note: format!("{author} changed the cluster's governance{approvers}"),
-            }
+            let note = format!("{author} changed the cluster's governance{approvers}");
+            let action = format!("Govern as {author} at {}", stamp.statement.time);
+            EventSpec::normal("Governed", action, note)
         });
         pending.into_iter().chain(applied).collect()
     }
@@ -376,13 +362,8 @@ mod tests {
         awaiting_review.live.pending = Some(pending.clone());
         let submitted = "user:ann requests looser governance, publish request pr-7: more";
         assert_eq!(notes(&awaiting_review, json!({})), [submitted]);
-        assert_eq!(
-            notes(
-                &awaiting_review,
-                json!({"governance": confman_translate::pending::to_status(&pending, &[], &[])})
-            ),
-            [""; 0]
-        );
+        let reported = json!({"governance": to_status(&pending, &[], &[])});
+        assert_eq!(notes(&awaiting_review, reported), [""; 0]);
 
         let review = |reviewer: &str| json!({"reviewer": reviewer, "decision": "Approve", "reviewedDigest": digest});
         let reviews = json!([review("bob"), review("mallory")]);
@@ -390,15 +371,11 @@ mod tests {
         let refused = crate::node_client::result_cache::to_refused_review(&reviews[1], "InvalidStamp", "forged");
         let mut approved = result_with_stamp(Some(digest));
         approved.approvers = collect_approvers(&pending, &reviews, &[refused]);
-        assert_eq!(
-            notes(&approved, json!({})),
-            ["user:ann changed the cluster's governance; approved by user:bob"]
-        );
+        let governed = "user:ann changed the cluster's governance; approved by user:bob";
+        assert_eq!(notes(&approved, json!({})), [governed]);
         assert_eq!(notes(&approved, json!({"governanceStamp": digest})), [""; 0]);
-        assert_eq!(
-            notes(&result_with_stamp(Some(Digest::of(b"others"))), json!({})),
-            [""; 0]
-        );
+        let changed_elsewhere = result_with_stamp(Some(Digest::of(b"others")));
+        assert_eq!(notes(&changed_elsewhere, json!({})), [""; 0]);
     }
 
     #[test]

@@ -44,10 +44,8 @@ impl<'a> Membership<'a> {
             return false;
         };
         let follows = status.node_id == member.node_id && status.leader.as_ref() == Some(&self.leader.node_id);
-        let lag = self
-            .leader
-            .last_log_index
-            .saturating_sub(member.matched_index.unwrap_or(0));
+        let matched = member.matched_index.unwrap_or(0);
+        let lag = self.leader.last_log_index.saturating_sub(matched);
         follows && lag <= MAX_REPLICATION_LAG
     }
 
@@ -72,10 +70,8 @@ impl<'a> Membership<'a> {
     }
 
     pub(crate) fn learner(&self) -> Option<&'a MemberStatus> {
-        self.leader
-            .members
-            .iter()
-            .find(|member| member.role == MemberRole::Learner)
+        let mut members = self.leader.members.iter();
+        members.find(|member| member.role == MemberRole::Learner)
     }
 
     pub(crate) fn voter_count(&self) -> usize {
@@ -111,12 +107,8 @@ pub(crate) fn has_quorum(statuses: &[Option<NodeStatus>]) -> bool {
 pub(crate) fn most_current_status(statuses: &[Option<NodeStatus>]) -> Option<&NodeStatus> {
     let recency = |status: &&NodeStatus| {
         let is_leader = status.role == MemberRole::Leader;
-        (
-            status.term,
-            is_leader,
-            status.leader.is_some(),
-            status.last_applied_index,
-        )
+        let has_leader = status.leader.is_some();
+        (status.term, is_leader, has_leader, status.last_applied_index)
     };
     // Ignore removed members, whose view is stale.
     let is_member = |status: &&NodeStatus| status.members.iter().any(|member| member.node_id == status.node_id);

@@ -33,8 +33,7 @@ const DEFAULT_VOLUME_LOSS_TIMEOUT: Duration = Duration::from_mins(10);
 /// The input of the planner: the state of one cluster in Kubernetes and on its nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
-    /// The `ConfmanCluster`, with `spec.image` resolved. While a TLS change is deferred, `spec.tls` is that of the
-    /// pods.
+    /// The object, with `spec.image` resolved. While a TLS change is deferred, `spec.tls` is that of the pods.
     pub cluster: ConfmanCluster,
     /// The cluster ID, as recorded in the Raft log.
     pub id: String,
@@ -276,10 +275,9 @@ pub(crate) enum Step {
     RetireStampKey(Signed<KeyRetirementStatement>),
     /// Delete the bootstrap Secret, once the status records that the token was used.
     DeleteBootstrapToken,
-    /// Begin a quorum recovery, which creates a new cluster from a surviving volume.
+    /// Begin a quorum recovery, which creates the cluster with the ID `next` from a surviving volume.
     Recover {
         recovery: Recovery,
-        /// ID of the new cluster.
         next: String,
     },
     Change(Operation),
@@ -304,26 +302,14 @@ pub(crate) enum ClusterPhase {
 /// An idempotent change to a cluster's membership, pods or volumes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
-    /// Add the node in `pod` as a learner; it becomes a voter once it has caught up.
-    AddMember {
-        pod: String,
-        /// The node's peer address.
-        address: String,
-    },
+    /// Add the node at the peer `address` as a learner; it becomes a voter once it has caught up.
+    AddMember { pod: String, address: String },
     /// Remove a member. If it is the leader, it transfers leadership first.
-    RemoveMember {
-        pod: String,
-        node_id: String,
-    },
-    TransferLeadership {
-        pod: String,
-    },
-    /// Delete a pod, so that the `StatefulSet` recreates it from the current template.
-    ReplacePod {
-        pod: String,
-        /// Delete precondition, which protects a newer pod of the same name.
-        uid: String,
-    },
+    RemoveMember { pod: String, node_id: String },
+    /// Have the leader, which runs in `pod`, hand over to another voter.
+    TransferLeadership { pod: String },
+    /// Delete a pod, so that it is recreated from the current template. `uid` protects a newer pod of the same name.
+    ReplacePod { pod: String, uid: String },
     /// Delete a pod and its claim, so that the node restarts with an empty volume.
     RenewVolume {
         pod: String,
@@ -332,10 +318,8 @@ pub(crate) enum Operation {
         /// The node ID on the volume if it belongs to a removed member, which is re-checked before deleting.
         removed_node_id: Option<String>,
     },
-    GrowVolume {
-        claim: String,
-        size: String,
-    },
+    /// Raise the storage request of `claim` to `size`.
+    GrowVolume { claim: String, size: String },
     /// Delete the `StatefulSet` but orphan its pods, so that it can be recreated with a new, immutable claim template.
     RecreateStatefulSet,
 }

@@ -102,12 +102,8 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     observed.losses = node_loss::observe(&observed, context).await?;
     let issuer = context.token_issuers.get(&context.client).await;
     observed.is_eks = issuer.as_ref().is_some_and(TokenIssuer::is_eks);
-    observed.resources_to_apply = resources_to_apply(
-        &observed,
-        issuer.as_ref(),
-        context.platform_assigns_pod_ids().await?,
-        context,
-    )?;
+    let assigns_ids = context.platform_assigns_pod_ids().await?;
+    observed.resources_to_apply = resources_to_apply(&observed, issuer.as_ref(), assigns_ids, context)?;
     let conflicts = conflicting_resources(&observed, context).await?;
     observed.name_conflicts.extend(conflicts);
     if !observed.is_bootstrapped() {
@@ -127,8 +123,7 @@ fn resolve_cluster_id(cluster: &ConfmanCluster, authority: Option<&Secret>) -> S
     recorded.cloned().unwrap_or_else(|| names::cluster_id(cluster))
 }
 
-/// Builds the desired child resources. Returns `None` if the same ones were applied recently, or none may be applied
-/// now.
+/// Builds the desired child resources. `None` if the same ones were applied recently, or none may be applied now.
 fn resources_to_apply(
     observed: &Observed,
     token_issuer: Option<&TokenIssuer>,
@@ -164,10 +159,8 @@ fn resources_to_apply(
     };
     let desired = tls::adjust_for_certificate(observed, desired_resources(cluster, &inputs)?);
     // Recreate a missing `StatefulSet` at once: without it the cluster loses its pods and stops serving reads.
-    let is_missing = set.is_none()
-        && desired
-            .iter()
-            .any(|object| resources::is_kind(object, STATEFUL_SET_KIND));
+    let is_stateful_set = |object: &DynamicObject| resources::is_kind(object, STATEFUL_SET_KIND);
+    let is_missing = set.is_none() && desired.iter().any(is_stateful_set);
     Ok((is_missing || context.applied.is_due(&observed.uid(), &desired)).then_some(desired))
 }
 

@@ -85,11 +85,8 @@ pub(super) fn plan(observed: &Observed) -> Plan {
 /// Returns the step that refreshes the `ServiceAccount` issuer's keys, which a stalled cluster needs too.
 fn refresh_token_issuer(observed: &Observed) -> Option<Step> {
     let name = ClusterNames::for_cluster(&observed.cluster).service_accounts();
-    let keys = observed
-        .resources_to_apply
-        .iter()
-        .flatten()
-        .find(|object| object.name_any() == name)?;
+    let mut resources = observed.resources_to_apply.iter().flatten();
+    let keys = resources.find(|object| object.name_any() == name)?;
     let is_taken = observed.name_conflicts.contains(&format!("ConfigMap {name}"));
     (observed.is_bootstrapped() && !is_taken).then(|| Step::Apply(vec![keys.clone()]))
 }
@@ -237,11 +234,8 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
         let names = ClusterNames::for_cluster(&observed.cluster);
         let (namespace, pod) = (&names.namespace, names.pod(0));
         // The backup may not fit into the current volume.
-        steps.extend(
-            volumes::expand(observed)
-                .into_iter()
-                .flat_map(PendingChange::into_steps),
-        );
+        let expansion = volumes::expand(observed);
+        steps.extend(expansion.into_iter().flat_map(PendingChange::into_steps));
         // The node started before the spec named a backup, and never restores into a used volume, so replace that.
         if matches!(observed.node_statuses.first(), Some(Some(status)) if status.cluster_id.is_none()) {
             steps.extend(volumes::recreate_volume(observed, 0).map(Step::Change));

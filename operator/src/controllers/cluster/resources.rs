@@ -44,12 +44,9 @@ pub(crate) fn desired_resources(
     let issuer = inputs
         .token_issuer
         .map(|issuer| token_issuer_config_map(&names, issuer));
+    let tls_spec = cluster.spec.tls.as_ref();
     let objects = [
-        cluster
-            .spec
-            .tls
-            .as_ref()
-            .and_then(|tls| tls::cert_manager_certificate(tls, &names)),
+        tls_spec.and_then(|tls| tls::cert_manager_certificate(tls, &names)),
         convert(&tls::server_ca_config_map(cluster, &names, inputs.server_ca))?,
         convert(&issuer)?,
         convert(&service_account)?,
@@ -79,11 +76,8 @@ pub(crate) fn api_for(object: &DynamicObject, client: &Client) -> Result<Api<Dyn
 /// Builds the token issuer `ConfigMap`, which is applied even while paused: with stale keys, pods cannot log in.
 pub(crate) fn token_issuer_resource(cluster: &ConfmanCluster, issuer: &TokenIssuer) -> Result<DynamicObject, Error> {
     let names = ClusterNames::for_cluster(cluster);
-    Ok(with_common_metadata(
-        cluster,
-        &names,
-        convert(&token_issuer_config_map(&names, issuer))?,
-    ))
+    let config_map = convert(&token_issuer_config_map(&names, issuer))?;
+    Ok(with_common_metadata(cluster, &names, config_map))
 }
 
 fn token_issuer_config_map(names: &ClusterNames, TokenIssuer { issuer, jwks }: &TokenIssuer) -> ConfigMap {

@@ -35,12 +35,8 @@ pub(super) fn stalled_status(cluster: &ConfmanCluster, cause: &Cause, now: &Time
     let generation = cluster.meta().generation;
     let desired = cause.stalled();
     let mut conditions = conditions::merge(&old.conditions, &desired, generation, now);
-    let others = old.conditions.iter();
-    conditions.extend(
-        others
-            .filter(|other| !SUMMARY_CONDITIONS.contains(&other.type_.as_str()))
-            .cloned(),
-    );
+    let is_kept = |found: &&Condition| !SUMMARY_CONDITIONS.contains(&found.type_.as_str());
+    conditions.extend(old.conditions.iter().filter(is_kept).cloned());
     ConfmanClusterStatus {
         observed_generation: generation,
         conditions,
@@ -57,23 +53,16 @@ pub(super) fn compute_status(
 ) -> ConfmanClusterStatus {
     let old = observed.cluster.status.clone().unwrap_or_default();
     let is_bootstrapped = observed.is_bootstrapped() || result.initialised;
-    let leader = leader_id(&observed.node_statuses);
+    let (cluster, statuses) = (&observed.cluster, &observed.node_statuses);
+    let leader = leader_id(statuses);
     let rejection = governance.and_then(|governance| governance.rejection.as_ref());
     let mut desired = desired_conditions(observed, plan, result, rejection);
     let at = Timestamp::from_millis(now.0.as_millisecond());
-    desired.extend(backup::succeeded_condition(
-        &observed.cluster,
-        &observed.node_statuses,
-        at,
-    ));
-    desired.extend(backup::pruning_condition(&observed.node_statuses));
+    desired.extend(backup::succeeded_condition(cluster, statuses, at));
+    desired.extend(backup::pruning_condition(statuses));
     desired.extend(recovery::rejection_condition(observed));
     desired.extend(stamp_key_condition(observed.stamp_keys_expiry, &old, now));
-    desired.extend(
-        governance
-            .iter()
-            .flat_map(|governance| governance.conditions(&observed.cluster)),
-    );
+    desired.extend(governance.iter().flat_map(|governance| governance.conditions(cluster)));
     let generation = observed.cluster.meta().generation;
     let mut conditions = conditions::merge(&old.conditions, &desired, generation, now);
     if governance.is_none() {
@@ -83,6 +72,7 @@ pub(super) fn compute_status(
         };
         conditions.extend(old.conditions.iter().filter(is_governance).cloned());
     }
+    let set = observed.stateful_set.as_ref();
     let mut next = ConfmanClusterStatus {
         observed_generation: generation,
         conditions,
@@ -91,20 +81,16 @@ pub(super) fn compute_status(
         } else {
             old.cluster_id
         },
-        image: image::status_image(&observed.cluster, observed.stateful_set.as_ref()),
+        image: image::status_image(cluster, set),
         leader: leader.and_then(|id| pod_of_member(observed, id)),
-        term: highest_term(&observed.node_statuses).and_then(|term| i64::try_from(term).ok()),
+        term: highest_term(statuses).and_then(|term| i64::try_from(term).ok()),
         members: member_statuses(observed, &old.members),
-        ready_replicas: observed
-            .stateful_set
-            .as_ref()
-            .and_then(|set| set.status.as_ref())
-            .map(|status| status.ready_replicas.unwrap_or(0)),
-        endpoint: tls::endpoint(&observed.cluster),
+        ready_replicas: set.and_then(|set| Some(set.status.as_ref()?.ready_replicas.unwrap_or(0))),
+        endpoint: tls::endpoint(cluster),
         ..old
     };
     if let Some(governance) = governance {
-        governance.apply_to_status(&observed.cluster, &mut next);
+        governance.apply_to_status(cluster, &mut next);
     }
     next
 }
@@ -204,14 +190,11 @@ fn admission_condition(observed: &Observed) -> Option<ConditionSpec> {
     })
 }
 
-/// Returns `StampKeyExpires` from two weeks before the newest key expires. Keeps the old condition if the expiry is
-/// unknown.
+/// `StampKeyExpires`, from two weeks before the newest key expires. Keeps the old condition if the expiry is unknown.
 fn stamp_key_condition(end: Option<Timestamp>, old: &ConfmanClusterStatus, now: &Time) -> Option<ConditionSpec> {
     let Some(end) = end else {
-        let found = old
-            .conditions
-            .iter()
-            .find(|condition| condition.type_ == STAMP_KEY_EXPIRES)?;
+        let mut conditions = old.conditions.iter();
+        let found = conditions.find(|condition| condition.type_ == STAMP_KEY_EXPIRES)?;
         return Some(Cause::from_code(&found.reason, &found.message).condition(STAMP_KEY_EXPIRES, "True"));
     };
     let remaining_ms = end.as_millis() - now.0.as_millisecond();
@@ -239,12 +222,8 @@ fn leader_id(statuses: &[Option<NodeStatus>]) -> Option<&str> {
 }
 
 fn highest_term(statuses: &[Option<NodeStatus>]) -> Option<u64> {
-    statuses
-        .iter()
-        .flatten()
-        .map(|status| status.term)
-        .max()
-        .filter(|term| *term > 0)
+    let terms = statuses.iter().flatten().map(|status| status.term);
+    terms.max().filter(|term| *term > 0)
 }
 
 fn pod_of_member(observed: &Observed, id: &str) -> Option<String> {
@@ -303,12 +282,9 @@ mod tests {
             ..ExecutionResult::default()
         };
         for (phase, expected) in [
+            (ClusterPhase::Stalled(Reason::QuorumLost.with("")), "QuorumLost"),
             (
-                ClusterPhase::Stalled(Reason::QuorumLost.with(String::new())),
-                "QuorumLost",
-            ),
-            (
-                ClusterPhase::Changing(Reason::VolumesGrow.with(String::new())),
+                ClusterPhase::Changing(Reason::VolumesGrow.with("")),
                 "VolumesCannotGrow",
             ),
         ] {
@@ -335,7 +311,7 @@ mod tests {
         assert_eq!(reason(None, &old), "nothing");
         let condition = stamp_key_condition(Some(Timestamp::from_millis(99 * day)), &old, &now);
         old.conditions = conditions::merge(&[], condition.as_slice(), None, &now);
-        assert_eq!(reason(None, &old), "Expired", "as long as the cluster cannot be asked");
+        assert_eq!(reason(None, &old), "Expired", "kept while the expiry is unknown");
         assert_eq!(reason(Some(180 * day), &old), "nothing");
     }
 }

@@ -43,12 +43,10 @@ pub(in crate::controllers) fn plan_write(
         );
         return Err(Reason::NameTaken.with(message));
     }
-    let revision = files.index.to_string();
+    let revision = (PROJECTION_REVISION.to_owned(), files.index.to_string());
     let mut desired = desired_config_map(owner, name, files, existing)?;
     let Some(existing) = existing else {
-        desired
-            .annotations_mut()
-            .insert(PROJECTION_REVISION.to_owned(), revision);
+        desired.annotations_mut().extend([revision]);
         return Ok(ConfigMapWrite::Create(Box::new(desired)));
     };
     check_ownership(owner, existing)?;
@@ -64,9 +62,7 @@ pub(in crate::controllers) fn plan_write(
     }
     let digest = |map: &ConfigMap| map.annotations().get(PROJECTION_DIGEST).cloned();
     let was_edited = !has_same_files && digest(&desired) == digest(existing);
-    desired
-        .annotations_mut()
-        .insert(PROJECTION_REVISION.to_owned(), revision);
+    desired.annotations_mut().extend([revision]);
     if existing.immutable == Some(true) {
         desired.metadata = ObjectMeta {
             name: desired.metadata.name,
@@ -95,8 +91,7 @@ pub(in crate::controllers) fn to_projection(map: &ConfigMap) -> Projection {
     }
 }
 
-/// Builds the desired `ConfigMap` with exactly the published files, keeping others' labels and annotations on
-/// `existing`.
+/// Builds a `ConfigMap` with exactly the published files, keeping others' labels and annotations on `existing`.
 fn desired_config_map(
     owner: &ConfigNamespace,
     name: &str,
@@ -189,10 +184,8 @@ mod tests {
     #[test]
     fn new_config_map_has_files_and_source_annotations() {
         let map = projected(7, "blue");
-        assert_eq!(
-            (map.name_any(), map.namespace()),
-            ("shop".to_owned(), Some("apps".to_owned()))
-        );
+        assert_eq!(map.name_any(), "shop");
+        assert_eq!(map.namespace().as_deref(), Some("apps"));
         assert_eq!(map.annotations()[PROJECTION_OWNER], "payments");
         assert_eq!(map.annotations()[PROJECTION_REVISION], "7");
         assert!(map.annotations()[PROJECTION_DIGEST].starts_with("sha256:"));
@@ -218,11 +211,7 @@ mod tests {
         };
         assert_eq!(map.annotations()[PROJECTION_REVISION], "9");
         assert_eq!(map.labels()["team"], "payments");
-        assert_eq!(
-            map.resource_version().as_deref(),
-            Some("12"),
-            "what was changed meanwhile is a conflict"
-        );
+        assert_eq!(map.resource_version().as_deref(), Some("12"), "a racing edit conflicts");
         assert_eq!(map.data.expect("text")["colour"], "red");
     }
 
@@ -255,19 +244,10 @@ mod tests {
 
     #[test]
     fn foreign_config_map_is_not_overwritten() {
-        let bare = ConfigMap {
-            metadata: ObjectMeta {
-                name: Some("shop".to_owned()),
-                ..ObjectMeta::default()
-            },
-            ..ConfigMap::default()
-        };
+        let bare: ConfigMap = serde_json::from_value(json!({"metadata": {"name": "shop"}})).expect("a ConfigMap");
         let Cause { reason, message } = replan(&files(7, "blue"), &bare).expect_err("it is not ours");
-        assert_eq!(
-            (reason, message.contains("somebody else")),
-            (Reason::NameTaken, true),
-            "{message}"
-        );
+        assert_eq!(reason, Reason::NameTaken);
+        assert!(message.contains("somebody else"), "{message}");
         let others = plan_write(&owner("orders"), "shop", &files(7, "blue"), Some(&projected(7, "blue")));
         let Cause { message, .. } = others.expect_err("it is of another namespace");
         assert!(message.contains("projection of ConfigNamespace payments"), "{message}");
@@ -304,8 +284,7 @@ mod tests {
         let of_operator = json!({"metadata": {"name": "confman-stamp-keys"}});
         let of_operator = managed_by_operator(serde_json::from_value(of_operator).expect("a ConfigMap"));
         refused("confman-stamp-keys", Some(&of_operator));
-        // These names are reserved even before the cluster creates them, or nodes would trust what a tenant wrote
-        // there.
+        // Reserved even before the cluster creates them, or nodes would trust what a tenant wrote there.
         for name in ["demo-service-accounts", "demo-server-ca"] {
             refused(name, None);
         }

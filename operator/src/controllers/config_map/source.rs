@@ -25,10 +25,8 @@ pub(in crate::controllers) async fn fetch_files(
     };
     match client.projection(&query).await {
         Ok(mut files) => {
-            if let Some(name) = projection
-                .file_name
-                .as_ref()
-                .filter(|_| query.format != ProjectionFormat::Keys)
+            if let Some(name) = &projection.file_name
+                && query.format != ProjectionFormat::Keys
             {
                 files.data = files.data.into_values().map(|text| (name.clone(), text)).collect();
             }

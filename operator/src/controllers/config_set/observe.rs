@@ -32,12 +32,8 @@ pub(super) async fn observe(
     let desired_request = config_set::build_request(&set);
     let desired_name = desired_request.as_ref().map(PublishRequest::name_any);
     let status_request = set.status.as_ref().and_then(|status| status.request.clone());
-    let previous = get_request(
-        status_request.filter(|status_request| Some(status_request) != desired_name.as_ref()),
-        &set,
-        context,
-    )
-    .await?;
+    let previous_name = status_request.filter(|name| Some(name) != desired_name.as_ref());
+    let previous = get_request(previous_name, &set, context).await?;
     // Read the request before the live values, so that those are never older than a `Published` state seen here.
     let current = get_request(desired_name.clone(), &set, context).await?;
     let mut earlier = context.stores().requests.state_filter(|request| {

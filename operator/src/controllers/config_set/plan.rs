@@ -13,15 +13,10 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     let state = edit_state(observed);
     let (finished, open): (Vec<_>, Vec<_>) = observed.earlier.iter().partition(|request| request.is_final());
     // Withdraw the current request if its values are already live, or if it must not be published.
-    let obsolete = observed
-        .current
-        .iter()
-        .filter(|_| matches!(state, EditState::Live | EditState::PruneConflict(_)));
-    let known_open = observed
-        .previous
-        .iter()
-        .chain(obsolete)
-        .filter(|request| !is_final(request));
+    let is_obsolete = matches!(state, EditState::Live | EditState::PruneConflict(_));
+    let obsolete = observed.current.iter().filter(|_| is_obsolete);
+    let unneeded = observed.previous.iter().chain(obsolete);
+    let known_open = unneeded.filter(|request| !is_final(request));
     let open = open.into_iter().map(|request| request_ref(request.as_ref()));
     let finished = finished
         .into_iter()

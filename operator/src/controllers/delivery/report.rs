@@ -157,11 +157,8 @@ impl Findings {
         // The stages describe only the newest rollout.
         if change.is_none() || is_among(&rollout.changes) {
             let untested = rollout.stages.iter().filter(|stage| stage.untested);
-            self.add(
-                DeliveryReason::Untested,
-                "",
-                untested.map(|stage| format!("stage {} ran no pod", stage.name)),
-            );
+            let untested = untested.map(|stage| format!("stage {} ran no pod", stage.name));
+            self.add(DeliveryReason::Untested, "", untested);
             self.add_crash_loops(rollout.stages.iter().flat_map(|stage| &stage.workloads));
         }
         let monitoring_reason = if is_baking(rollout) {
@@ -187,10 +184,8 @@ impl Findings {
             (false, true) => as_delivered(workload),
             (false, false) => as_waiting(workload),
         });
-        self.add_workloads(
-            workloads.map(|workload| ("watch", workload)).collect(),
-            DeliveryReason::Baking,
-        );
+        let workloads = workloads.map(|workload| ("watch", workload));
+        self.add_workloads(workloads.collect(), DeliveryReason::Baking);
         if is_current {
             self.add(DeliveryReason::RolloutFailed, "", watch.failure.clone());
             self.add(DeliveryReason::RolloutBlocked, "", watch_blockers(watch));
@@ -216,11 +211,8 @@ impl Findings {
             let crash = it.crash_loop.as_ref()?;
             Some(format!("{:?} {}: {crash}", it.kind, it.name))
         });
-        self.add(
-            DeliveryReason::CrashLooping,
-            "no change is being rolled out, so nothing is undone: ",
-            crashes,
-        );
+        let prefix = "no change is being rolled out, so nothing is undone: ";
+        self.add(DeliveryReason::CrashLooping, prefix, crashes);
     }
 
     /// `monitoring_reason` is the reason to report while pods run the change and are still monitored.
@@ -275,18 +267,12 @@ fn as_waiting(workload: &WorkloadStatus) -> WorkloadStatus {
 /// Shows `workload` from the viewpoint of the content that is being rolled out.
 fn for_current_content(rollout: &RolloutStatus, stage: &StageStatus, workload: &WorkloadStatus) -> WorkloadStatus {
     if stage.digest != rollout.digest {
-        return match stage.failure {
-            Some(_) if stage.restart.is_none() => {
-                with_state(workload, State::Failed, 0, Some(RESTORED_MESSAGE.to_owned()))
-            }
-            Some(_) => with_state(
-                workload,
-                State::Failed,
-                0,
-                Some("it returns to the last good values".to_owned()),
-            ),
-            None => as_waiting(workload),
+        let message = match stage.failure {
+            Some(_) if stage.restart.is_none() => RESTORED_MESSAGE,
+            Some(_) => "it returns to the last good values",
+            None => return as_waiting(workload),
         };
+        return with_state(workload, State::Failed, 0, Some(message.to_owned()));
     }
     match workload.state {
         State::Delivered if is_baking(rollout) => WorkloadStatus {

@@ -7,6 +7,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Value, json};
 use strum::VariantArray as _;
 
+use super::DeliveryReason::{
+    CrashLooping, Delivered, NotProjected, PartlyProjected, Replaced, RolloutBlocked, Soaking, Undone,
+};
 use super::*;
 use crate::reason::Reason;
 
@@ -104,45 +107,24 @@ fn only_failure_of_own_projection_blocks_change() {
             ..status_in_canary("Soaking", None)
         }
     };
-    assert_eq!(reason(7, projected("NameTaken"), |_| ()), DeliveryReason::Soaking);
-    assert_eq!(
-        reason(7, projected("Forbidden"), |_| ()),
-        DeliveryReason::RolloutBlocked
-    );
+    assert_eq!(reason(7, projected("NameTaken"), |_| ()), Soaking);
+    assert_eq!(reason(7, projected("Forbidden"), |_| ()), RolloutBlocked);
     let too_large = |rollout: &mut RolloutStatus| rollout.blocked = Some("over 1 MiB".to_owned());
-    assert_eq!(
-        reason(9, projected("TooLarge"), too_large),
-        DeliveryReason::RolloutBlocked
-    );
-    assert_eq!(reason(5, projected("TooLarge"), too_large), DeliveryReason::Delivered);
+    assert_eq!(reason(9, projected("TooLarge"), too_large), RolloutBlocked);
+    assert_eq!(reason(5, projected("TooLarge"), too_large), Delivered);
 }
 
 #[test]
 fn change_never_given_to_pods_is_not_reported_running() {
-    assert_eq!(
-        reason(6, status_rolled_out(), |it| it.replaced = vec![6]),
-        DeliveryReason::Replaced
-    );
-    assert_eq!(
-        reason(6, status_rolled_out(), |it| it.withheld = vec![6]),
-        DeliveryReason::NotProjected
-    );
+    assert_eq!(reason(6, status_rolled_out(), |it| it.replaced = vec![6]), Replaced);
+    assert_eq!(reason(6, status_rolled_out(), |it| it.withheld = vec![6]), NotProjected);
     let with_secret = |it: &mut RolloutStatus| it.partly_withheld = vec![7];
-    assert_eq!(
-        reason(7, status_rolled_out(), with_secret),
-        DeliveryReason::PartlyProjected
-    );
-    assert_eq!(
-        reason(7, status_in_canary("Soaking", None), with_secret),
-        DeliveryReason::Soaking
-    );
+    assert_eq!(reason(7, status_rolled_out(), with_secret), PartlyProjected);
+    assert_eq!(reason(7, status_in_canary("Soaking", None), with_secret), Soaking);
     let mut status = status_rolled_out();
     status.rollouts[0].unprojected = vec![6];
     let unprojected = report(6, ValueOrigin::Own, &status).expect("a report");
-    assert_eq!(
-        (unprojected.reason, unprojected.workloads),
-        (DeliveryReason::Delivered, Vec::new())
-    );
+    assert_eq!((unprojected.reason, unprojected.workloads), (Delivered, Vec::new()));
 }
 
 #[test]
@@ -150,11 +132,11 @@ fn retry_is_replaced_along_with_original_change() {
     let mut status = status_rolled_out();
     status.rollouts[0].replaced = vec![6];
     for (revision, origin, expected) in [
-        (6, ValueOrigin::EarlierAndReplaced, DeliveryReason::Replaced),
-        (i64::MAX, ValueOrigin::EarlierAndReplaced, DeliveryReason::Replaced),
-        (6, ValueOrigin::Earlier, DeliveryReason::Delivered),
-        (5, ValueOrigin::EarlierAndReplaced, DeliveryReason::Delivered),
-        (3, ValueOrigin::Earlier, DeliveryReason::Delivered),
+        (6, ValueOrigin::EarlierAndReplaced, Replaced),
+        (i64::MAX, ValueOrigin::EarlierAndReplaced, Replaced),
+        (6, ValueOrigin::Earlier, Delivered),
+        (5, ValueOrigin::EarlierAndReplaced, Delivered),
+        (3, ValueOrigin::Earlier, Delivered),
     ] {
         let reason = report(revision, origin, &status).map(|report| report.reason);
         assert_eq!(reason, Some(expected), "{revision} {origin:?}");
@@ -170,11 +152,7 @@ fn crash_loop_after_bake_suspends_delivered() {
         origin: ValueOrigin::Own,
     };
     let mut stored = None;
-    for (status, expected) in [
-        (&healthy, DeliveryReason::Delivered),
-        (&crashing, DeliveryReason::CrashLooping),
-        (&healthy, DeliveryReason::Delivered),
-    ] {
+    for (status, expected) in [(&healthy, Delivered), (&crashing, CrashLooping), (&healthy, Delivered)] {
         stored = request_report(Some(change), "shop", status, stored);
         assert_eq!(stored.as_ref().map(|report| report.reason), Some(expected));
     }
@@ -201,11 +179,8 @@ fn committed_gitops_rollout_conditions_snapshot_is_current() {
             conditions: conditions::merge(&[], &Reason::Published.with("it is live").ready(), Some(1), &at),
             ..ConfigSetStatus::default()
         };
-        apply_report(
-            Some(DeliveryReport::new(reason, "details of the rollout")),
-            &[],
-            &mut status,
-        );
+        let report = DeliveryReport::new(reason, "details of the rollout");
+        apply_report(Some(report), &[], &mut status);
         assert_eq!(
             conditions::is_true(&status.conditions, "Stalled"),
             reason.needs_attention()
@@ -215,9 +190,7 @@ fn committed_gitops_rollout_conditions_snapshot_is_current() {
         }
         (reason.into(), json!(status.conditions))
     };
-    let reasons = DeliveryReason::VARIANTS
-        .iter()
-        .filter(|reason| **reason != DeliveryReason::Undone);
+    let reasons = DeliveryReason::VARIANTS.iter().filter(|reason| **reason != Undone);
     let all: BTreeMap<_, _> = reasons.copied().map(conditions_of).collect();
     let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");
     insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {

@@ -59,31 +59,19 @@ fn required_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
     let has_values = spec.webhooks.iter().any(|webhook| webhook.values.is_some());
     let rollouts = spec.projections.iter().flat_map(|projection| &projection.rollout);
     let mut stages = rollouts.flat_map(|rollout| &rollout.stages);
+    let has_checks = stages.any(|stage| !stage.checks.is_empty());
+    let protects_inherited = has(|it| it.protect_inherited.is_some());
+    let has_default_window = has(|it| it.default_undo_window.is_some());
+    let has_key_limit = has(|it| it.max_keys_per_request.is_some());
     let newest_first = [
         (3, "spec.watch", spec.watch.is_some()),
-        (
-            3,
-            "spec.projections[].rollout.stages[].checks",
-            stages.any(|stage| !stage.checks.is_empty()),
-        ),
-        (
-            3,
-            "spec.workflow.protectInherited",
-            has(|it| it.protect_inherited.is_some()),
-        ),
+        (3, "spec.projections[].rollout.stages[].checks", has_checks),
+        (3, "spec.workflow.protectInherited", protects_inherited),
         (3, "spec.webhooks[].values", has_values),
         (2, "spec.freeze", spec.freeze.is_some()),
-        (
-            2,
-            "spec.workflow.defaultUndoWindow",
-            has(|it| it.default_undo_window.is_some()),
-        ),
+        (2, "spec.workflow.defaultUndoWindow", has_default_window),
         (2, "spec.workflow.maxUndoWindow", has(|it| it.max_undo_window.is_some())),
-        (
-            2,
-            "spec.workflow.maxKeysPerRequest",
-            has(|it| it.max_keys_per_request.is_some()),
-        ),
+        (2, "spec.workflow.maxKeysPerRequest", has_key_limit),
         (2, "spec.workflow.warnings", has(|it| it.warnings.is_some())),
     ];
     let mut fields = newest_first.into_iter();

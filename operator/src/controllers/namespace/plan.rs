@@ -56,10 +56,8 @@ fn stale_claim_releases(namespaces: &[Declared], command: &DeclareNamespace) -> 
 fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
     let object = &observed.object;
     let invalid = |error: translate::FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));
-    let (path, mut settings) = (
-        translate::namespace_path(&object.spec).map_err(invalid)?,
-        translate::namespace_settings(&object.spec).map_err(invalid)?,
-    );
+    let path = translate::namespace_path(&object.spec).map_err(invalid)?;
+    let mut settings = translate::namespace_settings(&object.spec).map_err(invalid)?;
     if !observed.nodes_record_safeguards() {
         settings.labels.remove(SAFEGUARDS_LABEL);
     }

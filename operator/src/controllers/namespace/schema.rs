@@ -1,5 +1,4 @@
-//! Loads a schema from a `ConfigMap`. The stamp covers the schema's digest, so changed text needs a new digest in the
-//! spec.
+//! Loads a schema from a `ConfigMap`. The stamp covers its digest, so changed text needs a new digest in the spec.
 
 use confman_api::digest::Digest;
 use confman_api::internal::NamespaceSettings;
@@ -26,11 +25,8 @@ pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<
     let api = context.namespaced_api::<ConfigMap>(&namespace);
     let map = match api.get_opt(&reference.name).await {
         Err(error) if is_forbidden(&error) => {
-            return Ok(SchemaText::Forbidden(missing_rbac_message(
-                &namespace,
-                &context.namespace,
-                PROJECTOR_ROLE,
-            )));
+            let message = missing_rbac_message(&namespace, &context.namespace, PROJECTOR_ROLE);
+            return Ok(SchemaText::Forbidden(message));
         }
         map => map.map_err(Error::kubernetes("read the ConfigMap of a schema"))?,
     };
@@ -38,9 +34,8 @@ pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<
     Ok(text.map_or(SchemaText::Missing, SchemaText::Found))
 }
 
-/// Inlines the referenced schema into `settings`. The error is the plan to follow if it is missing or has another
-/// digest.
-pub(super) fn inline_schema(settings: NamespaceSettings, observed: &Observed) -> Result<NamespaceSettings, Plan> {
+/// Inlines the referenced schema. The error is the plan to follow if it is missing or has another digest.
+pub(super) fn inline_schema(mut settings: NamespaceSettings, observed: &Observed) -> Result<NamespaceSettings, Plan> {
     let invalid = |error: FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));
     let Some((reference, pinned)) = translate::schema_in_config_map(&observed.object.spec).map_err(invalid)? else {
         return Ok(settings);
@@ -66,7 +61,6 @@ pub(super) fn inline_schema(settings: NamespaceSettings, observed: &Observed) ->
         return Err(Plan::Stall(Reason::SchemaChanged.with(message)));
     }
     translate::check_depth(FIELD_PATH, text).map_err(invalid)?;
-    let mut settings = settings;
     settings.governance.schema = Some(SchemaBinding::Inline(text.clone()));
     Ok(settings)
 }

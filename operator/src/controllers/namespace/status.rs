@@ -1,5 +1,4 @@
-//! The status step: computes and writes a `ConfigNamespace`'s status, except the fields that the rollout controller
-//! owns.
+//! The status step: computes and writes a `ConfigNamespace`'s status, except the rollout controller's fields.
 
 use confman_api::digest::Digest;
 use confman_api::internal::{ConfigNamespace as Declared, RequestState};
@@ -172,10 +171,8 @@ fn active_stamp(observed: &Observed, namespaces: &[Declared]) -> Option<Digest> 
     let declared = namespaces
         .iter()
         .find(|declared| declared.path.as_str() == object.spec.path)?;
-    let is_claimed_by_other = declared
-        .claim
-        .as_ref()
-        .is_some_and(|claim| claim.uid != object.uid().unwrap_or_default());
+    let uid = object.uid().unwrap_or_default();
+    let is_claimed_by_other = declared.claim.as_ref().is_some_and(|claim| claim.uid != uid);
     declared.governance_stamp.filter(|_| !is_claimed_by_other)
 }
 
@@ -239,7 +236,7 @@ mod tests {
         };
         let after = |result: &DeclareResult| {
             let plan = Plan::Stall(Reason::InvalidStamp.with("the stamp is of another spec"));
-            let status = compute_status(&observed, &plan, result, &synced, &at(2)).expect("there is something to say");
+            let status = compute_status(&observed, &plan, result, &synced, &at(2)).expect("a status");
             let is_kept = |found: &Condition| KEPT_ON_REJECTION.contains(&found.type_.as_str());
             status.conditions.into_iter().filter(is_kept).collect::<Vec<_>>()
         };

@@ -30,8 +30,7 @@ pub(super) const SYNC_CONDITIONS: [&str; 7] = [
     DELEGATED,
     FROZEN,
 ];
-/// The condition types that keep their value while the cluster rejects the spec, because their subject is not synced
-/// then.
+/// Condition types that keep their value while the cluster rejects the spec, because their subject is not synced then.
 pub(super) const KEPT_ON_REJECTION: [&str; 1] = [WEBHOOKS_READY];
 const ROTATION_DUE: &str = "RotationDue";
 /// Condition type; present only after the namespace's delegation was removed.
@@ -42,8 +41,7 @@ const MAX_KEYS_IN_MESSAGE: usize = 10;
 pub(super) struct SyncResult {
     /// The namespace's status in the cluster; `None` if it was not read.
     pub live: Option<NamespaceStatus>,
-    /// Whether the object is waiting for approval to claim an existing path. Until then `live` has only the pending
-    /// change.
+    /// Whether the object awaits approval to claim an existing path. Until then `live` has only the pending change.
     pub is_adopting: bool,
     /// Whether the spec's projections and watch are in effect, rather than earlier ones.
     pub is_spec_in_effect: bool,
@@ -73,29 +71,21 @@ pub(super) async fn sync_namespace(
     };
     let has_path = match (&observed.view, result) {
         (_, DeclareResult::Declared(_)) => true,
-        (
-            ClusterView::Namespaces(namespaces, _),
-            DeclareResult::NotSent | DeclareResult::Pending(_) | DeclareResult::Rejected(..),
-        ) => {
+        (ClusterView::Namespaces(namespaces, _), _) => {
             let uid = object.uid().unwrap_or_default();
             let claims = |claim: &confman_api::internal::Claim| claim.uid == uid;
             namespaces
                 .iter()
                 .any(|declared| declared.path == path && declared.claim.as_ref().is_some_and(claims))
         }
-        (
-            ClusterView::Unavailable(..),
-            DeclareResult::NotSent | DeclareResult::Pending(_) | DeclareResult::Rejected(..),
-        ) => false,
+        (ClusterView::Unavailable(..), _) => false,
     };
     if !has_path && !matches!(result, DeclareResult::Pending(_)) {
         return Ok(SyncResult::default());
     }
     let read_live = async || {
-        client
-            .namespace_status(&path)
-            .await
-            .map_err(Error::node("read the namespace's status"))
+        let status = client.namespace_status(&path).await;
+        status.map_err(Error::node("read the namespace's status"))
     };
     let mut live = read_live().await?;
     let (mut refused_reviews, mut has_unsigned_reviews) = (Vec::new(), false);
@@ -129,8 +119,7 @@ pub(super) async fn sync_namespace(
             ..SyncResult::adopting(live.governance, refused_reviews)
         });
     }
-    // A rejected spec changes nothing: webhook secrets stay as they are, and the previous projections keep being
-    // updated.
+    // A rejected spec changes nothing: webhook secrets stay, and the previous projections keep being updated.
     let is_rejected = matches!(result, DeclareResult::Rejected(..));
     let is_spec_in_effect =
         !is_rejected && (matches!(result, DeclareResult::Declared(_)) || has_accepted_safeguards(observed));
@@ -144,14 +133,11 @@ pub(super) async fn sync_namespace(
     } else {
         webhook::sync_webhook_secrets(object, &live.failing_webhooks, context).await?
     };
+    let delivery_report = object.status.as_ref().and_then(delivery::namespace_report);
     Ok(SyncResult {
         is_spec_in_effect,
         projected,
-        delivered: object
-            .status
-            .as_ref()
-            .and_then(delivery::namespace_report)
-            .map(|report| report.condition()),
+        delivered: delivery_report.map(|report| report.condition()),
         webhooks,
         live: Some(live),
         is_adopting: false,
@@ -242,16 +228,9 @@ impl SyncResult {
                            this object counts until spec.delegations of the ConfmanCluster allows it again";
             Reason::DelegationRemoved.with(message).condition(DELEGATED, "False")
         });
-        let synced = [&self.projected, &self.delivered, &self.webhooks]
-            .into_iter()
-            .flatten()
-            .cloned();
-        synced
-            .chain(schema)
-            .chain(rotation)
-            .chain(undelegated)
-            .chain(freeze::condition(live))
-            .collect()
+        let synced = [&self.projected, &self.delivered, &self.webhooks].map(Option::clone);
+        let observed = [schema, rotation, undelegated, freeze::condition(live)];
+        synced.into_iter().chain(observed).flatten().collect()
     }
 }
 
@@ -272,10 +251,7 @@ mod tests {
                 }),
                 ..SyncResult::default()
             };
-            let due = synced
-                .conditions()
-                .into_iter()
-                .find(|rotation_condition| rotation_condition.type_ == ROTATION_DUE);
+            let due = synced.conditions().into_iter().find(|it| it.type_ == ROTATION_DUE);
             due.map(|due| (due.status, due.message))
         };
         assert_eq!(rotation_condition(0), None);

@@ -39,12 +39,8 @@ pub(super) async fn sync_webhook_secrets(
     if webhooks.is_empty() && !had_webhooks {
         return Ok(None);
     }
-    let (Ok(path), namespace) = (
-        translate::namespace_path(&object.spec),
-        object.namespace().unwrap_or_default(),
-    ) else {
-        return Err(Error::Incomplete("valid path"));
-    };
+    let path = translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?;
+    let namespace = object.namespace().unwrap_or_default();
     let api = context.namespaced_api::<Secret>(&namespace);
     let (mut files, mut failures) = (BTreeMap::new(), Vec::new());
     for webhook in webhooks {
@@ -88,10 +84,7 @@ fn render_secret_file(
     webhook: &Webhook,
     secret: Option<&Secret>,
 ) -> Result<(String, String), Cause> {
-    let (name, source) = (
-        &webhook.secret_ref.name,
-        translate::secret_file(path.as_str(), &webhook.name),
-    );
+    let name = &webhook.secret_ref.name;
     let Some(secret) = secret else {
         return Err(Reason::SecretMissing.with(format!("webhook {}: there is no Secret {name}", webhook.name)));
     };
@@ -142,8 +135,8 @@ fn render_secret_file(
         }
         text.extend(["token: ", token, "\n"]);
     }
-    match source {
-        Ok(source) => Ok((source.as_str().to_owned(), text)),
+    match translate::secret_file(path.as_str(), &webhook.name) {
+        Ok(file) => Ok((file.as_str().to_owned(), text)),
         Err(error) => Err(invalid(&format!("cannot be given to the nodes: {error}"))),
     }
 }
@@ -168,12 +161,9 @@ async fn apply_secret_files(
         data: Some(files),
         ..Secret::default()
     };
-    let written = api
-        .patch(&name, &PatchParams::apply(&manager).force(), &Patch::Apply(&secret))
-        .await;
-    written
-        .map(drop)
-        .map_err(Error::kubernetes("write the secrets of webhooks"))
+    let params = PatchParams::apply(&manager).force();
+    let written = api.patch(&name, &params, &Patch::Apply(&secret)).await.map(drop);
+    written.map_err(Error::kubernetes("write the secrets of webhooks"))
 }
 
 #[cfg(test)]
@@ -248,20 +238,14 @@ mod tests {
             reason(Some(&secret(&json!({}), &[("key", "whsec_AAAA")]))),
             Err(Reason::SecretNotLabelled)
         );
-        let labels = || json!({"confman.io/use": "webhook"});
-        let other = [("namespace", "/teams"), ("key", "whsec_AAAA\nnamespace: /other")];
-        assert_eq!(reason(Some(&secret(&labels(), &other))), Err(Reason::SecretInvalid));
-        assert_eq!(
-            reason(Some(&secret(
-                &labels(),
-                &[("namespace", "/teams"), ("token", "a\nnamespace: /other")]
-            ))),
-            Err(Reason::SecretInvalid)
-        );
-        let no_certificate = [("namespace", "/teams"), ("ca.crt", "namespace: /other")];
-        assert_eq!(
-            reason(Some(&secret(&labels(), &no_certificate))),
-            Err(Reason::SecretInvalid)
-        );
+        let labels = json!({"confman.io/use": "webhook"});
+        for entry in [
+            ("key", "whsec_AAAA\nnamespace: /other"),
+            ("token", "a\nnamespace: /other"),
+            ("ca.crt", "namespace: /other"),
+        ] {
+            let malformed = secret(&labels, &[("namespace", "/teams"), entry]);
+            assert_eq!(reason(Some(&malformed)), Err(Reason::SecretInvalid), "{entry:?}");
+        }
     }
 }

@@ -13,10 +13,8 @@ use crate::runtime::context::EventSpec;
 /// Returns an Event for everything that `new` has and `old` lacks.
 pub(super) fn new_events(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Vec<EventSpec> {
     let steps = new.recorded.iter().filter(|step| !old.recorded.contains(step));
-    let rejected = new
-        .refused_reviews
-        .iter()
-        .filter(|rejected| !old.refused_reviews.contains(rejected));
+    let rejected = new.refused_reviews.iter();
+    let rejected = rejected.filter(|review| !old.refused_reviews.contains(review));
     let undo = new.undone.as_ref().filter(|_| old.undone.is_none());
     steps
         .map(|step| step_event(step, new))
@@ -26,17 +24,9 @@ pub(super) fn new_events(old: &PublishRequestStatus, new: &PublishRequestStatus)
 }
 
 fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
-    let RecordedStep {
-        step: kind,
-        actor,
-        time: _,
-        term,
-        index,
-    } = step;
-    let (counted, required) = (
-        status.counted_approvals.unwrap_or(0),
-        status.required_approvals.unwrap_or(0),
-    );
+    let (kind, actor, term, index) = (&step.step, &step.actor, step.term, step.index);
+    let counted = status.counted_approvals.unwrap_or(0);
+    let required = status.required_approvals.unwrap_or(0);
     let version = status.published_version.unwrap_or(0);
     let is_approval = |step: &RecordedStep| parse_step(&step.step) == Some(StepKind::Approved);
     let is_approved = status.recorded.iter().any(is_approval);
@@ -75,10 +65,8 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
         // The leader superseded the request when it was due to be published.
         Some(StepKind::Superseded) if *actor == Principal::operator().to_string() => {
             let stalled = status.conditions.iter().find(|found| found.type_ == "Stalled");
-            (
-                "Superseded",
-                stalled.map(|found| found.message.clone()).unwrap_or_default(),
-            )
+            let message = stalled.map(|found| found.message.clone());
+            ("Superseded", message.unwrap_or_default())
         }
         Some(_) | None => (kind.as_str(), format!("{} by {actor}", kind.to_lowercase())),
     };
@@ -92,26 +80,13 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
 
 fn undo_event(Undone { by, time: _, comment }: &Undone) -> EventSpec {
     let why = comment.as_ref().map(|comment| format!(": {comment}"));
-    EventSpec {
-        is_warning: true,
-        reason: UNDONE.to_owned(),
-        action: format!("Undo by {by}"),
-        note: format!("undone by {by}{}", why.unwrap_or_default()),
-    }
+    let note = format!("undone by {by}{}", why.unwrap_or_default());
+    EventSpec::warning(UNDONE, format!("Undo by {by}"), note)
 }
 
 fn rejected_review_event(refused: &RefusedReview) -> EventSpec {
-    let RefusedReview {
-        reviewer,
-        decision,
-        reason,
-        message,
-        reviewed_at: _,
-    } = refused;
-    EventSpec {
-        is_warning: true,
-        reason: "ReviewRefused".to_owned(),
-        action: format!("{decision} by {reviewer}: {reason}"),
-        note: format!("{decision} by {reviewer} was refused: {message}"),
-    }
+    let (reviewer, decision) = (&refused.reviewer, &refused.decision);
+    let action = format!("{decision} by {reviewer}: {}", refused.reason);
+    let note = format!("{decision} by {reviewer} was refused: {}", refused.message);
+    EventSpec::warning("ReviewRefused", action, note)
 }

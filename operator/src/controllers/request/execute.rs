@@ -1,5 +1,4 @@
-//! The execute step: signs stamps and sends the plan's commands. Commands are idempotent by object UID, so retries are
-//! safe.
+//! The execute step: signs stamps and sends the plan's commands. They are idempotent by UID, so retries are safe.
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::{Rejection, WithdrawCause};

@@ -77,8 +77,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
     Ok(Observation::Complete(Box::new(observed), client))
 }
 
-/// Returns the object cached from the watch, unless it is older than the operator's last write or the request is in
-/// backoff.
+/// The object cached from the watch, unless it is older than the operator's last write or the request is in backoff.
 fn cached_object(summary: &RequestSummary, context: &Context) -> Option<PublishRequest> {
     let uid = summary.uid()?;
     let version = summary.resource_version()?;

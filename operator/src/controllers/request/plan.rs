@@ -63,10 +63,8 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
     let unrecorded = sort_for_relay(unrecorded).into_iter();
     unrecorded
         .map(|review| {
-            let reported = status
-                .refused_reviews
-                .iter()
-                .find(|refused| is_rejection_of(refused, review));
+            let mut rejections = status.refused_reviews.iter();
+            let reported = rejections.find(|refused| is_rejection_of(refused, review));
             let cached = observed.cached_results.get(review_cache_key(review, observed.revision));
             match (cached, reported) {
                 (Some(CommandResult::Refused(reason, message)), _) => {

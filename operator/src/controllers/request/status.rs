@@ -96,8 +96,7 @@ fn clear_except_reviews(status: &mut PublishRequestStatus) {
     };
 }
 
-/// Returns the current schema violations, keeping the old ones while a cached rejection means that they were not
-/// rechecked.
+/// Returns the schema violations, keeping the old ones while a cached rejection means that they were not rechecked.
 fn current_violations(old: &PublishRequestStatus, result: &RelayResult) -> Vec<Violation> {
     let is_validation_failure = |refused: &RefusedReview| refused.reason == Reason::ValidationFailed;
     let all = if result.violations.is_empty() && result.refused_reviews.iter().any(is_validation_failure) {
@@ -170,7 +169,8 @@ fn approval_counts(request: &PublishRequestView) -> (usize, u8) {
 
 /// Maps the request's state to conditions. Waiting for approval is not `Reconciling`, which would make tools time out.
 fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
-    let accepted = |message: String| Reason::Submitted.with(message).condition("Accepted", "True");
+    let submitted = Reason::Submitted.with("the cluster has it");
+    let accepted = submitted.condition("Accepted", "True");
     let last = request.steps.last();
     let comment = last
         .and_then(|step| step.comment.clone())
@@ -181,7 +181,7 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
     };
     let mut desired = match request.state {
         RequestState::PendingReview | RequestState::Approved => {
-            return vec![accepted("the cluster has it".to_owned()), approved_condition(request)];
+            return vec![accepted, approved_condition(request)];
         }
         RequestState::Published if let Some(undone) = &request.undone => {
             let message = terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref());
@@ -208,7 +208,7 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
         }
         RequestState::Superseded => Reason::Superseded.with(closed_by("approved too late by")).stalled(),
     };
-    desired.push(accepted("the cluster has it".to_owned()));
+    desired.push(accepted);
     desired
 }
 
@@ -260,10 +260,8 @@ fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
             )];
             parts.extend(needs_admin(request).then(|| inheritance::NEEDS_ADMIN.to_owned()));
             parts.extend(terms::describe(request.terms()));
-            parts.extend(
-                held.filter(|held| held.reason == terms::FROZEN)
-                    .map(|held| held.message.clone()),
-            );
+            let freeze = held.filter(|held| held.reason == terms::FROZEN);
+            parts.extend(freeze.map(|freeze| freeze.message.clone()));
             Reason::WaitingForReviews.with(parts.join("; "))
         }
     };
@@ -281,16 +279,11 @@ fn published_reason(request: &PublishRequestView) -> Reason {
 
 fn published_message(request: &PublishRequestView) -> String {
     if !request.changes.is_empty() {
-        return format!(
-            "all {} keys of {} are as requested",
-            request.changes.len(),
-            request.namespace
-        );
+        let (count, namespace) = (request.changes.len(), &request.namespace);
+        return format!("all {count} keys of {namespace} are as requested");
     }
-    let version = request
-        .published_version
-        .map(|version| version.to_string())
-        .unwrap_or_default();
+    let version = request.published_version.map(|version| version.to_string());
+    let version = version.unwrap_or_default();
     let changed = match &request.key {
         Some(key) => request.namespace.join(key),
         None => request.namespace.to_string(),
@@ -331,11 +324,7 @@ pub(super) async fn write(
 pub(super) fn unreadable(summary: &RequestSummary, why: &str) -> PublishRequestStatus {
     let message = format!("the object cannot be read: {why}. Delete it; admission refuses such objects where it runs");
     let generation = summary.meta().generation;
-    let since = summary
-        .meta()
-        .creation_timestamp
-        .clone()
-        .unwrap_or_else(conditions::now);
+    let since = summary.creation_timestamp().unwrap_or_else(conditions::now);
     PublishRequestStatus {
         observed_generation: generation,
         conditions: conditions::merge(&[], &Reason::Unreadable.with(message).stalled(), generation, &since),

@@ -76,10 +76,7 @@ pub(super) fn is_baseline_failing(rules: &BTreeMap<String, CheckRule>, facts: &F
     let mut is_failing = false;
     for rule in rules.values() {
         is_failing |= match get_or_request_samples(baseline_query(rule, facts.now), facts, actions) {
-            Some(result) => result
-                .iter()
-                .flatten()
-                .any(|value| rule.threshold.is_breached_by(*value)),
+            Some(result) => result.iter().flatten().any(|it| rule.threshold.is_breached_by(*it)),
             None => true,
         };
     }
@@ -212,12 +209,8 @@ fn describe(status: &CheckStatus, what: &str) -> String {
 
 fn failure_message(status: &CheckStatus, rule: &CheckRule) -> Option<String> {
     let has_failed = status.breaches >= MAX_BREACHES && status.failed_before == Some(false);
-    has_failed.then(|| {
-        describe(
-            status,
-            &format!("{}, {MAX_BREACHES} times in a row", describe_breach(status, rule)),
-        )
-    })
+    let what = || format!("{}, {MAX_BREACHES} times in a row", describe_breach(status, rule));
+    has_failed.then(|| describe(status, &what()))
 }
 
 fn blocked_message(status: &CheckStatus, rule: &CheckRule, lasted: SignedDuration, deadline: Period) -> Option<String> {

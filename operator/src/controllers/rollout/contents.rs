@@ -29,8 +29,7 @@ pub(super) fn required_snapshots(status: &RolloutStatus) -> BTreeSet<String> {
         .collect()
 }
 
-/// Indexes the live and stored contents by their computed digest, so that an edited `ConfigMap` is never taken for a
-/// copy.
+/// Indexes the live and stored contents by computed digest, so that an edited `ConfigMap` is never taken for a copy.
 pub(super) fn available_contents(observed: &Observed<'_>) -> BTreeMap<String, Files> {
     let stored = observed.config_maps.values().map(to_projection);
     let all = stored.chain([observed.live.clone()]);

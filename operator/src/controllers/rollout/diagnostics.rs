@@ -16,8 +16,7 @@ const STARTUP_FAILURE_REASONS: [&str; 5] = [
     "NetworkNotReady",
 ];
 
-/// Adds causes for one waiting pod, one exited pod and any missing pods. Best effort: a failure to list Events is
-/// ignored.
+/// Adds causes for one waiting pod, one exited pod and any missing pods. A failure to list Events is ignored.
 pub(super) async fn add_causes_from_events(workload: &mut Workload, events: &Api<Event>) {
     let pods = workload.pods.as_deref_mut().unwrap_or_default();
     // Newest first, since that pod has the content that is being rolled out.
@@ -65,8 +64,7 @@ fn explain_waiting(pod: &mut Pod, events: &[Event]) {
     }
 }
 
-/// Notes which probe killed the container. The probe's output is omitted: it may quote secrets, and this is audit
-/// logged.
+/// Notes which probe killed the container. Probe output is omitted: it may quote secrets, and this is audit logged.
 fn explain_exit(pod: &mut Pod, events: &[Event]) {
     let kills = events.iter().filter(|event| has_reason(event, &["Killing"]));
     let messages: Vec<_> = kills.filter_map(|event| event.message.as_deref()).collect();

@@ -58,19 +58,13 @@ pub(super) async fn execute_rollout(
             }
             Step::Restart { workload, uid, restart } => {
                 let patched = set_restart_annotation(&namespace, &workload, &uid, &restart, context).await;
-                record_restart(
-                    &mut status,
-                    &workload,
-                    restart_denial(&workload.to_string(), patched)?.as_deref(),
-                );
+                let denial = restart_denial(&workload.to_string(), patched)?;
+                record_restart(&mut status, &workload, denial.as_deref());
             }
             Step::DeletePod { workload, name, uid } => {
                 let deleted = delete_pod(&namespace, &name, uid, context).await;
-                record_restart(
-                    &mut status,
-                    &workload,
-                    restart_denial(&format!("pod {name}"), deleted)?.as_deref(),
-                );
+                let denial = restart_denial(&format!("pod {name}"), deleted)?;
+                record_restart(&mut status, &workload, denial.as_deref());
             }
             Step::Undo { id, digest, cause } => {
                 let rejection = undo_request(owner, &id, digest, &cause).await?;
@@ -124,20 +118,15 @@ pub(super) async fn execute_watch(
     for step in steps {
         if let Step::Undo { id, digest, cause } = step {
             let rejection = undo_request(owner, &id, digest, &cause).await?;
-            blame::record_undo(
-                &mut next.pending_undos,
-                &mut next.failure,
-                id.as_str(),
-                rejection.as_deref(),
-            );
+            let rejection = rejection.as_deref();
+            blame::record_undo(&mut next.pending_undos, &mut next.failure, id.as_str(), rejection);
             progress.store_watch(&next, owner).await?;
         }
     }
     Ok(())
 }
 
-/// Returns a message if the API server denied restarting `target`. That is no error, so other workloads and undos
-/// proceed.
+/// Returns a message if restarting `target` was denied. That is no error, so other workloads and undos proceed.
 fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<String>, Error> {
     match response {
         Ok(()) => Ok(None),
@@ -185,11 +174,8 @@ async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context)
         uid: Some(uid),
         resource_version: None,
     });
-    context
-        .namespaced_api::<Pod>(namespace)
-        .delete(name, &params)
-        .await
-        .map(drop)
+    let api = context.namespaced_api::<Pod>(namespace);
+    api.delete(name, &params).await.map(drop)
 }
 
 /// Asks the nodes to undo a request, and publishes an Event. Returns the nodes' message if they reject the undo.
@@ -219,12 +205,7 @@ async fn undo_request(
             format!("request {name} was not undone ({why}): {cause}"),
         ),
     };
-    let event = EventSpec {
-        is_warning: true,
-        reason: reason.to_owned(),
-        action: format!("Undo {id}"),
-        note,
-    };
+    let event = EventSpec::warning(reason, format!("Undo {id}"), note);
     // After a successful undo, the request controller publishes the request's Event.
     if let Some(request) = request.filter(|_| rejection.is_some()) {
         context.publish_event(request.as_ref(), event.clone()).await;

@@ -150,6 +150,7 @@ pub(super) enum Step {
         name: String,
         uid: String,
     },
+    /// Ask the nodes to undo the request `id`, whose change has `digest`.
     Undo {
         id: RequestId,
         digest: Digest,

@@ -291,9 +291,8 @@ fn count_interruption(
     pods: &[&Pod],
     scope: &ChangeScope<'_>,
 ) -> Option<String> {
-    let soak_marks = status.ready_pods.as_ref();
-    let soak_marks = soak_marks
-        .and_then(|soak_marks| parse_time(Some(&soak_marks.created_at)).zip(parse_time(Some(&soak_marks.changed_at))));
+    let ready = status.ready_pods.as_ref();
+    let soak_marks = ready.and_then(|it| parse_time(Some(&it.created_at)).zip(parse_time(Some(&it.changed_at))));
     let last = parse_time(status.interrupted_at.as_ref());
     let is_interrupted = |pod: &&&Pod| match soak_marks {
         _ if pod.state == PodState::Waiting => false,
@@ -377,10 +376,8 @@ fn unready_state(
         return (State::RollingOut, why);
     }
     let why = why.unwrap_or_else(|| "see the Events of the workload".to_owned());
-    (
-        State::Waiting,
-        Some(format!("no progress for {}; {why}", scope.deadline)),
-    )
+    let message = format!("no progress for {}; {why}", scope.deadline);
+    (State::Waiting, Some(message))
 }
 
 /// Returns a pod that holds up the change: one that cannot start, or a terminating one whose replacement is missing.

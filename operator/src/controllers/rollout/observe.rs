@@ -48,32 +48,24 @@ impl<'a> RolloutOwner<'a> {
         stored: Option<RolloutStatus>,
     ) -> Result<Result<Observed<'a>, Cause>, Error> {
         let name = &projection.config_map_name;
-        let (live, render_failure) = match (
-            source::fetch_files(self.object, projection, self.node_client).await?,
-            &stored,
-        ) {
+        let fetched = source::fetch_files(self.object, projection, self.node_client).await?;
+        let (live, render_failure) = match (fetched, &stored) {
             (Ok(live), _) => (live, None),
             // Keep monitoring the previous change even though the newest cannot be rendered.
             (Err(failure), Some(stored)) => {
-                let index = stored.revision.unsigned_abs();
-                (
-                    Files {
-                        index,
-                        ..Files::default()
-                    },
-                    Some(failure),
-                )
+                let empty = Files {
+                    index: stored.revision.unsigned_abs(),
+                    ..Files::default()
+                };
+                (empty, Some(failure))
             }
             (Err(failure), None) => return Ok(Err(failure)),
         };
         let mut publications = Vec::new();
         if let Some(after) = stored.as_ref().map(|stored| last_good_revision(stored).unsigned_abs()) {
             let effective = projection.effective.unwrap_or(false);
-            match self
-                .node_client
-                .publications(&self.path, effective, after, u64::MAX)
-                .await
-            {
+            let listed = self.node_client.publications(&self.path, effective, after, u64::MAX);
+            match listed.await {
                 Ok(found) => publications = found,
                 Err(error) => return source::classify_error(name, error).map(Err),
             }
@@ -87,10 +79,8 @@ impl<'a> RolloutOwner<'a> {
         // content.
         let mut names = stored.as_ref().map(required_snapshots).unwrap_or_default();
         let held = maps.values().map(|map| content_digest(&to_projection(map)));
-        names.extend(
-            held.chain([content_digest(&live)])
-                .map(|digest| snapshot_name(name, &digest)),
-        );
+        let digests = held.chain([content_digest(&live)]);
+        names.extend(digests.map(|digest| snapshot_name(name, &digest)));
         for name in names {
             let found = config_map::read(self.object, &name, self.context).await?;
             maps.extend(found.map(|map| (name, map)));

@@ -18,8 +18,7 @@ pub(super) struct Observed<'a> {
     pub(super) bake: Period,
     /// The currently published content.
     pub(super) live: Files,
-    /// Why the nodes cannot render the published content. `live` is then empty, and the rollout keeps its current
-    /// content.
+    /// Why the nodes cannot render the published content. `live` is then empty, and the rollout keeps its content.
     pub(super) render_failure: Option<Cause>,
     pub(super) stored: Option<RolloutStatus>,
     /// The publications after the last good content. Read after `live`, so they may be newer.

@@ -40,10 +40,8 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     let (writes, mut failures) = contents::plan_writes(observed, &status, &contents);
     failures.splice(..0, observed.render_failure.clone());
     // A denied write is retried, and the denial stays in the status until it succeeds.
-    let is_denied = status
-        .problem
-        .as_ref()
-        .is_some_and(|it| DENIAL_REASONS.contains(&Reason::from(it.reason.as_str())));
+    let problem = status.problem.as_ref();
+    let is_denied = problem.is_some_and(|it| DENIAL_REASONS.contains(&Reason::from(it.reason.as_str())));
     if !is_denied || writes.is_empty() {
         // Lost content does not block the rollout: the stage is written again at its next turn.
         let blocking = failures.iter().find(|cause| cause.reason != Reason::ContentLost);
@@ -123,10 +121,7 @@ fn revert_failed_stages(
     for (stage, spec) in status.stages.iter_mut().zip(observed.stages) {
         let was_down = stage.workloads.iter().any(|workload| workload.was_down);
         let has_failed_while_active = stage.failure.is_some() && stage.restart.is_some() && !was_down;
-        let has_crashed = stage
-            .workloads
-            .iter()
-            .any(|workload| workload.state == DeliveryState::Failed);
+        let has_crashed = stage.workloads.iter().any(|it| it.state == DeliveryState::Failed);
         let has_failed_abandoned = stage.digest != status.digest && has_crashed;
         if stage.digest == good.digest || !(is_blamed || has_failed_while_active || has_failed_abandoned) {
             continue;
@@ -193,9 +188,7 @@ fn to_problem(Cause { reason, message }: Cause) -> ProjectionProblem {
 /// Records whether the API server denied the restart of `workload`.
 pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef, denial: Option<&str>) {
     let all = status.stages.iter_mut().flat_map(|stage| &mut stage.workloads);
-    for workload_status in
-        all.filter(|workload_status| workload_status.kind == workload.kind && workload_status.name == workload.name)
-    {
+    for workload_status in all.filter(|it| it.kind == workload.kind && it.name == workload.name) {
         stage::record_denial(workload_status, denial.map(str::to_owned));
     }
 }

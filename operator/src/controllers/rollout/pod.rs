@@ -125,10 +125,8 @@ fn external_blocker(status: &PodStatus) -> Option<String> {
     // A lost node or a readiness gate clears only `Ready`, and leaves `ContainersReady` true.
     if is_true(condition(status, "ContainersReady")) {
         let detail = condition(status, "Ready").and_then(|ready| ready.message.as_deref());
-        return Some(with_detail(
-            "its containers are ready, but its node or a readiness gate is not",
-            detail,
-        ));
+        let what = "its containers are ready, but its node or a readiness gate is not";
+        return Some(with_detail(what, detail));
     }
     let waiting = containers(status).filter(|container| last_exit(container, status).is_none());
     let mut waiting = waiting.filter_map(|container| Some((container, container.state.as_ref()?.waiting.as_ref()?)));
@@ -174,10 +172,8 @@ fn last_exit<'a>(container: &'a ContainerStatus, status: &PodStatus) -> Option<&
     let exit = current.or_else(|| container.last_state.as_ref()?.terminated.as_ref())?;
     let mut init = status.init_container_statuses.iter().flatten();
     let is_done = exit.exit_code == 0 && init.any(|init| init.name == container.name);
-    let is_lost = exit
-        .reason
-        .as_deref()
-        .is_some_and(|reason| NODE_FAULT_REASONS.contains(&reason));
+    let reason = exit.reason.as_deref();
+    let is_lost = reason.is_some_and(|reason| NODE_FAULT_REASONS.contains(&reason));
     (!is_done && !is_lost).then_some(exit)
 }
 
@@ -219,10 +215,7 @@ fn running_since(container: &ContainerStatus) -> Option<Timestamp> {
 
 /// Returns when the run started. The kubelet reports 1970 for a container that failed to start, which yields `None`.
 fn run_started_at(exit: &ContainerStateTerminated) -> Option<Timestamp> {
-    exit.started_at
-        .as_ref()
-        .map(|at| at.0)
-        .filter(|at| *at > Timestamp::UNIX_EPOCH)
+    Some(exit.started_at.as_ref()?.0).filter(|at| *at > Timestamp::UNIX_EPOCH)
 }
 
 fn run_finished_at(exit: &ContainerStateTerminated) -> Option<Timestamp> {
@@ -283,23 +276,15 @@ mod tests {
     fn crash_loop_requires_two_recent_exits() {
         let (none, config) = (json!({}), |message| waiting("CreateContainerConfigError", message));
         let backs_off = waiting("CrashLoopBackOff", "");
+        let completed = |from, to| terminated(from, to, "Completed");
+        let missing_key = config("couldn't find key port in ConfigMap apps/shop");
         for (restarts, state, last, expected) in [
             (1, &backs_off, &terminated(9, 8, "Error"), Crashing),
             (1, &terminated(9, 8, "Error"), &terminated(12, 11, "Error"), Crashing),
-            (
-                1,
-                &terminated(40, 1, "Completed"),
-                &terminated(80, 41, "Completed"),
-                Crashing,
-            ),
+            (1, &completed(40, 1), &completed(80, 41), Crashing),
             (2, &running(5), &terminated(40, 18, "OOMKilled"), Crashing),
             (2, &running(200), &terminated(500, 210, "Error"), Crashing),
-            (
-                0,
-                &config("couldn't find key port in ConfigMap apps/shop"),
-                &none,
-                Crashing,
-            ),
+            (0, &missing_key, &none, Crashing),
             (0, &terminated(9, 8, "Error"), &none, Starting),
             (1, &running(5), &terminated(9, 8, "Error"), Starting),
             (9, &running(5), &terminated(8000, 8, "Error"), Starting),
@@ -348,16 +333,11 @@ mod tests {
     #[test]
     fn native_sidecar_can_crash_but_starts_no_deadline() {
         let (none, initializing) = (json!({}), waiting("PodInitializing", ""));
+        let backs_off = waiting("CrashLoopBackOff", "");
         for (restarts, state, last, has_started, expected) in [
             (0, &running(500), &none, true, Waiting),
             (0, &running(500), &none, false, Starting),
-            (
-                1,
-                &waiting("CrashLoopBackOff", ""),
-                &terminated(9, 8, "Completed"),
-                false,
-                Crashing,
-            ),
+            (1, &backs_off, &terminated(9, 8, "Completed"), false, Crashing),
         ] {
             let mut sidecar = container("proxy", restarts, state, last);
             sidecar["started"] = json!(has_started);

@@ -8,8 +8,7 @@ use super::observe::RolloutOwner;
 use crate::error::Error;
 use crate::runtime::patch;
 
-/// The rollout controller's status fields. Always read live: a cached copy could repeat a stage that has already
-/// passed.
+/// The rollout controller's status fields. Always read live: a cached copy could repeat a stage that has passed.
 #[derive(Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct RolloutProgress {

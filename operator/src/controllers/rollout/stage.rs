@@ -6,8 +6,7 @@
 //!                  └─────────failure─────────┴──▶ Restoring ──ready──▶ Idle
 //! ```
 //!
-//! The state is not stored. It is derived from the stage's content and from whether it has a restart annotation to
-//! apply.
+//! The state is not stored, but derived from the stage's content and whether it has a restart annotation to apply.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -30,8 +29,7 @@ use crate::controllers::config_map::short_digest;
 use crate::reason::Cause;
 use crate::rollout_phase::to_revision;
 
-/// After a revert, a stage waits up to this long (or its deadline) for its checks to recover; 5-minute rates are
-/// common.
+/// After a revert, a stage waits up to this long (or its deadline) for checks to recover; 5-minute rates are common.
 const MIN_COOL_DOWN_TIMEOUT: SignedDuration = SignedDuration::from_mins(7);
 
 pub(super) struct StageTarget<'a> {
@@ -117,11 +115,8 @@ pub(super) fn plan(
         .map(|name| health::stored_or_new_status(&status.workloads, name))
         .collect();
     let signal = planner.advance(status, actions);
-    let undos = blame::undo_steps(
-        &mut status.pending_undos,
-        status.failure.as_ref(),
-        &observed.publications,
-    );
+    let cause = status.failure.as_ref();
+    let undos = blame::undo_steps(&mut status.pending_undos, cause, &observed.publications);
     actions.steps.extend(undos);
     signal
 }
@@ -150,10 +145,7 @@ fn validate_workload<'a>(
             "{name} has not opted in. Add the annotation {ROLLOUT_OPT_IN}: {owner} to the metadata of its manifest"
         ));
     }
-    let mut others = observed
-        .stages
-        .iter()
-        .filter(|other| other.config_map != *own_config_map);
+    let mut others = observed.stages.iter().filter(|it| it.config_map != *own_config_map);
     if let Some(other) = others.find(|other| workload.config_maps.contains(&other.config_map)) {
         let (used, stage) = (&other.config_map, &other.name);
         return invalid(&format!(
@@ -226,8 +218,7 @@ impl StagePlanner<'_> {
         History::between(&self.observed.publications, after, up_to)
     }
 
-    /// Whether the checks are still breached by reverted content. If so, they could not detect a failure of the next
-    /// change.
+    /// Whether reverted content still breaches the checks. If so, they could not detect a failure of the next change.
     fn is_cooling_down(&self, status: &StageStatus, actions: &mut Actions) -> bool {
         let since = parse_time(status.restored_at.as_ref()).map(|at| self.facts.now.duration_since(at));
         since.is_some_and(|since| since < to_duration(self.spec.deadline).max(MIN_COOL_DOWN_TIMEOUT))
@@ -391,10 +382,7 @@ impl StagePlanner<'_> {
 
     fn assess(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         let (mut signal, has_ready_pod) = self.assess_pods(status, true, actions);
-        let has_soaking_workload = status
-            .workloads
-            .iter()
-            .any(|workload_status| workload_status.ready_pods.is_some());
+        let has_soaking_workload = status.workloads.iter().any(|it| it.ready_pods.is_some());
         let has_begun = has_soaking_workload || !status.checks.is_empty();
         let mut failed_check = None;
         status.blocked = None;
@@ -418,11 +406,8 @@ impl StagePlanner<'_> {
         // The kubelet re-reads the `ConfigMap` at every container start, but pods of abandoned attempts may still have
         // their own content mounted.
         let has_reloaded = |pod: &Pod| {
-            let has_restarted = pod
-                .last_exit
-                .as_ref()
-                .zip(started)
-                .is_some_and(|(exit, at)| exit.started_at > at);
+            let exit = pod.last_exit.as_ref();
+            let has_restarted = exit.zip(started).is_some_and(|(exit, at)| exit.started_at > at);
             is_change && has_restarted && pod_revision(pod).is_none_or(|revision| revision <= good)
         };
         let is_installed = !self.facts.workloads.is_empty();
@@ -434,19 +419,10 @@ impl StagePlanner<'_> {
         };
         let abandoned = good.saturating_add(1)..=self.target.revision;
         let mut signal = HealthSignal::Healthy;
-        for ((name, workload), workload_status) in self
-            .spec
-            .workloads
-            .iter()
-            .zip(&self.workloads)
-            .zip(&mut status.workloads)
-        {
-            signal = signal.max(health::assess_workload(
-                workload_status,
-                workload.as_ref().copied(),
-                &scope,
-                actions,
-            ));
+        let named = self.spec.workloads.iter().zip(&self.workloads);
+        for ((name, workload), workload_status) in named.zip(&mut status.workloads) {
+            let assessed = health::assess_workload(workload_status, workload.as_ref().copied(), &scope, actions);
+            signal = signal.max(assessed);
             let found = workload.as_ref().ok().zip(scope.restart);
             let step = found.and_then(|(workload, restart)| restart_step(name, workload, restart, &abandoned));
             // The step is retried, and the denial stays in the status until it succeeds.
@@ -501,8 +477,7 @@ fn mark_delivered(status: &mut StageStatus) {
     }
 }
 
-/// Returns the next write that restarts a workload. `abandoned` is the range of log indexes whose rollout has not
-/// finished.
+/// The next write that restarts a workload. `abandoned` is the range of log indexes whose rollout has not finished.
 fn restart_step(
     name: &WorkloadRef,
     workload: &Workload,

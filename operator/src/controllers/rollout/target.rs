@@ -87,8 +87,7 @@ fn align_stages(observed: &Observed<'_>, old: &[StageStatus], status: &RolloutSt
     stages
 }
 
-/// Returns the digest and log index of the content in the `ConfigMap` `name`, if the operator wrote it and it is
-/// unedited.
+/// The digest and log index of the content in the `ConfigMap` `name`, if the operator wrote it and it is unedited.
 fn projected_content(observed: &Observed<'_>, name: &str, status: &RolloutStatus) -> Option<(String, i64)> {
     plan_config_map(observed, name, &observed.live).ok()?;
     let map = observed.config_maps.get(name)?;
@@ -113,30 +112,23 @@ fn retarget(observed: &Observed<'_>, status: &mut RolloutStatus, contents: &BTre
     let with_secrets = || newer.changes().filter(|found| found.withheld_keys > 0);
     let is_withheld = |found: &&Publication| found.withheld_keys > 0 && found.projected_keys == 0;
     record_indexes(&mut status.withheld, with_secrets().filter(is_withheld));
-    record_indexes(
-        &mut status.partly_withheld,
-        with_secrets().filter(|found| !is_withheld(found)),
-    );
+    let partly_withheld = with_secrets().filter(|found| !is_withheld(found));
+    record_indexes(&mut status.partly_withheld, partly_withheld);
     let all = History::between(publications, last_good_revision(status), index);
-    let is_abandoned = newer.iter().any(|found| found.is_undo && !is_withheld(&found))
-        || all
-            .iter()
-            .any(|found| found.is_replaced && status.changes.contains(&to_revision(found.index)))
-        || !contents.contains_key(&status.digest);
+    let has_undo = newer.iter().any(|found| found.is_undo && !is_withheld(&found));
+    let is_replaced = |found: &Publication| found.is_replaced && status.changes.contains(&to_revision(found.index));
+    let is_abandoned = has_undo || all.iter().any(is_replaced) || !contents.contains_key(&status.digest);
     let phase = phase(status);
     // A failed change that was undone and republished has the same content, but gets a new attempt.
-    let is_resubmitted =
-        phase == RolloutPhase::Failed && newer.iter().any(|found| found.is_undo && !is_withheld(&found));
+    let is_resubmitted = phase == RolloutPhase::Failed && has_undo;
     if live == status.digest && !is_resubmitted {
         // These changes leave the content as it is. Use their index, since the live one moves with every write in the
         // cluster.
         if let Some(last) = newer.iter().next_back().filter(|_| phase != RolloutPhase::Running) {
             status.revision = to_revision(last.index);
             record_indexes(&mut status.replaced, newer.changes().filter(|found| found.is_replaced));
-            record_indexes(
-                &mut status.unprojected,
-                newer.changes().filter(|found| !found.is_replaced),
-            );
+            let unprojected = newer.changes().filter(|found| !found.is_replaced);
+            record_indexes(&mut status.unprojected, unprojected);
         }
         return;
     }

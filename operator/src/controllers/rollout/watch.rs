@@ -68,17 +68,10 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
         planner.track_new_publications(&mut progress);
         planner.advance_bake(&mut progress, &mut actions);
     }
-    let undos = blame::undo_steps(
-        &mut progress.pending_undos,
-        progress.failure.as_ref(),
-        &observed.publications,
-    );
+    let cause = progress.failure.as_ref();
+    let undos = blame::undo_steps(&mut progress.pending_undos, cause, &observed.publications);
     actions.steps.extend(undos);
-    if progress
-        .workloads
-        .iter()
-        .any(|workload_status| workload_status.state == State::Waiting)
-    {
+    if progress.workloads.iter().any(|it| it.state == State::Waiting) {
         actions.requeue_within(STOPPED_POLL_INTERVAL);
     }
     (progress, actions)
@@ -170,9 +163,7 @@ impl WatchPlanner<'_> {
         (progress.started_at, progress.healthy_since, progress.checks) = (None, None, Vec::new());
         for (workload_status, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
             health::record_idle(workload_status, workload.as_ref().copied());
-            workload_status.was_healthy = workload
-                .as_ref()
-                .is_ok_and(|workload| health::is_fully_updated(workload));
+            workload_status.was_healthy = workload.as_ref().is_ok_and(|it| health::is_fully_updated(it));
             workload_status.template = workload.as_ref().ok().map(|workload| workload.template_digest.clone());
         }
     }
@@ -193,12 +184,8 @@ impl WatchPlanner<'_> {
         };
         let mut signal = HealthSignal::Healthy;
         for (workload_status, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
-            signal = signal.max(health::assess_workload(
-                workload_status,
-                workload.as_ref().copied(),
-                &scope,
-                actions,
-            ));
+            let assessed = health::assess_workload(workload_status, workload.as_ref().copied(), &scope, actions);
+            signal = signal.max(assessed);
         }
         let mut pods = self.workloads.iter().flatten().flat_map(|workload| workload.pods());
         let has_reader = pods.any(|pod| !matches!(pod.state, PodState::Waiting | PodState::Terminating));
@@ -223,10 +210,8 @@ impl WatchPlanner<'_> {
                 .or(earlier.iter().any(has_failed).then_some(blame::EARLIER_FAILURE_MESSAGE));
             let cause = format!("watch failed: {}", failure.message);
             let (message, undos) = blame::select_undos(cause, exemption, suspects.iter().copied(), self.observed.path);
-            record_indexes(
-                &mut progress.failed,
-                suspects.into_iter().filter(|_| exemption.is_none()),
-            );
+            let blamed = suspects.into_iter().filter(|_| exemption.is_none());
+            record_indexes(&mut progress.failed, blamed);
             (progress.failure, progress.pending_undos) = (Some(message), undos);
             progress.change_blamed = failure.other_cause.is_none();
         }

@@ -34,6 +34,7 @@ pub(super) fn from_deployment(object: Deployment) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
     let mut conditions = status.conditions.iter().flatten();
     let replica_failure = conditions.find(|found| found.type_ == "ReplicaFailure" && found.status == "True");
+    let observed = status.observed_generation;
     Workload {
         create_error: replica_failure.map(|found| with_detail("ReplicaFailure", found.message.as_deref())),
         update_blocker: (spec.paused == Some(true)).then_some(PAUSED_MESSAGE),
@@ -41,12 +42,7 @@ pub(super) fn from_deployment(object: Deployment) -> Workload {
         total: status.replicas.unwrap_or(0),
         updated: status.updated_replicas.unwrap_or(0),
         available: status.available_replicas.unwrap_or(0),
-        ..common_fields(
-            &object.metadata,
-            status.observed_generation,
-            spec.selector,
-            &spec.template,
-        )
+        ..common_fields(&object.metadata, observed, spec.selector, &spec.template)
     }
 }
 
@@ -55,36 +51,28 @@ pub(super) fn from_stateful_set(object: StatefulSet) -> Workload {
     let strategy = spec.update_strategy.unwrap_or_default();
     let partition = strategy.rolling_update.and_then(|update| update.partition);
     let on_delete = (strategy.type_.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE);
+    let observed = status.observed_generation;
     Workload {
         update_blocker: on_delete.or((partition > Some(0)).then_some(PARTITIONED_MESSAGE)),
         desired: spec.replicas.unwrap_or(1),
         total: status.replicas,
         updated: status.updated_replicas.unwrap_or(0),
         available: status.available_replicas.unwrap_or(0),
-        ..common_fields(
-            &object.metadata,
-            status.observed_generation,
-            spec.selector,
-            &spec.template,
-        )
+        ..common_fields(&object.metadata, observed, spec.selector, &spec.template)
     }
 }
 
 pub(super) fn from_daemon_set(object: DaemonSet) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
     let strategy = spec.update_strategy.and_then(|strategy| strategy.type_);
+    let observed = status.observed_generation;
     Workload {
         update_blocker: (strategy.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE),
         desired: status.desired_number_scheduled,
         total: status.current_number_scheduled,
         updated: status.updated_number_scheduled.unwrap_or(0),
         available: status.number_available.unwrap_or(0),
-        ..common_fields(
-            &object.metadata,
-            status.observed_generation,
-            spec.selector,
-            &spec.template,
-        )
+        ..common_fields(&object.metadata, observed, spec.selector, &spec.template)
     }
 }
 
@@ -119,11 +107,8 @@ fn template_digest(template: &PodTemplateSpec) -> String {
     annotations.retain(|name, _| !is_neutral(name));
     let mut spec = template.spec.clone();
     if let Some(spec) = &mut spec {
-        for container in spec
-            .containers
-            .iter_mut()
-            .chain(spec.init_containers.iter_mut().flatten())
-        {
+        let init_containers = spec.init_containers.iter_mut().flatten();
+        for container in spec.containers.iter_mut().chain(init_containers) {
             let mut env = container.env.take().unwrap_or_default();
             env.retain(|variable| !variable.name.starts_with(RELOADER_VARIABLE_PREFIX));
             container.env = Some(env).filter(|env| !env.is_empty());
@@ -136,10 +121,8 @@ fn template_digest(template: &PodTemplateSpec) -> String {
 /// container also ignores SIGTERM, so each kill includes the grace period.
 fn liveness_seconds(spec: &PodSpec) -> u32 {
     let until_killed = |probe: &Probe| {
-        let period = probe
-            .period_seconds
-            .unwrap_or(10)
-            .max(probe.timeout_seconds.unwrap_or(1));
+        let timeout = probe.timeout_seconds.unwrap_or(1);
+        let period = probe.period_seconds.unwrap_or(10).max(timeout);
         let failing = i64::from(period) * i64::from(probe.failure_threshold.unwrap_or(3));
         let grace = probe
             .termination_grace_period_seconds
@@ -164,10 +147,7 @@ fn referenced_config_maps(spec: &PodSpec) -> BTreeSet<String> {
     }
     for volume in spec.volumes.iter().flatten() {
         names.extend(volume.config_map.iter().map(|source| source.name.clone()));
-        let sources = volume
-            .projected
-            .iter()
-            .flat_map(|projected| projected.sources.iter().flatten());
+        let sources = volume.projected.iter().flat_map(|it| it.sources.iter().flatten());
         names.extend(sources.filter_map(|source| Some(source.config_map.as_ref()?.name.clone())));
     }
     names

@@ -1,5 +1,4 @@
-//! The reduced form of a `ConfigSet` that the operator lists, watches and caches: its namespace and keys, without
-//! values.
+//! The form of a `ConfigSet` that the operator lists, watches and caches: its namespace and keys, without values.
 
 #![expect(clippy::zero_sized_map_values, reason = "JSON objects whose values are skipped")]
 

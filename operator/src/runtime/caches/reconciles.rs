@@ -36,18 +36,14 @@ impl ReconcileLog {
     pub fn begin<K: Resource<DynamicType = ()>>(&self, kind: ControllerKind, object: &K) {
         let uid = object.uid().unwrap_or_default();
         let last = self.by_uid.get_with(&uid, |state| state.last.clone()).flatten();
-        let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
-        let running_since = Some(Instant::now());
-        self.by_uid.set(
-            &uid,
-            ReconcileState {
-                kind,
-                namespace,
-                name,
-                running_since,
-                last,
-            },
-        );
+        let state = ReconcileState {
+            kind,
+            namespace: object.namespace().unwrap_or_default(),
+            name: object.name_any(),
+            running_since: Some(Instant::now()),
+            last,
+        };
+        self.by_uid.set(&uid, state);
     }
 
     /// Does nothing if the object was evicted meanwhile.

@@ -21,8 +21,7 @@ use crate::runtime::conditions;
 #[derive(Clone, Debug, Default, Serialize, Resource)]
 #[resource(inherit = PublishRequest)]
 pub struct RequestSummary {
-    /// Identity, versions and timestamps, plus only those labels and annotations that deployment tools track objects
-    /// by.
+    /// Identity, versions and timestamps, plus only the labels and annotations that deployment tools track objects by.
     pub metadata: ObjectMeta,
     pub spec: SpecSummary,
     pub status: StatusSummary,
@@ -137,8 +136,7 @@ impl RequestSummary {
         until?.parse().ok()
     }
 
-    /// Whether the undo window is open. The object must not be deleted meanwhile, as an undo through Kubernetes needs
-    /// it.
+    /// Whether the undo window is open. The object must be kept meanwhile, as an undo through Kubernetes needs it.
     pub fn is_undoable(&self, now: jiff::Timestamp) -> bool {
         self.undo_until().is_some_and(|until| now <= until)
     }
@@ -243,17 +241,11 @@ mod tests {
             ("rate", Some("u"))
         );
         assert!(summary("Published", "[]").full_object().is_none());
-        assert!(
-            summary("PendingReview", r#"[{"reviewer":"ana","decision":"Approve"}]"#)
-                .full_object()
-                .is_none()
-        );
+        let reviewed = summary("PendingReview", r#"[{"reviewer":"ana","decision":"Approve"}]"#);
+        assert!(reviewed.full_object().is_none());
         let deep = deeply_nested_request(500).replace("Published", "PendingReview");
         let deep: RequestSummary = serde_json::from_str(&deep).expect("an object");
-        assert!(
-            deep.full_object().is_none(),
-            "whoever reads it says what is wrong with it"
-        );
+        assert!(deep.full_object().is_none(), "a live read reports the error");
     }
 
     #[test]

@@ -32,11 +32,8 @@ impl Revisions {
     pub(crate) fn record(&self, config_namespace: &ConfigNamespace) -> DeclarationChange {
         let status = config_namespace.status.as_ref();
         let declared = status.map_or((None, None, false), |status| {
-            (
-                status.cluster_id.clone(),
-                status.revision,
-                is_true(&status.conditions, FROZEN),
-            )
+            let is_frozen = is_true(&status.conditions, FROZEN);
+            (status.cluster_id.clone(), status.revision, is_frozen)
         });
         let uid = config_namespace.uid().unwrap_or_default();
         match self.by_uid.set(&uid, declared.clone()) {

@@ -27,8 +27,7 @@ impl SyncedRequests {
             .unwrap_or(false)
     }
 
-    /// Whether `version` is at least the recorded resource version, or none is recorded. False if either is not a
-    /// number.
+    /// Whether `version` is at least the recorded one, or none is recorded. False if either is not a number.
     pub fn is_at_least_recorded(&self, uid: &str, version: &str) -> bool {
         let number = |version: &str| version.parse::<u64>().ok();
         let is_current =

@@ -77,8 +77,7 @@ impl ChangeBatch {
         is_related(self.paths_with_changed_value(key), path)
     }
 
-    /// Whether the rules of `path`, an ancestor or a descendant changed. All of these can apply to a request for
-    /// `path`.
+    /// Whether the rules of `path`, an ancestor or a descendant changed. All can apply to a request for `path`.
     pub(super) fn affects_rules(&self, path: &str) -> bool {
         is_related(self.rules_changed.iter(), path)
     }
@@ -147,24 +146,14 @@ mod tests {
             ("/teams-b", true, false),
             ("/", true, false),
         ] {
-            assert_eq!(
-                changes.affects_namespace(&object(path, effective)),
-                is_affected,
-                "{path} {effective}"
-            );
+            let object = object(path, effective);
+            assert_eq!(changes.affects_namespace(&object), is_affected, "{path} {effective}");
         }
-        assert!(
-            changes
-                .paths_with_changed_value("limit")
-                .map(NamespacePath::as_str)
-                .eq(["/teams"])
-        );
+        let paths = changes.paths_with_changed_value("limit");
+        assert!(paths.map(NamespacePath::as_str).eq(["/teams"]));
         assert_eq!(changes.paths_with_changed_value("colour").count(), 0);
-        assert!(
-            changes.affects_request(Some("pr-7"))
-                && !changes.affects_request(Some("pr-8"))
-                && !changes.affects_request(None)
-        );
+        let affected = [Some("pr-7"), Some("pr-8"), None].map(|uid| changes.affects_request(uid));
+        assert_eq!(affected, [true, false, false]);
     }
 
     #[test]

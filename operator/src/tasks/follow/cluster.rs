@@ -134,10 +134,8 @@ impl ChangeStream<'_> {
 
     fn trigger_affected(&self, changes: &ChangeBatch) {
         let has_new_values = |object: &ConfigNamespace| {
-            self.is_in_cluster(object)
-                && changes
-                    .paths_with_changed_value("")
-                    .any(|path| path.as_str() == object.spec.path)
+            let mut paths = changes.paths_with_changed_value("");
+            self.is_in_cluster(object) && paths.any(|path| path.as_str() == object.spec.path)
         };
         self.trigger_config_sets(&self.context.stores().namespaces.state_filter(has_new_values));
         let is_affected = |object: &ConfigNamespace| self.is_in_cluster(object) && changes.affects_namespace(object);
@@ -159,15 +157,11 @@ impl ChangeStream<'_> {
         for request in self.context.stores().requests.state_filter(is_affected) {
             if self.request_matches(&request, |path| changes.affects_rules(path)) {
                 // A review that was rejected under the old rules may be accepted now.
-                self.context
-                    .result_cache()
-                    .by_uid
-                    .forget(&request.uid().unwrap_or_default());
+                let uid = request.uid().unwrap_or_default();
+                self.context.result_cache().by_uid.forget(&uid);
             }
-            let _ = self
-                .triggers
-                .requests
-                .unbounded_send(ObjectRef::from_obj(request.as_ref()));
+            let reference = ObjectRef::from_obj(request.as_ref());
+            let _ = self.triggers.requests.unbounded_send(reference);
         }
     }
 

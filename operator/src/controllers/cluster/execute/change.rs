@@ -31,10 +31,8 @@ pub(crate) async fn execute(
 ) -> Result<(), Error> {
     let client = context.node_clients().get(&observed.cluster).await?;
     let names = ClusterNames::for_cluster(&observed.cluster);
-    let (pods, claims) = (
-        context.namespaced_api::<Pod>(&names.namespace),
-        context.namespaced_api(&names.namespace),
-    );
+    let pods = context.namespaced_api::<Pod>(&names.namespace);
+    let claims = context.namespaced_api::<PersistentVolumeClaim>(&names.namespace);
     let event = match operation {
         Operation::AddMember { pod, address } => {
             let body = MembershipBody {
@@ -74,11 +72,8 @@ pub(crate) async fn execute(
             // Delete the claim first: it is then removed together with the pod, and the next pod gets a new one.
             delete(&claims, claim, None).await?;
             delete(&pods, pod, Some(uid)).await?;
-            Some((
-                "VolumeRenewed",
-                pod,
-                "gets an empty volume: it had none, or that of a removed member",
-            ))
+            let note = "gets an empty volume: it had none, or that of a removed member";
+            Some(("VolumeRenewed", pod, note))
         }
         Operation::GrowVolume { claim, size } => {
             if let Some(error) = expand_claim(&claims, claim, size).await? {
@@ -93,12 +88,10 @@ pub(crate) async fn execute(
             None
         }
     };
-    result.events.extend(event.map(|(reason, pod, note)| EventSpec {
-        is_warning: false,
-        reason: reason.to_owned(),
-        action: format!("{reason} {pod}"),
-        note: format!("{pod} {note}"),
-    }));
+    if let Some((reason, pod, note)) = event {
+        let (action, note) = (format!("{reason} {pod}"), format!("{pod} {note}"));
+        result.events.push(EventSpec::normal(reason, action, note));
+    }
     Ok(())
 }
 

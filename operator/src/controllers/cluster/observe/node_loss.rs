@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{Node, NodeSelectorTerm, PersistentVolume};
+use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 
@@ -26,21 +26,16 @@ enum Diagnosis {
 pub(crate) async fn observe(observed: &Observed, context: &Context) -> Result<Vec<Option<NodeLoss>>, Error> {
     let is_overdue =
         |downtime: &Option<Duration>| downtime.is_some_and(|downtime| downtime >= UNREACHABLE_GRACE_PERIOD);
-    let diagnoses = observed
-        .unreachable_for
-        .iter()
-        .enumerate()
-        .map(async |(ordinal, downtime)| {
-            if is_overdue(downtime) {
-                diagnose(observed, ordinal, context).await
-            } else {
-                Ok(Diagnosis::NoEvidence)
-            }
-        });
-    let diagnoses: Vec<Diagnosis> = futures::future::join_all(diagnoses)
-        .await
-        .into_iter()
-        .collect::<Result<_, _>>()?;
+    let downtimes = observed.unreachable_for.iter().enumerate();
+    let diagnoses = downtimes.map(async |(ordinal, downtime)| {
+        if is_overdue(downtime) {
+            diagnose(observed, ordinal, context).await
+        } else {
+            Ok(Diagnosis::NoEvidence)
+        }
+    });
+    let diagnoses = futures::future::join_all(diagnoses).await;
+    let diagnoses: Vec<Diagnosis> = diagnoses.into_iter().collect::<Result<_, _>>()?;
     let existing = existing_hosts(&diagnoses, context).await?;
     let loss_timeout = volume_loss_timeout(&observed.cluster);
     let loss = |(diagnosis, downtime): (Diagnosis, &Option<Duration>)| match diagnosis {
@@ -78,10 +73,8 @@ async fn diagnose(observed: &Observed, ordinal: usize, context: &Context) -> Res
         .get_opt(volume)
         .await;
     let volume = volume.map_err(Error::kubernetes("look for a volume"))?;
-    Ok(volume
-        .as_ref()
-        .and_then(pinned_host)
-        .map_or(Diagnosis::NoEvidence, Diagnosis::LocalVolumeOn))
+    let host = volume.as_ref().and_then(pinned_host);
+    Ok(host.map_or(Diagnosis::NoEvidence, Diagnosis::LocalVolumeOn))
 }
 
 /// Returns those hosts of local volumes that exist as Kubernetes nodes, using a single list request.
@@ -98,10 +91,8 @@ async fn existing_hosts(diagnoses: &[Diagnosis], context: &Context) -> Result<BT
     let params = ListParams::default().labels(&format!("{HOSTNAME_LABEL} in ({})", hosts.join(",")));
     let found = Api::<Node>::all(context.client.clone()).list_metadata(&params).await;
     let found = found.map_err(Error::kubernetes("look for the Kubernetes nodes of volumes"))?;
-    Ok(found
-        .iter()
-        .filter_map(|node| node.labels().get(HOSTNAME_LABEL).cloned())
-        .collect())
+    let labels = found.iter().filter_map(|node| node.labels().get(HOSTNAME_LABEL));
+    Ok(labels.cloned().collect())
 }
 
 fn is_ready(node: &Node) -> bool {
@@ -113,18 +104,11 @@ fn is_ready(node: &Node) -> bool {
 /// Returns the host that `volume` is pinned to, if its node affinity allows exactly one.
 fn pinned_host(volume: &PersistentVolume) -> Option<String> {
     let affinity = volume.spec.as_ref()?.node_affinity.as_ref()?.required.as_ref()?;
-    let [
-        NodeSelectorTerm {
-            match_expressions: Some(expressions),
-            ..
-        },
-    ] = affinity.node_selector_terms.as_slice()
-    else {
+    let [term] = affinity.node_selector_terms.as_slice() else {
         return None;
     };
-    let host = expressions
-        .iter()
-        .find(|expression| expression.key == HOSTNAME_LABEL && expression.operator == "In")?;
+    let mut expressions = term.match_expressions.iter().flatten();
+    let host = expressions.find(|expression| expression.key == HOSTNAME_LABEL && expression.operator == "In")?;
     match host.values.as_deref() {
         Some([host]) => Some(host.clone()),
         Some(_) | None => None,

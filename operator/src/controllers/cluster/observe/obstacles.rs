@@ -102,14 +102,8 @@ mod tests {
             problem_for_status(&json!({"conditions": [{"type": "PodScheduled", "status": "True"}]})),
         ];
         let line = |found: &Option<StartupProblem>| match found {
-            Some(StartupProblem {
-                message,
-                is_permanent: true,
-            }) => format!("lasting: {message}"),
-            Some(StartupProblem {
-                message,
-                is_permanent: false,
-            }) => message.clone(),
+            Some(problem) if problem.is_permanent => format!("lasting: {}", problem.message),
+            Some(problem) => problem.message.clone(),
             None => "nothing".to_owned(),
         };
         insta::assert_snapshot!(lines.iter().map(line).collect::<Vec<_>>().join("\n"));

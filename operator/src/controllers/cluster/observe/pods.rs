@@ -23,11 +23,8 @@ pub(crate) async fn observe(
     let api = context.namespaced_api::<Pod>(&names.namespace);
     let listed = api.list(&ListParams::default().labels(&names.pod_labels())).await;
     let listed = listed.map_err(Error::kubernetes("list the pods of the cluster"))?;
-    let mut found: BTreeMap<String, ObservedPod> = listed
-        .items
-        .iter()
-        .map(|pod| (pod.name_any(), to_observed_pod(pod)))
-        .collect();
+    let by_name = listed.iter().map(|pod| (pod.name_any(), to_observed_pod(pod)));
+    let mut found: BTreeMap<_, _> = by_name.collect();
     let pod = |ordinal| found.remove(&names.pod(ordinal));
     Ok((0..count).map(pod).collect())
 }
@@ -35,7 +32,7 @@ pub(crate) async fn observe(
 fn to_observed_pod(pod: &Pod) -> ObservedPod {
     let status = pod.status.as_ref();
     let containers = status.and_then(|status| status.container_statuses.as_ref());
-    let runs = containers.into_iter().flatten().any(|container| {
+    let is_running = containers.into_iter().flatten().any(|container| {
         let state = container.state.as_ref();
         state.is_some_and(|state| state.running.is_some())
     });
@@ -44,7 +41,7 @@ fn to_observed_pod(pod: &Pod) -> ObservedPod {
         settings_digest: pod.annotations().get(SETTINGS_ANNOTATION).cloned(),
         cluster_id: pod.spec.as_ref().and_then(cluster_id_from_pod),
         kubernetes_node: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
-        is_running: runs,
+        is_running,
         is_terminating: pod.metadata.deletion_timestamp.is_some(),
         startup_problem: obstacles::from_pod(pod),
     }

@@ -10,26 +10,18 @@ use crate::controllers::cluster::model::{
 use crate::error::Error;
 
 pub(crate) async fn find_missing(cluster: &ConfmanCluster, secrets: &Api<Secret>) -> Result<Vec<MissingSecret>, Error> {
-    let api_keys = cluster
-        .spec
-        .auth
-        .as_ref()
-        .and_then(|auth| auth.api_keys_secret_ref.as_ref());
+    let spec = &cluster.spec;
+    let api_keys = spec.auth.as_ref().and_then(|auth| auth.api_keys_secret_ref.as_ref());
     let named = [
         (SecretPurpose::ApiKeys, api_keys),
-        (
-            SecretPurpose::EncryptionKeys,
-            cluster.spec.encryption_key_secret_ref.as_ref(),
-        ),
+        (SecretPurpose::EncryptionKeys, spec.encryption_key_secret_ref.as_ref()),
     ];
     let mut missing = Vec::new();
     for (purpose, secret) in named {
         let Some(secret) = secret else { continue };
         let found = secrets.get_metadata_opt(&secret.name).await;
-        if found
-            .map_err(Error::kubernetes("look for a Secret that the spec names"))?
-            .is_none()
-        {
+        let found = found.map_err(Error::kubernetes("look for a Secret that the spec names"))?;
+        if found.is_none() {
             let name = secret.name.clone();
             missing.push(MissingSecret { purpose, name });
         }

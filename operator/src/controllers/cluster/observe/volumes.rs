@@ -23,11 +23,8 @@ pub(crate) async fn observe(
     let api = context.namespaced_api::<PersistentVolumeClaim>(&names.namespace);
     let listed = api.list(&ListParams::default().labels(&names.pod_labels())).await;
     let listed = listed.map_err(Error::kubernetes("list the volume claims of the cluster"))?;
-    let mut found: BTreeMap<_, _> = listed
-        .items
-        .iter()
-        .map(|claim| (claim.name_any(), to_observed_claim(claim)))
-        .collect();
+    let by_name = listed.iter().map(|claim| (claim.name_any(), to_observed_claim(claim)));
+    let mut found: BTreeMap<_, _> = by_name.collect();
     let claim = |ordinal| found.remove(&names.claim(ordinal)).flatten();
     Ok((0..count).map(claim).collect())
 }

@@ -47,9 +47,6 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
         claim: ClusterNames::for_cluster(&observed.cluster).claim(ordinal),
         removed_node_id: None,
     };
-    Some(PendingChange::new(
-        Reason::VolumeLost,
-        vec![renew],
-        format!("{cause}, and it gets an empty one"),
-    ))
+    let message = format!("{cause}, and it gets an empty one");
+    Some(PendingChange::new(Reason::VolumeLost, vec![renew], message))
 }

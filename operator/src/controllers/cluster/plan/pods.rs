@@ -68,16 +68,11 @@ pub(crate) fn replace_idle_pods(observed: &Observed) -> Option<PendingChange> {
 pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
     let (terminating, outdated) = outdated_pods(observed);
     let all = observed.pods.len();
-    let progress = format!(
-        "{} of {all} pods have the new settings",
-        all - outdated.len() - terminating.len()
-    );
+    let updated = all - outdated.len() - terminating.len();
+    let progress = format!("{updated} of {all} pods have the new settings");
     let change = |operations, detail: String| {
-        Some(PendingChange::new(
-            Reason::RollingUpdate,
-            operations,
-            format!("{progress}; {detail}"),
-        ))
+        let message = format!("{progress}; {detail}");
+        Some(PendingChange::new(Reason::RollingUpdate, operations, message))
     };
     if outdated.is_empty() {
         // The update is not over until the last old pod, which still serves, has terminated.
@@ -110,10 +105,8 @@ pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_
     };
     let Some((next, observed_pod)) = candidate else {
         let unhealthy: Vec<_> = unhealthy.into_iter().map(pod).collect();
-        return change(
-            Vec::new(),
-            format!("waiting until {} has caught up", unhealthy.join(", ")),
-        );
+        let detail = format!("waiting until {} has caught up", unhealthy.join(", "));
+        return change(Vec::new(), detail);
     };
     let has_other_voter = (0..all).any(|ordinal| ordinal != *next && members.is_voter(ordinal));
     if members.is_leader(*next) && has_other_voter {
@@ -121,8 +114,6 @@ pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_
         let detail = format!("{leader} is transferring leadership");
         return change(vec![Operation::TransferLeadership { pod: leader }], detail);
     }
-    change(
-        vec![replace_operation(observed, *next, observed_pod)],
-        format!("{} is replaced", pod(*next)),
-    )
+    let replace = replace_operation(observed, *next, observed_pod);
+    change(vec![replace], format!("{} is replaced", pod(*next)))
 }

@@ -48,8 +48,7 @@ impl<'a> Survivors<'a> {
         self.reachable.len() * 2 > self.voters.len()
     }
 
-    /// Returns the ordinal of the survivor with the most up-to-date log. If any survivor has a committed entry, it
-    /// does.
+    /// The ordinal of the survivor with the most up-to-date log. If any survivor has a committed entry, this one does.
     fn most_up_to_date(&self) -> Option<usize> {
         let reachable = self.reachable.iter();
         let latest = reachable.max_by_key(|(_, status)| (status.last_log_term, status.last_log_index));
@@ -67,12 +66,8 @@ pub(crate) fn start_step(observed: &Observed) -> Option<Step> {
         return None;
     }
     // A node that is only briefly unreachable may still be leading the others.
-    if observed
-        .unreachable_for
-        .iter()
-        .flatten()
-        .any(|downtime| *downtime < UNREACHABLE_GRACE_PERIOD)
-    {
+    let mut downtimes = observed.unreachable_for.iter().flatten();
+    if downtimes.any(|downtime| *downtime < UNREACHABLE_GRACE_PERIOD) {
         return None;
     }
     let source = Survivors::from_observed(observed)?.most_up_to_date()?;
@@ -87,12 +82,8 @@ pub(crate) fn start_step(observed: &Observed) -> Option<Step> {
 
 pub(crate) fn started_event(recovery: &Recovery, next: &str) -> EventSpec {
     let Recovery { lost_cluster_id, pod } = recovery;
-    EventSpec {
-        is_warning: true,
-        reason: "RecoveryBegun".to_owned(),
-        action: format!("Recover {lost_cluster_id}"),
-        note: format!("cluster {lost_cluster_id} has lost quorum; recovering {next} from the data of {pod}"),
-    }
+    let note = format!("cluster {lost_cluster_id} has lost quorum; recovering {next} from the data of {pod}");
+    EventSpec::warning("RecoveryBegun", format!("Recover {lost_cluster_id}"), note)
 }
 
 /// Returns an Event if `status` is the first to report this `RecoveryRefused` message.
@@ -105,22 +96,15 @@ pub(crate) fn rejection_event(cluster: &ConfmanCluster, status: &ConfmanClusterS
     };
     let note = message_in(status)?;
     let is_new = cluster.status.as_ref().and_then(message_in).as_ref() != Some(&note);
-    is_new.then(|| EventSpec {
-        is_warning: true,
-        reason: RECOVERY_REFUSED.to_owned(),
-        action: format!("Recover {}", consented_cluster_id(cluster).map_or("", String::as_str)),
-        note,
-    })
+    let action = format!("Recover {}", consented_cluster_id(cluster).map_or("", String::as_str));
+    is_new.then(|| EventSpec::warning(RECOVERY_REFUSED, action, note))
 }
 
 /// Returns the `RecoveryRefused` condition if the consent is ignored; `None` if it is valid, already used or absent.
 pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> {
     let consented_id = consented_cluster_id(&observed.cluster)?;
-    if observed
-        .recovery
-        .as_ref()
-        .is_some_and(|recovery| recovery.lost_cluster_id == *consented_id)
-    {
+    let recovery = observed.recovery.as_ref();
+    if recovery.is_some_and(|recovery| recovery.lost_cluster_id == *consented_id) {
         return None;
     }
     let reject = |reason: Reason, message: String| Some(Cause { reason, message }.condition(RECOVERY_REFUSED, "True"));
@@ -235,11 +219,8 @@ pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> O
             .filter(|operation| matches!(operation, Operation::ReplacePod { pod: replaced, .. } if replaced == pod));
         steps.extend(own.map(Step::Change));
     }
-    steps.extend(
-        volumes::expand(observed)
-            .into_iter()
-            .flat_map(PendingChange::into_steps),
-    );
+    let expansion = volumes::expand(observed);
+    steps.extend(expansion.into_iter().flat_map(PendingChange::into_steps));
     let namespace = ClusterNames::for_cluster(&observed.cluster).namespace;
     let message = format!(
         "the volume of {pod} becomes the first of cluster {}, made of what is left of {lost_cluster_id}: kubectl -n {namespace} logs {pod} -c \
@@ -251,11 +232,9 @@ pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> O
 
 /// Once the new cluster has a leader, replaces the pods that still run for the lost one, so that they rejoin empty.
 pub(crate) fn replace_old_cluster_pods(observed: &Observed) -> Option<PendingChange> {
-    let lost = &observed
-        .recovery
-        .as_ref()
-        .filter(|_| has_quorum(&observed.node_statuses))?
-        .lost_cluster_id;
+    let recovery = observed.recovery.as_ref();
+    let recovery = recovery.filter(|_| has_quorum(&observed.node_statuses))?;
+    let lost = &recovery.lost_cluster_id;
     let nodes = observed.nodes.iter().zip(&observed.pods);
     let old = nodes.filter_map(|(node, pod)| {
         let pod = pod

@@ -169,7 +169,7 @@ fn plan_steps_match_snapshot_for_each_state() {
         ..starting_cluster()
     };
     let from = json!({"source": {"url": "s3://backups/confman"}});
-    restoring.cluster.spec.restore_from = serde_json::from_value(from).expect("a place");
+    restoring.cluster.spec.restore_from = serde_json::from_value(from).expect("a source");
     let running = ObservedPod {
         uid: "uid-0".to_owned(),
         settings_digest: Some(settings::digest(&restoring.cluster.spec)),
@@ -355,7 +355,7 @@ fn spec_labels_and_annotations_reach_every_object() {
 fn volumes_grow_during_restore() {
     let mut observed = starting_cluster();
     let from = json!({"source": {"url": "s3://backups/confman"}});
-    observed.cluster.spec.restore_from = serde_json::from_value(from).expect("a place");
+    observed.cluster.spec.restore_from = serde_json::from_value(from).expect("a source");
     observed.cluster.spec.storage.size = "20Gi".to_owned();
     observed.claims[0] = Some(change::tests::claim("10Gi", Some("10Gi")));
     let plan = plan(&observed);
@@ -458,7 +458,7 @@ fn every_container_has_resources_for_quotas() {
     let mut cluster = starting_cluster().cluster;
     let resources = json!({"requests": {"cpu": "1"}, "limits": {"memory": "1Gi"}});
     cluster.spec.resources = serde_json::from_value(resources.clone()).expect("resources");
-    cluster.spec.restore_from = serde_json::from_value(json!({"source": {"url": "s3://old"}})).expect("a place");
+    cluster.spec.restore_from = serde_json::from_value(json!({"source": {"url": "s3://old"}})).expect("a source");
     let recovery = Recovery {
         lost_cluster_id: "cluster-0".to_owned(),
         pod: "demo-0".to_owned(),
@@ -513,7 +513,7 @@ fn pod_with_restore_and_backups_matches_snapshot() {
     cluster.spec.backup = serde_json::from_value(backup).expect("backups");
     let from =
         json!({"source": {"url": "file:///backups", "claimName": "old"}, "clusterId": "cluster-0", "atIndex": 7});
-    cluster.spec.restore_from = serde_json::from_value(from).expect("a place");
+    cluster.spec.restore_from = serde_json::from_value(from).expect("a source");
     let pod = template_pod_spec(&cluster, &INPUTS);
     insta::assert_yaml_snapshot!(
         json!({"containers": pod["containers"], "initContainers": pod["initContainers"],
@@ -570,14 +570,10 @@ fn stalled_cluster_still_gets_service_account_keys() {
         assert!(outline.contains("Stalled"), "{outline}");
         outline.starts_with("apply 1 =>")
     };
-    assert!(applied(|observed| observed.ca_secret = SecretState::Missing));
-    assert!(applied(
-        |observed| observed.cluster.spec.root_admins = vec!["platform".to_owned()]
-    ));
-    assert!(applied(
-        |observed| observed.name_conflicts = vec!["Service demo".to_owned()]
-    ));
+    assert!(applied(|it| it.ca_secret = SecretState::Missing));
+    assert!(applied(|it| it.cluster.spec.root_admins = vec!["platform".to_owned()]));
+    assert!(applied(|it| it.name_conflicts = vec!["Service demo".to_owned()]));
     assert!(!applied(
-        |observed| observed.name_conflicts = vec!["ConfigMap demo-service-accounts".to_owned()]
+        |it| it.name_conflicts = vec!["ConfigMap demo-service-accounts".to_owned()]
     ));
 }

@@ -1,5 +1,4 @@
-//! Plans volume changes: expansion, where the storage class allows it, and recreating unused claims. Volumes never
-//! shrink.
+//! Plans volume expansion, where the storage class allows it, and recreating unused claims. Volumes never shrink.
 
 use confman_api::internal::NodeStatus;
 
@@ -15,21 +14,16 @@ pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
         return None;
     }
     let differs = |size: &str, class: Option<&String>| {
-        let desired = (
-            quantity_bytes(&spec.storage.size),
-            spec.storage.storage_class_name.as_ref(),
-        );
+        let (desired_size, desired_class) = (&spec.storage.size, spec.storage.storage_class_name.as_ref());
         // Without a class in the spec, Kubernetes fills in the default, which is no difference.
-        (quantity_bytes(size) - desired.0).abs() >= 1.0 || (desired.1.is_some() && class != desired.1)
+        let is_other_class = desired_class.is_some() && class != desired_class;
+        (quantity_bytes(size) - quantity_bytes(desired_size)).abs() >= 1.0 || is_other_class
     };
     let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage)?;
     let message = "the volume claims are being recreated to match spec.storage".to_owned();
     if differs(&template.size, template.storage_class_name.as_ref()) {
-        return Some(PendingChange::new(
-            Reason::VolumesRenewed,
-            vec![Operation::RecreateStatefulSet],
-            message,
-        ));
+        let operations = vec![Operation::RecreateStatefulSet];
+        return Some(PendingChange::new(Reason::VolumesRenewed, operations, message));
     }
     let needs_recreation = |ordinal: &usize| {
         let is_fresh = |status: &NodeStatus| status.cluster_id.is_none();
@@ -64,11 +58,8 @@ pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
     let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage);
     if template.is_some_and(|template| quantity_bytes(&template.size) < quantity_bytes(desired)) {
         let message = format!("new volumes get {desired}");
-        return Some(PendingChange::new(
-            Reason::VolumesGrow,
-            vec![Operation::RecreateStatefulSet],
-            message,
-        ));
+        let operations = vec![Operation::RecreateStatefulSet];
+        return Some(PendingChange::new(Reason::VolumesGrow, operations, message));
     }
     let names = ClusterNames::for_cluster(&observed.cluster);
     let claims = observed.claims.iter().enumerate();
@@ -76,11 +67,8 @@ pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
     let (mut operations, mut undersized) = (Vec::new(), Vec::new());
     for (claim, observed_claim) in claims {
         // An unbound claim cannot be resized.
-        let Some(capacity) = observed_claim
-            .capacity
-            .as_ref()
-            .filter(|capacity| quantity_bytes(capacity) < quantity_bytes(desired))
-        else {
+        let capacity = observed_claim.capacity.as_ref();
+        let Some(capacity) = capacity.filter(|capacity| quantity_bytes(capacity) < quantity_bytes(desired)) else {
             continue;
         };
         undersized.push(format!("{claim} has {capacity}"));

@@ -69,15 +69,10 @@ pub(super) fn pod_spec(
     add_backups(&mut pod, &mut node, cluster, names);
     if let Some(secret) = &cluster.spec.encryption_key_secret_ref {
         // Optional, like the API keys: the Secret may be created after the pods.
-        let directory = mount_config(
-            &mut pod,
-            &mut node,
-            secret_volume("sealing", optional_secret(&secret.name)),
-        );
-        push(
-            &mut node.env,
-            env_var("CONFMAN_SEALING_KEYS", &format!("{directory}/{ENCRYPTION_KEYS_ENTRY}")),
-        );
+        let volume = secret_volume("sealing", optional_secret(&secret.name));
+        let directory = mount_config(&mut pod, &mut node, volume);
+        let keys = format!("{directory}/{ENCRYPTION_KEYS_ENTRY}");
+        push(&mut node.env, env_var("CONFMAN_SEALING_KEYS", &keys));
     }
     if let Some(volume) = tls_volume(cluster, names) {
         let directory = mount_config(&mut pod, &mut node, volume);
@@ -86,18 +81,10 @@ pub(super) fn pod_spec(
     // In the pod at `address`, this init container recovers the volume. Every pod keeps it permanently: in the others
     // it moves the lost cluster's data aside, even if a machine returns with that data much later.
     if let Some((recovery, address)) = inputs.recovery_source {
-        let arguments = [
-            "recover",
-            "--lost-cluster-id",
-            &recovery.lost_cluster_id,
-            "--once-at",
-            address,
-        ]
-        .map(str::to_owned);
-        push(
-            &mut pod.init_containers,
-            init_container(&node, "recover", arguments.into()),
-        );
+        let lost = recovery.lost_cluster_id.as_str();
+        let arguments = ["recover", "--lost-cluster-id", lost, "--once-at", address].map(str::to_owned);
+        let container = init_container(&node, "recover", arguments.into());
+        push(&mut pod.init_containers, container);
     }
     pod.containers = vec![node];
     Ok(pod)
@@ -166,11 +153,8 @@ fn environment(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &str)
             ..EnvVarSource::default()
         }),
     }];
-    let host = format!(
-        "$(POD_NAME).{}.{}.svc:{PEER_PORT}",
-        names.peers_service(),
-        names.namespace
-    );
+    let (service, namespace) = (names.peers_service(), &names.namespace);
+    let host = format!("$(POD_NAME).{service}.{namespace}.svc:{PEER_PORT}");
     let fixed = [
         ("CONFMAN_ADVERTISE", host.as_str()),
         (CLUSTER_ID_VARIABLE, cluster_id),
@@ -265,13 +249,11 @@ fn restore_container(node: &Container, restore: &RestoreFrom, names: &ClusterNam
         arguments.extend(value.into_iter().flat_map(|value| [option.to_owned(), value]));
     }
     let mut container = init_container(node, "restore", arguments);
+    let stamp_keys = format!("/etc/confman/bootstrap/{STAMP_KEYS_ENTRY}");
     container.env.get_or_insert_default().extend([
         env_var("CONFMAN_BACKUP_URL", &restore.source.url),
         // Trust this installation's stamp keys, which may differ from those in the backup.
-        env_var(
-            "CONFMAN_STAMP_KEYS",
-            &format!("/etc/confman/bootstrap/{STAMP_KEYS_ENTRY}"),
-        ),
+        env_var("CONFMAN_STAMP_KEYS", &stamp_keys),
     ]);
     container
 }
@@ -368,10 +350,8 @@ fn push<T>(list: &mut Option<Vec<T>>, item: T) {
 
 pub(crate) fn cluster_id_from_pod(pod: &PodSpec) -> Option<String> {
     let mut variables = pod.containers.first()?.env.iter().flatten();
-    variables
-        .find(|variable| variable.name == CLUSTER_ID_VARIABLE)?
-        .value
-        .clone()
+    let variable = variables.find(|variable| variable.name == CLUSTER_ID_VARIABLE)?;
+    variable.value.clone()
 }
 
 #[cfg(test)]

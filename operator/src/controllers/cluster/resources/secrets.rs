@@ -51,12 +51,8 @@ pub(crate) fn issue_node_entries(
         let host = peer_address
             .rsplit_once(':')
             .map_or(peer_address.as_str(), |(host, _)| host);
-        let leaf = authority.issue_leaf(
-            pod,
-            &[host.trim_matches(['[', ']']).to_owned()],
-            Some(&uri),
-            CERTIFICATE_TTL,
-        )?;
+        let peer_host = host.trim_matches(['[', ']']).to_owned();
+        let leaf = authority.issue_leaf(pod, &[peer_host], Some(&uri), CERTIFICATE_TTL)?;
         let [certificate, key] = entry_names(pod);
         entries.extend([(certificate, leaf.certificate_pem), (key, leaf.key_pem)]);
     }
@@ -90,16 +86,13 @@ fn is_renewal_due(secret: &Secret, subjects: &CertificateSubjects<'_>) -> bool {
     let annotation = |name| secret.annotations().get(name).map_or("", String::as_str);
     let renew_at = annotation(RENEW_AT_ANNOTATION).parse::<jiff::Timestamp>().ok();
     let now = jiff::Timestamp::now();
+    let mut entries = subjects.nodes.iter().flat_map(|node| entry_names(&node.pod));
     let has = |entry: &String| secret.data.as_ref().is_some_and(|data| data.contains_key(entry));
     // A renewal time too far ahead means that the issuing clock was fast, so the certificates may not be valid yet.
     renew_at.is_none_or(|at| at <= now || at > now + RENEW_AFTER)
         || annotation(CLUSTER_ID_ANNOTATION) != subjects.cluster_id
         || annotation(HOSTS_ANNOTATION) != hosts_annotation(subjects.hosts)
-        || !subjects
-            .nodes
-            .iter()
-            .flat_map(|node| entry_names(&node.pod))
-            .all(|entry| has(&entry))
+        || !entries.all(|entry| has(&entry))
 }
 
 /// Turns a `Current` state into `RenewalDue` if the certificates in `secret` are due or do not cover `subjects`.
@@ -120,6 +113,7 @@ pub(crate) fn check_renewal(
 mod tests {
     use serde_json::json;
 
+    use super::SecretState::{Current, Missing, RenewalDue, WrongCa};
     use super::*;
     use crate::node_client::clients::parse_address_override;
 
@@ -141,36 +135,23 @@ mod tests {
         let ahead = (jiff::Timestamp::now() + CERTIFICATE_TTL + RENEW_AFTER).to_string();
         let all = ["demo-0.crt", "demo-0.key", "demo-1.crt", "demo-1.key"];
         for (renew_at, entries, expected) in [
-            (next_renewal_time().as_str(), &all[..], SecretState::Current),
-            ("2020-01-01T00:00:00Z", &all[..], SecretState::RenewalDue),
-            ("", &all[..], SecretState::RenewalDue),
+            (next_renewal_time().as_str(), &all[..], Current),
+            ("2020-01-01T00:00:00Z", &all[..], RenewalDue),
+            ("", &all[..], RenewalDue),
             // Issued by a fast clock, so possibly not valid yet.
-            (ahead.as_str(), &all[..], SecretState::RenewalDue),
-            (next_renewal_time().as_str(), &all[..2], SecretState::RenewalDue),
+            (ahead.as_str(), &all[..], RenewalDue),
+            (next_renewal_time().as_str(), &all[..2], RenewalDue),
         ] {
-            let found = check_renewal(
-                SecretState::Current,
-                Some(&secret(renew_at, entries)),
-                &subjects("one", &[]),
-            );
+            let found = check_renewal(Current, Some(&secret(renew_at, entries)), &subjects("one", &[]));
             assert_eq!(found, expected, "{renew_at} {entries:?}");
         }
         let present = secret(&next_renewal_time(), &all);
         let serving_hosts = ["demo".to_owned()];
         for other in [subjects("one", &serving_hosts), subjects("two", &[])] {
-            assert_eq!(
-                check_renewal(SecretState::Current, Some(&present), &other),
-                SecretState::RenewalDue
-            );
+            assert_eq!(check_renewal(Current, Some(&present), &other), RenewalDue);
         }
         let subjects = subjects("one", &[]);
-        assert_eq!(
-            check_renewal(SecretState::Missing, None, &subjects),
-            SecretState::Missing
-        );
-        assert_eq!(
-            check_renewal(SecretState::WrongCa, Some(&secret("", &[])), &subjects),
-            SecretState::WrongCa
-        );
+        assert_eq!(check_renewal(Missing, None, &subjects), Missing);
+        assert_eq!(check_renewal(WrongCa, Some(&secret("", &[])), &subjects), WrongCa);
     }
 }

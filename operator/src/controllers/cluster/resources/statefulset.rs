@@ -58,8 +58,7 @@ pub(super) fn stateful_set(
         }),
         status: None,
     })?;
-    // Remove these two fields, which k8s-openapi adds. The template is immutable, so it must be applied as first
-    // created.
+    // k8s-openapi adds these two fields. The template is immutable, so it must be applied as first created.
     if let Some(Value::Object(claim)) = set.data.pointer_mut("/spec/volumeClaimTemplates/0") {
         claim.retain(|field, _| field != "apiVersion" && field != "kind");
     }

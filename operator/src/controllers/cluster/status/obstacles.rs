@@ -58,14 +58,10 @@ mod tests {
         };
         let expected = |is_permanent| Some(("demo-2: ImagePullBackOff".to_owned(), is_permanent));
         assert_eq!(summary_after(UNREACHABLE_GRACE_PERIOD, None), None);
-        assert_eq!(
-            summary_after(UNREACHABLE_GRACE_PERIOD, Some(problem(false))),
-            expected(false)
-        );
-        assert_eq!(
-            summary_after(UNREACHABLE_GRACE_PERIOD, Some(problem(true))),
-            expected(true)
-        );
+        for is_permanent in [false, true] {
+            let summary = summary_after(UNREACHABLE_GRACE_PERIOD, Some(problem(is_permanent)));
+            assert_eq!(summary, expected(is_permanent));
+        }
         assert_eq!(summary_after(STARTUP_TIMEOUT, Some(problem(false))), expected(true));
     }
 
@@ -81,7 +77,7 @@ mod tests {
             summarise(&observed).map(|(what, _)| what)
         };
         assert_eq!(summary_after(Duration::ZERO), None);
-        let message = summary_after(UNREACHABLE_GRACE_PERIOD).expect("it is told");
+        let message = summary_after(UNREACHABLE_GRACE_PERIOD).expect("a summary");
         assert!(
             message.contains("kubectl -n apps describe statefulset demo"),
             "{message}"

@@ -1,6 +1,7 @@
 //! Tests of the plan, status and Events for each state of a request.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::slice::from_ref;
 
 use confman_api::digest::Digest;
 use confman_api::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
@@ -109,15 +110,19 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
     }))
 }
 
+/// Returns the review details of a view from `submitted_view`.
+fn review_of(view: &mut RequestLookup) -> &mut ReviewView {
+    let RequestLookup::Found(request) = view else {
+        unreachable!("the request was submitted")
+    };
+    request.review.as_mut().expect("review details")
+}
+
 /// Returns the view of an approved request that is held until one minute after the epoch.
 fn held_view(reason: &str, message: &str) -> RequestLookup {
     let mut view = submitted_view(RequestState::Approved, &[(StepKind::Approved, "bob")]);
-    if let RequestLookup::Found(request) = &mut view
-        && let Some(review) = &mut request.review
-    {
-        let waiting = json!({"reason": reason, "message": message, "until": "1970-01-01T00:01:00Z"});
-        review.waiting = serde_json::from_value(waiting).expect("a hold");
-    }
+    let waiting = json!({"reason": reason, "message": message, "until": "1970-01-01T00:01:00Z"});
+    review_of(&mut view).waiting = serde_json::from_value(waiting).expect("a hold");
     view
 }
 
@@ -160,7 +165,7 @@ fn rejected_undo_or_publish_is_resent_only_if_rewritten() {
 fn request_is_requeued_when_hold_or_undo_window_ends() {
     let seconds = |view: RequestLookup, now: i64| {
         let RequestLookup::Found(request) = view else {
-            unreachable!("it is known")
+            unreachable!("the request was submitted")
         };
         requeue::delay(&request, jiff::Timestamp::from_second(now).expect("in range")).map(|delay| delay.as_secs())
     };
@@ -198,77 +203,38 @@ fn planned_commands_match_snapshot_for_each_case() {
     let mut repeated = review("bob", "Approve");
     repeated["stamp"]["time"] = json!("2026-01-02T00:00:00Z");
     let mut uncounted = submitted_view(PendingReview, approved);
-    if let RequestLookup::Found(view) = &mut uncounted
-        && let Some(review) = &mut view.review
-    {
-        review.approvals_counted.clear();
-    }
+    review_of(&mut uncounted).approvals_counted.clear();
     let mut unstamped = review("dan", "Approve");
     unstamped["stamp"] = Value::Null;
     let mut bare = observed(&[], RequestLookup::NotSubmitted);
     bare.object.spec.requested_by = None;
     let mut invalid = observed(&[], RequestLookup::NotSubmitted);
     invalid.object.spec.text = None;
-    let mut already_reported = observed(std::slice::from_ref(&wrong_stamp), submitted_view(Published, approved));
+    let mut already_reported = observed(from_ref(&wrong_stamp), submitted_view(Published, approved));
     if let Some(status) = &mut already_reported.object.status {
         let review = status.reviews[0].clone();
         status.refused_reviews = vec![to_refused_review(&review, "SelfApproval", "as it was")];
     }
+    let pending =
+        |reviews: &[Value], steps: &[(StepKind, &str)]| observed(reviews, submitted_view(PendingReview, steps));
+    let no_cluster = RequestLookup::Unavailable(Reason::ClusterMissing.with(""));
+    let too_late = observed(from_ref(&repeated), submitted_view(Published, approved));
     let situations = vec![
-        (
-            "cluster missing",
-            observed(
-                &[],
-                RequestLookup::Unavailable(Reason::ClusterMissing.with(String::new())),
-            ),
-        ),
+        ("cluster missing", observed(&[], no_cluster)),
         ("unknown", observed(&[], RequestLookup::NotSubmitted)),
         ("no stamp", bare),
         ("no value", invalid),
-        ("no reviews", observed(&[], submitted_view(PendingReview, submitted))),
-        (
-            "new review",
-            observed(std::slice::from_ref(&bob), submitted_view(PendingReview, submitted)),
-        ),
-        (
-            "recorded review",
-            observed(std::slice::from_ref(&bob), submitted_view(PendingReview, approved)),
-        ),
-        (
-            "said again",
-            observed(std::slice::from_ref(&repeated), submitted_view(PendingReview, approved)),
-        ),
-        (
-            "said again after it counted",
-            observed(std::slice::from_ref(&repeated), uncounted),
-        ),
-        (
-            "said again too late",
-            observed(&[repeated], submitted_view(Published, approved)),
-        ),
-        (
-            "changed mind",
-            observed(&[review("bob", "Reject")], submitted_view(PendingReview, approved)),
-        ),
-        (
-            "second review",
-            observed(
-                &[bob, review("cleo", "Approve")],
-                submitted_view(PendingReview, approved),
-            ),
-        ),
-        (
-            "withdrawn",
-            observed(&[review("ada", "Withdraw")], submitted_view(PendingReview, submitted)),
-        ),
-        (
-            "another's stamp",
-            observed(&[wrong_stamp], submitted_view(PendingReview, submitted)),
-        ),
-        (
-            "no stamp on review",
-            observed(&[unstamped], submitted_view(PendingReview, submitted)),
-        ),
+        ("no reviews", pending(&[], submitted)),
+        ("new review", pending(from_ref(&bob), submitted)),
+        ("recorded review", pending(from_ref(&bob), approved)),
+        ("said again", pending(from_ref(&repeated), approved)),
+        ("said again after it counted", observed(&[repeated], uncounted)),
+        ("said again too late", too_late),
+        ("changed mind", pending(&[review("bob", "Reject")], approved)),
+        ("second review", pending(&[bob, review("cleo", "Approve")], approved)),
+        ("withdrawn", pending(&[review("ada", "Withdraw")], submitted)),
+        ("another's stamp", pending(&[wrong_stamp], submitted)),
+        ("no stamp on review", pending(&[unstamped], submitted)),
         ("too late, already told", already_reported),
     ];
     let lines: Vec<_> = situations
@@ -326,19 +292,14 @@ fn committed_gitops_statuses_snapshot_is_current() {
     if let RequestLookup::Found(request) = &mut applied_before {
         request.published_version = Some(3);
     }
+    let after = |state, kind, actor: &str| submitted_view(state, &[(kind, actor)]);
     let states = [
-        (
-            "pending",
-            submitted_view(PendingReview, &[(StepKind::Submitted, "ada")]),
-        ),
-        ("published", submitted_view(Published, &[(StepKind::Approved, "bob")])),
-        ("no change", submitted_view(Published, &[(StepKind::Published, "ada")])),
-        ("rejected", submitted_view(Rejected, &[(StepKind::Rejected, "bob")])),
-        ("withdrawn", submitted_view(Withdrawn, &[(StepKind::Withdrawn, "ada")])),
-        (
-            "superseded",
-            submitted_view(Superseded, &[(StepKind::Superseded, "bob")]),
-        ),
+        ("pending", after(PendingReview, StepKind::Submitted, "ada")),
+        ("published", after(Published, StepKind::Approved, "bob")),
+        ("no change", after(Published, StepKind::Published, "ada")),
+        ("rejected", after(Rejected, StepKind::Rejected, "bob")),
+        ("withdrawn", after(Withdrawn, StepKind::Withdrawn, "ada")),
+        ("superseded", after(Superseded, StepKind::Superseded, "bob")),
         ("applied before", applied_before),
         (
             "scheduled",
@@ -366,17 +327,13 @@ fn status_of(observed: &Observed) -> PublishRequestStatus {
         ..RelayResult::default()
     };
     let now = Time(jiff::Timestamp::UNIX_EPOCH);
-    status::compute_status(observed, &plan(observed), &result, &now).expect("there is something to say")
+    status::compute_status(observed, &plan(observed), &result, &now).expect("a status")
 }
 
 #[test]
 fn outdated_request_status_warns_approvers() {
     let mut outdated = submitted_view(RequestState::PendingReview, &[(StepKind::Submitted, "ada")]);
-    if let RequestLookup::Found(request) = &mut outdated
-        && let Some(review) = &mut request.review
-    {
-        review.last_version = Some(4);
-    }
+    review_of(&mut outdated).last_version = Some(4);
     insta::assert_snapshot!(describe_status(&observed(&[], outdated)));
 }
 
@@ -384,11 +341,7 @@ fn outdated_request_status_warns_approvers() {
 fn status_needs_admin_only_while_open() {
     for (state, is_open) in [(RequestState::PendingReview, true), (RequestState::Withdrawn, false)] {
         let mut view = submitted_view(state, &[(StepKind::Submitted, "ada")]);
-        if let RequestLookup::Found(request) = &mut view
-            && let Some(review) = &mut request.review
-        {
-            review.needs_admin = true;
-        }
+        review_of(&mut view).needs_admin = true;
         let status = status_of(&observed(&[], view));
         let is_mentioned = status
             .conditions
@@ -402,7 +355,7 @@ fn status_needs_admin_only_while_open() {
 fn status_shows_diff_approvers_and_violations() {
     let view = submitted_view(RequestState::PendingReview, &[(StepKind::Submitted, "ada")]);
     let RequestLookup::Found(request) = &view else {
-        unreachable!("it is known")
+        unreachable!("the request was submitted")
     };
     let mut result = RelayResult {
         request: Some(request.as_ref().clone()),
@@ -415,24 +368,21 @@ fn status_shows_diff_approvers_and_violations() {
         message: "it must be a number".to_owned(),
     };
     result.violations = vec![violation];
-    let status = status::compute_status(&observed, &plan(&observed), &result, &now).expect("there is something to say");
+    let status = status::compute_status(&observed, &plan(&observed), &result, &now).expect("a status");
     assert_eq!(status.diff.as_deref(), Some("+\"v2\""));
     assert_eq!(status.eligible_approvers, ["user:bob", "group:leads"]);
     assert_eq!(status.violations, result.violations);
 
     // While the review's rejection is cached, the violations that caused it are kept too.
     let refused_review = serde_json::from_value(review("bob", "Approve")).expect("a review");
-    result.refused_reviews = vec![to_refused_review(
-        &refused_review,
-        "ValidationFailed",
-        "the schema does not allow it",
-    )];
+    let message = "the schema does not allow it";
+    result.refused_reviews = vec![to_refused_review(&refused_review, "ValidationFailed", message)];
     result.violations.clear();
     observed.object.status = Some(status.clone());
-    let later = status::compute_status(&observed, &plan(&observed), &result, &now).expect("there is something to say");
+    let later = status::compute_status(&observed, &plan(&observed), &result, &now).expect("a status");
     assert_eq!(later.violations, status.violations);
     result.refused_reviews.clear();
-    let solved = status::compute_status(&observed, &plan(&observed), &result, &now).expect("there is something to say");
+    let solved = status::compute_status(&observed, &plan(&observed), &result, &now).expect("a status");
     assert!(solved.violations.is_empty());
 }
 
@@ -447,34 +397,26 @@ fn describe_status(observed: &Observed) -> String {
         ));
     }
     let new_events = events::new_events(&observed.object.status.clone().unwrap_or_default(), &next);
-    lines.extend(
-        new_events
-            .iter()
-            .map(|event| format!("  event {}: {}", event.reason, event.note)),
-    );
+    for event in new_events {
+        lines.push(format!("  event {}: {}", event.reason, event.note));
+    }
     lines.join("\n")
 }
 
 #[test]
 fn unreachable_cluster_keeps_last_status() {
-    let mut observed = observed(
-        &[],
-        RequestLookup::Unavailable(Reason::ClusterUnavailable.with(String::new())),
-    );
+    let mut observed = observed(&[], RequestLookup::Unavailable(Reason::ClusterUnavailable.with("")));
     let now = Time(jiff::Timestamp::UNIX_EPOCH);
     let next_status =
         |observed: &Observed| status::compute_status(observed, &plan(observed), &RelayResult::default(), &now);
-    assert!(
-        next_status(&observed).is_some(),
-        "before the first answer it says that it waits"
-    );
+    assert!(next_status(&observed).is_some(), "a first status reports the wait");
     if let Some(status) = &mut observed.object.status {
         status.state = Some("PendingReview".to_owned());
     }
     assert_eq!(next_status(&observed), None);
     // A deleted namespace is different: the request can no longer be reviewed here, and tools must not wait for it.
     observed.view = RequestLookup::Unavailable(Reason::NamespaceMissing.with("there is no ConfigNamespace payments"));
-    let status = next_status(&observed).expect("it says so");
+    let status = next_status(&observed).expect("a status");
     assert_eq!(status.state.as_deref(), Some("PendingReview"));
     let condition = status.conditions.iter().find(|condition| condition.type_ == "Approved");
     assert!(
@@ -484,7 +426,7 @@ fn unreachable_cluster_keeps_last_status() {
     if let Some(status) = &mut observed.object.status {
         status.state = Some("Published".to_owned());
     }
-    assert_eq!(next_status(&observed), None, "what is decided stays so");
+    assert_eq!(next_status(&observed), None, "a final state is kept");
 }
 
 #[test]

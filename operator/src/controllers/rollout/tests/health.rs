@@ -28,11 +28,7 @@ fn already_unhealthy_workload_stops_rollout_without_undo() {
     world.run(5);
     world.publish(OWN_PATH, "colour", "red");
     world.run(3 * DEADLINE);
-    assert!(
-        world
-            .delivery()
-            .contains("Nothing is undone: the workload was unhealthy before")
-    );
+    world.assert_delivery("", "Nothing is undone: the workload was unhealthy before");
     assert_eq!(world.values("shop")["colour"], "blue");
     world.workloads[0].is_broken = false;
     assert!(world.run_until(World::is_delivered) > 60);
@@ -82,11 +78,9 @@ fn healthy_workload_undoes_after_unhealthy_one_failed() {
             world.workloads[1].is_denied = second < 10;
             world.reconcile();
             world.tick();
-            assert!(
-                second != 9 || world.delivery().contains("unhealthy before"),
-                "{}",
-                world.delivery()
-            );
+            if second == 9 {
+                world.assert_delivery("", "unhealthy before");
+            }
         }
         assert_eq!(world.undone(), [change], "{value}");
     }
@@ -132,10 +126,8 @@ fn autoscaled_pod_does_not_restart_soak() {
 fn default_soak_covers_two_liveness_failures() {
     for (is_default, expected) in [(true, 140..150), (false, SOAK..SOAK + 10)] {
         let mut world = world();
-        (
-            world.stages[0].has_default_soak,
-            world.workloads[0].spec.liveness_seconds,
-        ) = (is_default, 140);
+        world.stages[0].has_default_soak = is_default;
+        world.workloads[0].spec.liveness_seconds = 140;
         world.publish(OWN_PATH, "colour", "red");
         let took = world.run_until(|world| world.restarts()[1] == 1);
         assert!(expected.contains(&took), "{took} s");
@@ -152,11 +144,9 @@ fn crash_loop_during_bake_reverts_every_stage() {
             world.undone() == [change]
         });
         world.run_until(World::is_delivered);
-        assert!(
-            write_limit < usize::MAX || world.restarts() == [2, 2],
-            "{:?}",
-            world.restarts()
-        );
+        if write_limit == usize::MAX {
+            assert_eq!(world.restarts(), [2, 2]);
+        }
     }
 }
 
@@ -250,10 +240,8 @@ fn failure_with_new_image_reverts_and_retries_when_fixed() {
             world.workloads[0].is_broken = true;
             world.run(200);
             world.assert_delivery("RolloutFailed", why);
-            assert_eq!(
-                (world.values("shop-canary")["colour"].as_str(), world.undone()),
-                ("blue", Vec::new())
-            );
+            assert_eq!(world.values("shop-canary")["colour"], "blue");
+            assert!(world.undone.is_empty());
             world.workloads[0].is_broken = false;
             world.run_until(World::is_delivered);
             assert_eq!(world.undone.contains_key(&change), value == BAD);

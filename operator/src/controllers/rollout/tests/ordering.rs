@@ -23,11 +23,8 @@ fn each_workload_restarts_once_in_stage_order() {
         world.run_until(World::is_delivered);
         world.run(SOAK);
         assert_eq!(world.restarts(), [1, 1]);
-        assert_eq!(
-            (world.config_maps.len(), world.plan().1.requeue),
-            (3, None),
-            "one snapshot stays"
-        );
+        assert_eq!(world.config_maps.len(), 3, "one snapshot stays");
+        assert_eq!(world.plan().1.requeue, None);
     }
 }
 
@@ -147,11 +144,7 @@ fn bad_inherited_change_causes_no_undo() {
     world.run_until(|world| stage(world, 0).failure.is_some());
     world.publish(OWN_PATH, "colour", "red");
     world.run(DEADLINE);
-    assert!(
-        world.delivery().contains("an earlier change has failed here"),
-        "{}",
-        world.delivery()
-    );
+    world.assert_delivery("", "an earlier change has failed here");
 }
 
 #[test]
@@ -160,11 +153,7 @@ fn rejected_undo_is_reported_and_next_change_proceeds() {
     world.is_undo_window_expired = true;
     world.publish(OWN_PATH, "colour", BAD);
     world.run(DEADLINE);
-    assert!(
-        world.delivery().contains("Request pr-2 was not undone: too late"),
-        "{}",
-        world.delivery()
-    );
+    world.assert_delivery("", "Request pr-2 was not undone: too late");
     world.publish(OWN_PATH, "colour", "green");
     world.run_until(World::is_delivered);
 }
@@ -190,11 +179,7 @@ fn unrestartable_workload_blocks_stage_with_reason() {
         edit(&mut world.workloads[0].spec);
         world.publish(OWN_PATH, "colour", "red");
         world.run(2 * DEADLINE);
-        assert!(
-            world.delivery().starts_with("RolloutBlocked") && world.delivery().contains(why),
-            "{}",
-            world.delivery()
-        );
+        world.assert_delivery("RolloutBlocked", why);
         assert_eq!((world.restarts()[1], world.undone()), (0, Vec::new()));
         world.workloads[0].spec = before;
         world.run_until(World::is_delivered);
@@ -209,20 +194,15 @@ fn config_map_edit_is_reverted_and_does_not_spread() {
     world.publish(OWN_PATH, "size", "large");
     let before = world.config_maps.clone();
     for name in before.keys() {
-        let edited = world.config_maps.get_mut(name).expect("it is there");
-        edited
-            .data
-            .get_or_insert_default()
-            .insert("colour".to_owned(), BAD.to_owned());
+        let edited = world.config_maps.get_mut(name).expect("a ConfigMap");
+        let data = edited.data.get_or_insert_default();
+        data.insert("colour".to_owned(), BAD.to_owned());
         world.reconcile();
         world.config_maps.remove(name);
         world.reconcile();
-        assert!(
-            before
-                .iter()
-                .all(|(name, map)| map.data == world.config_maps[name].data),
-            "{name}"
-        );
+        for (restored, map) in &before {
+            assert_eq!(world.config_maps[restored].data, map.data, "after editing {name}");
+        }
     }
     world.config_maps.clear();
     assert_eq!(world.plan().0.problem.expect("a problem").reason, "ContentLost");
@@ -232,11 +212,8 @@ fn config_map_edit_is_reverted_and_does_not_spread() {
 #[test]
 fn only_abandoned_stateful_set_pods_are_deleted_singly() {
     let deletions = |world: &World| {
-        let steps = world.plan().1.steps;
-        steps
-            .iter()
-            .filter(|step| matches!(step, Step::DeletePod { .. }))
-            .count()
+        let steps = world.plan().1.steps.into_iter();
+        steps.filter(|step| matches!(step, Step::DeletePod { .. })).count()
     };
     let restart_main = |world: &mut World, colour, restarts| {
         world.publish(OWN_PATH, "colour", colour);
@@ -302,10 +279,8 @@ fn publish_queues_behind_bake_and_spares_earlier_change() {
 fn secret_published_alongside_is_neither_delivered_nor_undone() {
     for value in ["red", BAD] {
         let mut world = world();
-        let (secret, change) = (
-            world.publish(OWN_PATH, SECRET_KEY, "s3"),
-            world.publish(OWN_PATH, "colour", value),
-        );
+        let secret = world.publish(OWN_PATH, SECRET_KEY, "s3");
+        let change = world.publish(OWN_PATH, "colour", value);
         world.run_until(World::is_delivered);
         assert!(world.delivery_of(secret).starts_with("NotProjected"));
         assert_eq!(world.undone(), Vec::from_iter((value == BAD).then_some(change)));
@@ -333,11 +308,8 @@ fn rollout_without_installed_workloads_passes_untested() {
     world.is_installed = false;
     let change = world.publish(OWN_PATH, "colour", "red");
     world.run(2);
-    assert!(
-        world.delivery_of(change).starts_with("Untested"),
-        "{}",
-        world.delivery_of(change)
-    );
+    let delivery = world.delivery_of(change);
+    assert!(delivery.starts_with("Untested"), "{delivery}");
     assert_eq!((world.values("shop"), world.restarts()), (world.live().data, [0, 0]));
 }
 
@@ -349,11 +321,8 @@ fn release_0_2_status_resumes_without_repeating_bake() {
         world.run(seconds);
         world.status.as_mut().expect("it is adopted").last_good = None;
         let took = world.run_until(World::is_delivered);
-        assert_eq!(
-            (world.restarts(), took == 0),
-            ([1, 1], seconds == 200),
-            "after {seconds} s"
-        );
+        assert_eq!(world.restarts(), [1, 1], "after {seconds} s");
+        assert_eq!(took == 0, seconds == 200, "after {seconds} s");
     }
 }
 

@@ -110,30 +110,21 @@ impl RandomRun {
         let rolled = world.publications(last_good_revision(before));
         let rolled = || rolled.iter().filter(|it| it.index <= after.revision.unsigned_abs());
         let is_undone = |id| rolled().any(|it| it.is_undo && it.request_id == id);
-        let is_good = before
-            .last_good
-            .as_ref()
-            .is_some_and(|good| good.digest == after.digest);
+        let is_good = before.last_good.as_ref().is_some_and(|it| it.digest == after.digest);
         if is_good || rolled().all(|it| is_undone(it.request_id.clone())) {
             return;
         }
         for (index, (was, is)) in before.stages.iter().zip(&after.stages).enumerate() {
             let values = world.values(&is.config_map_name);
             if was.restart.is_some() && is.restart.is_none() && is.digest == after.digest {
-                assert!(
-                    self.was_continuously_healthy(index, &values, SOAK),
-                    "seed {seed}: {before:#?}"
-                );
-                assert!(
-                    !values.values().any(|value| value == ERRORS),
-                    "seed {seed}: {before:#?}"
-                );
+                let was_healthy = self.was_continuously_healthy(index, &values, SOAK);
+                assert!(was_healthy, "seed {seed}: {before:#?}");
+                let has_errors = values.values().any(|value| value == ERRORS);
+                assert!(!has_errors, "seed {seed}: {before:#?}");
             }
             if before.last_good != after.last_good {
-                assert!(
-                    self.was_continuously_healthy(index, &values, BAKE),
-                    "seed {seed}: {before:#?}"
-                );
+                let was_healthy = self.was_continuously_healthy(index, &values, BAKE);
+                assert!(was_healthy, "seed {seed}: {before:#?}");
             }
         }
     }
@@ -203,11 +194,8 @@ fn harmless_changes_never_fail_under_random_faults() {
             run.disturb();
             for _ in 0..run.pick(&[1, 5, 12, 40]) {
                 run.run(1);
-                assert!(
-                    !run.world.delivery().starts_with("RolloutFailed"),
-                    "seed {seed}: {}",
-                    run.world.delivery()
-                );
+                let delivery = run.world.delivery();
+                assert!(!delivery.starts_with("RolloutFailed"), "seed {seed}: {delivery}");
             }
         }
         assert!(run.world.undone.is_empty(), "seed {seed}");

@@ -251,12 +251,10 @@ impl World {
             if pods.is_empty() && queries.is_empty() {
                 return (status, actions);
             }
-            facts
-                .workloads
-                .extend(pods.iter().map(|name| (name.clone(), Ok(all[name].clone()))));
-            facts
-                .samples
-                .extend(queries.iter().map(|query| (query.clone(), self.query(query))));
+            let listed = pods.iter().map(|name| (name.clone(), Ok(all[name].clone())));
+            facts.workloads.extend(listed);
+            let samples = queries.iter().map(|query| (query.clone(), self.query(query)));
+            facts.samples.extend(samples);
         }
     }
 
@@ -383,12 +381,8 @@ impl World {
             }
             self.run(1);
         }
-        unreachable!(
-            "it never came to that: {} {:#?} {:#?}",
-            self.delivery(),
-            self.status,
-            self.watch
-        )
+        let (status, watch) = (&self.status, &self.watch);
+        unreachable!("timed out: {} {status:#?} {watch:#?}", self.delivery())
     }
 
     fn namespace_status(&self) -> ConfigNamespaceStatus {

@@ -61,7 +61,7 @@ fn node_status(ordinal: usize, members: usize) -> NodeStatus {
 pub(crate) fn running_cluster(members: usize, desired: usize) -> Observed {
     let count = members.max(desired);
     let mut observed = starting_cluster();
-    observed.cluster.spec.replicas = i32::try_from(desired).expect("a few");
+    observed.cluster.spec.replicas = i32::try_from(desired).expect("a count");
     observed.cluster.status = Some(ConfmanClusterStatus {
         cluster_id: Some("cluster-1".to_owned()),
         ..ConfmanClusterStatus::default()
@@ -137,12 +137,8 @@ fn describe_changes(observed: &Observed) -> String {
     };
     let change = |change: &PendingChange| {
         let operations: Vec<_> = change.operations.iter().map(operation).collect();
-        format!(
-            "[{}] {}: {}",
-            operations.join(", "),
-            change.cause.reason,
-            change.cause.message
-        )
+        let cause = &change.cause;
+        format!("[{}] {}: {}", operations.join(", "), cause.reason, cause.message)
     };
     let changes: Vec<_> = pending_changes(observed).iter().map(change).collect();
     if changes.is_empty() {
@@ -154,7 +150,7 @@ fn describe_changes(observed: &Observed) -> String {
 #[test]
 fn scaling_plans_next_membership_change() {
     let learner = modified(running_cluster(2, 3), |observed| {
-        let leader = observed.node_statuses[0].as_mut().expect("it answers");
+        let leader = observed.node_statuses[0].as_mut().expect("a status");
         leader.members[1].role = MemberRole::Learner;
     });
     let removed = modified(running_cluster(1, 3), |observed| {
@@ -165,7 +161,7 @@ fn scaling_plans_next_membership_change() {
         observed.node_statuses[1] = Some(old);
     });
     let behind = modified(running_cluster(3, 5), |observed| {
-        let leader = observed.node_statuses[0].as_mut().expect("it answers");
+        let leader = observed.node_statuses[0].as_mut().expect("a status");
         leader.members[2].matched_index = Some(LAST_LOG_INDEX - 2000);
     });
     let situations = vec![
@@ -185,11 +181,8 @@ fn scaling_plans_next_membership_change() {
         ("no leader answers", with_unreachable(running_cluster(3, 1), &[0])),
     ];
     let lines = situations.into_iter().map(|(name, observed)| {
-        format!(
-            "{name} ({} pods): {}",
-            required_pod_count(&observed),
-            describe_changes(&observed)
-        )
+        let pods = required_pod_count(&observed);
+        format!("{name} ({pods} pods): {}", describe_changes(&observed))
     });
     let lines: Vec<_> = lines.collect();
     insta::assert_snapshot!(lines.join("\n"));
@@ -205,8 +198,8 @@ fn rolling_update_replaces_one_pod_leader_last() {
         observed.pods[0].as_mut().expect("a pod").is_terminating = true;
     });
     let electing = modified(with_outdated_pods(three(), &[0]), |observed| {
-        for answer in observed.node_statuses.iter_mut().flatten() {
-            answer.role = MemberRole::Follower;
+        for status in observed.node_statuses.iter_mut().flatten() {
+            status.role = MemberRole::Follower;
         }
     });
     let starting = with_unreachable(with_outdated_pods(three(), &[0, 1]), &[2]);
@@ -218,7 +211,7 @@ fn rolling_update_replaces_one_pod_leader_last() {
         }
     });
     let template = modified(with_outdated_pods(three(), &[0, 1, 2]), |observed| {
-        observed.stateful_set.as_mut().expect("it is there").metadata.generation = Some(3);
+        observed.stateful_set.as_mut().expect("a set").metadata.generation = Some(3);
     });
     let joining = with_outdated_pods(running_cluster(3, 5), &[0, 1, 2, 4]);
     let situations = vec![
@@ -234,10 +227,10 @@ fn rolling_update_replaces_one_pod_leader_last() {
         ("the StatefulSet is behind", template),
         ("two join as well", joining),
     ];
-    let lines = situations
-        .into_iter()
-        .map(|(name, observed)| format!("{name}: {}", describe_changes(&observed)));
-    let lines: Vec<_> = lines.collect();
+    let lines: Vec<_> = situations
+        .iter()
+        .map(|(name, observed)| format!("{name}: {}", describe_changes(observed)))
+        .collect();
     insta::assert_snapshot!(lines.join("\n"));
 }
 
@@ -263,13 +256,10 @@ fn lost_volume_is_replaced_only_if_others_healthy() {
 fn single_voter_restart_waits_for_scale_up() {
     let observed = modified(running_cluster(1, 3), |observed| {
         observed.node_statuses[1..].fill(None);
-        observed.pods[0].as_mut().expect("it is there").settings_digest = Some("earlier".to_owned());
+        observed.pods[0].as_mut().expect("a pod").settings_digest = Some("earlier".to_owned());
     });
-    let acts: Vec<_> = pending_changes(&observed)
-        .into_iter()
-        .flat_map(|change| change.operations)
-        .collect();
-    assert_eq!(acts, []);
+    let changes = pending_changes(&observed);
+    assert!(changes.iter().all(|change| change.operations.is_empty()), "{changes:?}");
 }
 
 #[test]
@@ -288,16 +278,11 @@ fn two_lost_volumes_of_five_do_not_deadlock() {
 #[test]
 fn larger_size_expands_template_and_existing_claims() {
     let sized = |template: &str, sizes: [(&str, &str); 3]| {
-        let mut observed = modified(running_cluster(3, 3), |observed| {
-            observed.cluster.spec.storage.size = "20Gi".to_owned();
-        });
+        let mut observed = running_cluster(3, 3);
+        observed.cluster.spec.storage.size = "20Gi".to_owned();
         let claims = json!([{"spec": {"resources": {"requests": {"storage": template}}}}]);
-        let spec = observed
-            .stateful_set
-            .as_mut()
-            .and_then(|set| set.spec.as_mut())
-            .expect("a spec");
-        spec.volume_claim_templates = Some(serde_json::from_value(claims).expect("claims"));
+        let set = observed.stateful_set.as_mut().and_then(|set| set.spec.as_mut());
+        set.expect("a spec").volume_claim_templates = Some(serde_json::from_value(claims).expect("claims"));
         observed.claims = sizes
             .map(|(requested, capacity)| Some(claim(requested, Some(capacity))))
             .into();
@@ -364,11 +349,8 @@ fn unused_volumes_are_recreated_to_match_spec() {
         });
     });
     assert_eq!(renewed(&empty), ["demo-0", "demo-1", "demo-2"]);
-    let smaller = with_storage(
-        storage("1Gi", None),
-        &storage("1024Mi", None),
-        &storage("10Ti", Some("standard")),
-    );
+    let too_large = storage("10Ti", Some("standard"));
+    let smaller = with_storage(storage("1Gi", None), &storage("1024Mi", None), &too_large);
     assert_eq!(renewed(&smaller), ["demo-1", "demo-2"]);
     let adopted = modified(corrected, |observed| {
         observed.cluster.spec.adopt_cluster_id = Some("cluster-0".to_owned());
@@ -382,7 +364,7 @@ fn quorum_requires_majority_following_one_leader() {
         |members, wanted, ordinals: &[usize]| with_unreachable(running_cluster(members, wanted), ordinals);
     let deposed = modified(running_cluster(3, 3), |observed| {
         for ordinal in [1, 2] {
-            observed.node_statuses[ordinal].as_mut().expect("it answers").leader = None;
+            observed.node_statuses[ordinal].as_mut().expect("a status").leader = None;
         }
     });
     let situations = vec![

@@ -41,7 +41,7 @@ fn permanent_quorum_loss_is_reported_with_instructions() {
             cluster_id: None,
             leader: None,
             members: Vec::new(),
-            ..observed.node_statuses[0].clone().expect("it answers")
+            ..observed.node_statuses[0].clone().expect("a status")
         };
         observed.node_statuses[2] = Some(empty);
     });
@@ -73,8 +73,8 @@ fn consent_applies_only_during_this_clusters_quorum_loss() {
             observed.unreachable_for[ordinal] = Some(Duration::from_mins(1));
         }
         for (ordinal, term, index) in [(3, 2, 7), (4, 1, 9)] {
-            let answer = observed.node_statuses[ordinal].as_mut().expect("it answers");
-            (answer.last_log_term, answer.last_log_index) = (term, index);
+            let status = observed.node_statuses[ordinal].as_mut().expect("a status");
+            (status.last_log_term, status.last_log_index) = (term, index);
         }
     });
     let briefly_down = modified(with_lost_volumes(&[1, 2]), |observed| {
@@ -93,24 +93,17 @@ fn consent_applies_only_during_this_clusters_quorum_loss() {
         let status = observed.cluster.status.as_mut().expect("a status");
         status.conditions = conditions::merge(&[], rejection_condition(&early).as_slice(), None, &conditions::now());
     });
+    let two_lost = || with_lost_volumes(&[1, 2]);
+    let consented = |observed| with_consent(observed, "cluster-1");
     let situations = vec![
-        ("nobody consented", with_lost_volumes(&[1, 2])),
-        (
-            "two of three are lost",
-            with_consent(with_lost_volumes(&[1, 2]), "cluster-1"),
-        ),
-        (
-            "of two that are left one has the later term",
-            with_consent(five, "cluster-1"),
-        ),
+        ("nobody consented", two_lost()),
+        ("two of three are lost", consented(two_lost())),
+        ("of two that are left one has the later term", consented(five)),
         ("it was given while nothing was lost", months_later),
-        ("another cluster", with_consent(with_lost_volumes(&[1, 2]), "cluster-0")),
-        ("silent for a moment", with_consent(briefly_down, "cluster-1")),
-        ("a majority is left", with_consent(with_lost_volumes(&[0]), "cluster-1")),
-        (
-            "nobody is left",
-            with_consent(with_lost_volumes(&[0, 1, 2]), "cluster-1"),
-        ),
+        ("another cluster", with_consent(two_lost(), "cluster-0")),
+        ("silent for a moment", consented(briefly_down)),
+        ("a majority is left", consented(with_lost_volumes(&[0]))),
+        ("nobody is left", consented(with_lost_volumes(&[0, 1, 2]))),
         ("the consent to the last recovery", with_consent(used, "cluster-0")),
     ];
     let lines = situations.into_iter().map(|(name, observed)| {
