@@ -6,7 +6,7 @@ use utoipa::openapi::{
 
 use crate::routes::operation::Success;
 use crate::routes::{Route, RouteId};
-use crate::watch::EVENT_STREAM;
+use crate::watch::{CHANGE_SET_END, EVENT_STREAM};
 
 use super::{any_content, headers, one_of, problems, schema_ref, text_content};
 
@@ -107,11 +107,20 @@ fn audit() -> Response {
 
 /// The response of a watch: server-sent events, each with one line of JSON.
 fn event_stream() -> Response {
-    let about = "events: `ready` first; `values`, `workflow` and `governance`; `reset`; `closed` last; a comment as \
-                 heartbeat";
+    let about = "events: `ready` first; `values`, `workflow` and `governance`; `change-set-end`; `reset`; \
+                 `closed` last; a comment as heartbeat";
     let text = |about: &str| ObjectBuilder::new().schema_type(Type::String).description(Some(about));
-    let names = ["ready", "values", "workflow", "governance", "reset", "closed"];
-    let data = "one line of JSON: ReadyView, ChangeView (for values, workflow and governance), ResetView or ClosedView";
+    let names = [
+        "ready",
+        "values",
+        "workflow",
+        "governance",
+        CHANGE_SET_END,
+        "reset",
+        "closed",
+    ];
+    let data = "one line of JSON: ReadyView, ChangeView (for values, workflow and governance), ChangeSetEndView, \
+                ResetView or ClosedView";
     let event = ObjectBuilder::new()
         .property("event", text("the event type").enum_values(Some(names)))
         .property("id", text("log position; send it as Last-Event-ID to resume"))
