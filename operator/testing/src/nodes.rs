@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use confman_launcher::node::{Addresses, LoopbackNetwork, NodeConfig};
 use confman_launcher::processes::{Process, print_log_if_panicking, workspace_binary};
-use confman_operator::courier::{AddressOverride, NodeAddress};
+use confman_operator::node_client::clients::{AddressOverride, NodeAddress};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client};

@@ -8,9 +8,9 @@
 use confman_api::internal::StampKey;
 use confman_api::stamp::{Signed, Statement};
 use confman_crds::{ConfmanCluster, PublishRequest};
-use confman_operator::args::RunArgs;
 use confman_operator::node_client::command_result::CommandResult;
 use confman_operator::runtime::admission_client::AdmissionClient;
+use confman_operator::runtime::args::RunArgs;
 use confman_operator::signing_api::SignRequest;
 use k8s_openapi::api::authorization::v1::SubjectAccessReview;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
@@ -194,7 +194,7 @@ impl World {
             nodes: vec![nodes.address_overrides(&self.namespace, "demo")],
         };
         let config = service_account_config("confman-operator").await;
-        let operating = confman_operator::run::run_with_config(config, args, CancellationToken::new());
+        let operating = confman_operator::cli::run::run_with_config(config, args, CancellationToken::new());
         AbortOnDropHandle::new(tokio::spawn(operating))
     }
 

@@ -2,11 +2,11 @@
 //! each of these tests.
 
 use confman_crds::PublishRequest;
-use confman_operator::translate;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::service::{pki_path, webhooks};
 use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{self, DIGEST, World, assert_denied, expect_denial, valid_request_spec};
+use confman_translate as translate;
 use k8s_openapi::api::admissionregistration::v1::ValidatingAdmissionPolicy;
 use k8s_openapi::api::authorization::v1::SubjectAccessReview;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;

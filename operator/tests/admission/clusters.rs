@@ -2,9 +2,9 @@
 
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP};
-use confman_operator::translate;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::world::{DIGEST, World, assert_denied, review_json};
+use confman_translate as translate;
 use kube::ResourceExt as _;
 use kube::api::PostParams;
 use serde_json::{Value, json};

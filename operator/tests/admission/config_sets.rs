@@ -1,9 +1,9 @@
 //! The operator creates the requests of a `ConfigSet`, and can choose neither their content nor their author.
 
 use confman_crds::{ConfigSet, PublishRequest};
-use confman_operator::translate::{self, config_set};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::world::{DIGEST, World, assert_denied};
+use confman_translate::{self as translate, config_set};
 use kube::ResourceExt as _;
 use kube::api::PostParams;
 use serde_json::{Value, json};

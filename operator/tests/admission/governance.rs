@@ -324,7 +324,7 @@ async fn approval_of_namespace_loosening_is_stamped() {
     let approved = approve("admin", json!({})).await.expect("admin governs too");
     let review = &approved.status.expect("a status").reviews[0];
     let stamp = review.stamp.as_ref().expect("it is stamped");
-    let signed = confman_operator::translate::signed_review(review, stamp).expect("a statement");
+    let signed = confman_translate::signed_review(review, stamp).expect("a statement");
     world.must_sign("confignamespaces", NAME, &signed).await;
     assert_eq!(signed.statement.object_uid, approved.metadata.uid.expect("a uid"));
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use confman_crds::PublishRequest;
-use confman_operator::check::check;
+use confman_operator::cli::check::check;
 use confman_operator_testing::api::{ApiExt as _, assert_contains, json_patch};
 use confman_operator_testing::service::{service_account_config, webhooks};
 use confman_operator_testing::wait::{ensure, eventually};

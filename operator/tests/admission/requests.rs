@@ -2,9 +2,9 @@
 
 use confman_api::publish_request::spec_digest;
 use confman_crds::PublishRequest;
-use confman_operator::translate;
 use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use confman_operator_testing::world::{World, assert_denied, expect_denial, valid_request_spec};
+use confman_translate as translate;
 use kube::api::{ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 

@@ -2,10 +2,10 @@
 //! removal.
 
 use confman_crds::PublishRequest;
-use confman_operator::translate;
 use confman_operator_testing::api::{ApiExt as _, json_patch};
 use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{DIGEST, World, assert_denied, expect_denial};
+use confman_translate as translate;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::PatchParams;
 use serde_json::json;

@@ -2,7 +2,7 @@
 
 use std::process::{Child, Command, Stdio};
 
-use confman_operator::courier::AddressOverride;
+use confman_operator::node_client::clients::AddressOverride;
 use serde_json::json;
 use tempfile::NamedTempFile;
 

@@ -10,7 +10,7 @@ use confman_crds::{
     ConfigNamespaceSpec, ConfmanCluster, PendingGovernance, PublishRequest, PublishRequestSpec, RequestedBy,
     ReviewStamp,
 };
-use confman_operator::translate;
+use confman_translate as translate;
 use ed25519_dalek::SigningKey;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};

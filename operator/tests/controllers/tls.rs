@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use confman_crds::ConfmanCluster;
-use confman_operator::confman_cluster::certificates::Authority;
+use confman_operator::certificates::Authority;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::api::apps::v1::StatefulSet;

@@ -7,8 +7,8 @@ use confman_api::client::OperatorClient;
 use confman_api::digest::Digest;
 use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, PublishRequestSpec, PublishRequestStatus};
-use confman_operator::args::RunArgs;
-use confman_operator::courier::NodeClients;
+use confman_operator::node_client::clients::NodeClients;
+use confman_operator::runtime::args::RunArgs;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::nodes::LocalNodes;
 use confman_operator_testing::wait::eventually;
@@ -172,7 +172,7 @@ impl World {
             nodes: vec![self.nodes.address_overrides(&self.namespace, CLUSTER)],
         };
         let stop = CancellationToken::new();
-        let operating = confman_operator::run::run_with_config(config, args, stop.clone());
+        let operating = confman_operator::cli::run::run_with_config(config, args, stop.clone());
         let operating = tokio::spawn(operating.inspect_err(|error| eprintln!("the operator exited: {error:#}")));
         RunningOperator {
             observe,
@@ -249,7 +249,7 @@ impl World {
 
     pub(crate) async fn cluster_id(&self) -> String {
         let cluster = self.cluster().await;
-        confman_operator::confman_cluster::names::cluster_id(&cluster)
+        confman_operator::names::cluster_id(&cluster)
     }
 
     pub(crate) async fn create_namespace(&self, name: &str, path: &str, author: &str) -> ConfigNamespace {

@@ -5,14 +5,14 @@ use confman_api::client::ClientError;
 use confman_api::ids::RequestId;
 use confman_api::internal::{Rejection, ReviewOf, ReviewRequest};
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-use confman_operator::courier::NodeClients;
-use confman_operator::translate::signed_review;
+use confman_operator::node_client::clients::NodeClients;
 use confman_operator_testing::api::{ApiExt as _, conditions, has_condition, json_patch};
 use confman_operator_testing::kubernetes;
 use confman_operator_testing::nodes::LocalNodes;
 use confman_operator_testing::service::{UnauthenticatedReplica, webhooks};
 use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{World, review_json};
+use confman_translate::signed_review;
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
 };
