@@ -27,7 +27,7 @@ pub fn check_includes(files: &[TrackedFile]) -> Vec<Finding> {
         .collect()
 }
 
-/// Reports imports of the types and constants that a `compat.rs` keeps under their released names.
+/// Reports imports of the items that a `compat.rs` keeps under their released names.
 pub fn check_compat_unused(files: &[TrackedFile]) -> Vec<Finding> {
     let sources = files.iter().filter(|file| file.has_extension("rs"));
     let (compat, live): (Vec<_>, Vec<_>) = sources
@@ -36,16 +36,19 @@ pub fn check_compat_unused(files: &[TrackedFile]) -> Vec<Finding> {
         .partition(|(file, _)| file.name() == "compat.rs");
     let declared: BTreeSet<_> = live.iter().flat_map(|(_, tokens)| exported_names(tokens)).collect();
     let aliases: BTreeSet<_> = (compat.iter().flat_map(|(_, tokens)| tokens.windows(2)))
-        .filter(|pair| pair[0] == "as" && pair[1].starts_with(char::is_uppercase) && !declared.contains(pair[1]))
+        .filter(|pair| matches!(pair[0], "as" | "mod") && !declared.contains(pair[1]))
         .map(|pair| pair[1])
         .collect();
     let is_ours = |root: &str| matches!(root, "crate" | "super") || root.starts_with("confman_");
     let mut findings = Vec::new();
     for (file, tokens) in &live {
         for path in paths_from(tokens, is_ours) {
-            // In `Enum::Variant`, only the first capitalised segment names an item.
-            let item = path.iter().find(|segment| segment.starts_with(char::is_uppercase));
-            if let Some(alias) = item.filter(|item| aliases.contains(*item)) {
+            // In `Type::member`, the member is no importable item.
+            let first_type = path.iter().position(|segment| segment.starts_with(char::is_uppercase));
+            let items = &path[..first_type.map_or(path.len(), |at| at + 1)];
+            if let Some(alias) = items.iter().find(|item| aliases.contains(*item))
+                && items.get(1) != Some(&"compat")
+            {
                 findings.push(Finding::new(&file.path, 0, format!("{alias} is an alias in compat.rs")));
             }
         }
@@ -118,7 +121,7 @@ fn exported_names<'a>(tokens: &[&'a str]) -> Vec<&'a str> {
             .map(|(_, name)| name)
             .collect(),
         [
-            "fn" | "struct" | "enum" | "trait" | "type" | "const" | "static",
+            "fn" | "struct" | "enum" | "trait" | "type" | "const" | "static" | "mod",
             name,
             ..,
         ] => vec![name],
@@ -282,10 +285,12 @@ mod tests {
         for (text, expected) in [
             ("use confman_x::{New, Old};", 1),
             ("fn f() { crate::a::Old::new() }", 1),
+            ("use confman_x::old::New;", 1),
+            ("pub use crate::compat::old::*;", 0),
             ("use other::Old; use crate::Age::Old;", 0),
             ("struct Old; use crate::Old;", 0),
         ] {
-            let compat = TrackedFile::new("x/src/compat.rs", "pub use crate::New as Old;");
+            let compat = TrackedFile::new("x/src/compat.rs", "pub use crate::New as Old; pub mod old {}");
             let files = [compat, TrackedFile::new("y/src/lib.rs", text)];
             assert_eq!(check_compat_unused(&files).len(), expected, "{text}");
         }

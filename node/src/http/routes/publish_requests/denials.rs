@@ -9,7 +9,7 @@ use confman_store::{ReadError, SnapshotView};
 
 use super::decide::decision_command;
 use crate::auth::caller::AuthenticatedCaller;
-use crate::auth::credential::CredentialError;
+use crate::auth::command::CredentialError;
 use crate::time::now;
 
 /// Returns the rejection that each decision by `caller` would get now. A Kubernetes login can only decide requests that
