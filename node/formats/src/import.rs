@@ -55,13 +55,13 @@ pub fn import(sources: &[Source<'_>], options: &Options) -> ImportResult {
             importer.report.add(message);
         }
     }
-    let (report, mut imported) = (importer.report, importer.imported);
+    let (report, mut result) = (importer.report, importer.imported);
     if report.has_errors() {
-        imported.entries.clear();
+        result.entries.clear();
     }
-    imported.entries.retain(|key, _| !imported.skipped.contains(key));
-    imported.messages = report.finish();
-    imported
+    result.entries.retain(|key, _| !result.skipped.contains(key));
+    result.messages = report.finish();
+    result
 }
 
 struct Importer<'a> {

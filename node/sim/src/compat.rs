@@ -14,7 +14,7 @@ pub(crate) mod root {
 pub(crate) mod model { pub use crate::model::{Consistency as Freshness, EntryResult as Answer, KeyPath as Place, ProposalPayload as Proposed, ReadResult as Read, log_position as position_of}; }
 pub(crate) mod mutation { pub use crate::mutation::{Mutation as Mistake, enable_mutation as plant}; }
 pub(crate) mod reader { pub use crate::model::{Consistency as Freshness, KeyPath as Place, ReadResult as Read}; }
-pub(crate) mod record { pub use crate::model::{AppliedEntry, Event}; }
+pub(crate) mod record { pub use crate::model::AppliedEntry; }
 pub(crate) mod run { pub use crate::run::run_scenario as play; }
 pub(crate) mod runtime { pub use crate::runtime::{GLOBAL_OWNER as WORLD, StallError as Stalled, TaskPanic as Panicked}; }
 pub(crate) mod state { pub use crate::{model::StoredState, state::SharedState as Visible}; }

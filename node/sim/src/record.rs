@@ -10,7 +10,8 @@ use parking_lot::Mutex;
 
 pub use crate::compat::record::*;
 use crate::invariants::{FinalState, Invariant, Violation, all_invariants};
-use crate::model::{Entry, Event, NodeId};
+pub use crate::model::Event;
+use crate::model::{Entry, NodeId};
 use crate::runtime;
 
 #[derive(Clone)]

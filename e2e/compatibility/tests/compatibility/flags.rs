@@ -70,7 +70,7 @@ fn every_released_flag_is_still_offered() -> anyhow::Result<()> {
 
 #[test]
 #[ignore = "replaces the recording; needs the released binaries"]
-fn record_released_flags() -> anyhow::Result<()> {
+fn record_the_released_flags() -> anyhow::Result<()> {
     let directory = released_binaries()?;
     // A random default differs between two runs, and is no promise.
     let (first, second) = (facts(&directory)?, facts(&directory)?);
