@@ -43,7 +43,7 @@ use crate::workflow::{HistoryRetention, Workflow};
         .message("spec.defaults is immutable after bootstrap; change the settings of / instead"),
     validation = immutable_after_bootstrap("restoreFrom")
         .message("spec.restoreFrom is immutable after bootstrap"),
-    validation = after_bootstrap("quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0")
+    validation = rule_after_bootstrap("quantity(self.spec.storage.size).compareTo(quantity(oldSelf.spec.storage.size)) >= 0")
         .message("spec.storage.size: volumes cannot shrink"),
     validation = immutable_after_bootstrap("storage.storageClassName")
         .message("spec.storage.storageClassName is immutable after bootstrap: back the cluster up, and restore it into a new one"),
@@ -193,11 +193,11 @@ fn default_replicas() -> i32 {
 /// A CEL rule that makes `spec.<field>` immutable once the cluster is bootstrapped.
 fn immutable_after_bootstrap(field: &str) -> Rule {
     let (new, old) = (format!("self.spec.{field}"), format!("oldSelf.spec.{field}"));
-    after_bootstrap(&format!("has({new}) == has({old}) && (!has({new}) || {new} == {old})"))
+    rule_after_bootstrap(&format!("has({new}) == has({old}) && (!has({new}) || {new} == {old})"))
 }
 
 /// A CEL rule that enforces `rule` only after bootstrap, so that any mistake in the spec can be corrected until then.
-fn after_bootstrap(rule: &str) -> Rule {
+fn rule_after_bootstrap(rule: &str) -> Rule {
     Rule::new(format!(
         "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || {rule}"
     ))

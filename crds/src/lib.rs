@@ -2,7 +2,7 @@
 //! controller logic.
 //!
 //! The five kinds are [`ConfmanCluster`], [`ConfigNamespace`], [`PublishRequest`], [`ConfigSet`] and [`ConfmanLogin`].
-//! [`manifest::all`] generates the templates of `charts/confman-crds` from these types, and their doc comments become
+//! [`manifest::generate_all`] generates the templates of `charts/confman-crds` from these types, and their doc comments become
 //! the descriptions that `kubectl explain` shows.
 //!
 //! # Example
@@ -94,38 +94,38 @@ pub use workflow::{
 };
 
 /// Annotation of a `ConfigNamespace`: the stamp on its governance fields, as JSON. Written by admission only.
-pub const GOVERNANCE_STAMP: &str = "confman.io/governance-stamp";
+pub const GOVERNANCE_STAMP_ANNOTATION: &str = "confman.io/governance-stamp";
 
 /// Label of a `PublishRequest`: UID of the `ConfigSet` whose edit it publishes.
 pub const CONFIG_SET_LABEL: &str = "confman.io/config-set-uid";
 
 /// Annotation of a `ConfigSet`: changing its value resubmits the spec.
-pub const RESUBMIT: &str = "confman.io/resubmit";
+pub const RESUBMIT_ANNOTATION: &str = "confman.io/resubmit";
 
 /// Label that marks a `ConfigMap` as a projection.
-pub const PROJECTION: &str = "confman.io/projection";
+pub const PROJECTION_LABEL: &str = "confman.io/projection";
 
 /// Annotation of a projected `ConfigMap`: name of the `ConfigNamespace` that owns it.
-pub const PROJECTION_OWNER: &str = "confman.io/config-namespace";
+pub const PROJECTION_OWNER_ANNOTATION: &str = "confman.io/config-namespace";
 
 /// Annotation of a projected `ConfigMap`: digest of its files.
-pub const PROJECTION_DIGEST: &str = "confman.io/digest";
+pub const PROJECTION_DIGEST_ANNOTATION: &str = "confman.io/digest";
 
 /// Annotation of a projected `ConfigMap`: the log index that its files reflect.
-pub const PROJECTION_REVISION: &str = "confman.io/revision";
+pub const PROJECTION_REVISION_ANNOTATION: &str = "confman.io/revision";
 
 /// Annotation of a workload: name of the `ConfigNamespace` whose rollouts may restart it.
-pub const ROLLOUT_OPT_IN: &str = "confman.io/rollout";
+pub const ROLLOUT_OPT_IN_ANNOTATION: &str = "confman.io/rollout";
 
 /// Pod template annotation that a rollout sets to restart a workload: log index and digest of the content.
-pub const ROLLOUT_RESTART: &str = "confman.io/config-revision";
+pub const ROLLOUT_RESTART_ANNOTATION: &str = "confman.io/config-revision";
 
 /// Annotation of a `ConfigNamespace`: changing its value retries the failed rollouts.
-pub const ROLLOUT_RETRY: &str = "confman.io/retry-rollout";
+pub const ROLLOUT_RETRY_ANNOTATION: &str = "confman.io/retry-rollout";
 
 /// Condition type that is true once the workloads run the published values. Set on a `PublishRequest`, `ConfigSet` or
 /// `ConfigNamespace` with rollouts or a watch.
 pub const DELIVERED: &str = "Delivered";
 
-/// Value of the [`GOVERNANCE_STAMP`] annotation that requests a fresh stamp from admission, in the writer's name.
+/// Value of the [`GOVERNANCE_STAMP_ANNOTATION`] annotation that requests a fresh stamp from admission, in the writer's name.
 pub const RESTAMP_VALUE: &str = "again";

@@ -31,7 +31,7 @@ pub enum ManifestError {
 }
 
 /// Generates the manifests of all CRDs.
-pub fn all() -> Result<Vec<Manifest>, ManifestError> {
+pub fn generate_all() -> Result<Vec<Manifest>, ManifestError> {
     let mut publish_request = serde_json::to_value(PublishRequest::crd())?;
     add_root_rules(&mut publish_request)?;
     add_default_status(&mut publish_request)?;
@@ -60,8 +60,8 @@ pub fn all() -> Result<Vec<Manifest>, ManifestError> {
 }
 
 /// Returns all CRDs as typed Kubernetes objects.
-pub fn crds() -> Result<Vec<CustomResourceDefinition>, ManifestError> {
-    all()?
+pub fn generate_crds() -> Result<Vec<CustomResourceDefinition>, ManifestError> {
+    generate_all()?
         .iter()
         .map(|manifest| Ok(serde_yaml::from_str(&manifest.yaml)?))
         .collect()

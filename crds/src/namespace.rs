@@ -14,7 +14,7 @@ use crate::publish_request::{RefusedReview, Review};
 use crate::rollout::Watch;
 use crate::rollout_status::{RolloutStatus, WatchProgress};
 use crate::schema;
-use crate::validation::object_name;
+use crate::validation::check_object_name;
 use crate::webhook::Webhook;
 use crate::workflow::{Freeze, HistoryRetention, Schema, Workflow};
 
@@ -134,13 +134,13 @@ pub enum DeletionPolicy {
 pub struct ClusterRef {
     /// Name of the `ConfmanCluster`.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
-    #[garde(length(chars, min = 1, max = 253), custom(object_name))]
+    #[garde(length(chars, min = 1, max = 253), custom(check_object_name))]
     pub name: String,
     /// Kubernetes namespace of the `ConfmanCluster`. A cluster in another namespace must list this one in
     /// `spec.delegations`. Default: this object's namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"))]
-    #[garde(length(chars, min = 1, max = 63), inner(custom(object_name)))]
+    #[garde(length(chars, min = 1, max = 63), inner(custom(check_object_name)))]
     pub namespace: Option<String>,
 }
 

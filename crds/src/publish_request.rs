@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::terms::{Terms, with_terms};
-use crate::validation::{byte_limit, object_name};
+use crate::validation::{byte_limit, check_object_name};
 
 with_terms! {
     request:
@@ -209,7 +209,7 @@ pub struct KeyChange {
 pub struct NamespaceRef {
     /// Name of the `ConfigNamespace`.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
-    #[garde(length(chars, min = 1, max = 253), custom(object_name))]
+    #[garde(length(chars, min = 1, max = 253), custom(check_object_name))]
     pub name: String,
 }
 
@@ -217,7 +217,7 @@ pub struct NamespaceRef {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct ConfigSetRef {
     /// Name of the `ConfigSet`.
-    #[garde(length(chars, min = 1, max = 253), custom(object_name))]
+    #[garde(length(chars, min = 1, max = 253), custom(check_object_name))]
     pub name: String,
 }
 

@@ -24,7 +24,7 @@ impl Requests {
     pub fn ttl(&self) -> Option<Duration> {
         let text = self.ttl_after_finished.as_deref()?;
         let number = text.trim_end_matches(['s', 'm', 'h', 'd']);
-        let seconds: u64 = match text.strip_prefix(number)? {
+        let unit_seconds: u64 = match text.strip_prefix(number)? {
             "s" => 1,
             "m" => 60,
             "h" => 3_600,
@@ -32,7 +32,7 @@ impl Requests {
             _ => return None,
         };
         let number: u32 = number.parse().ok()?;
-        Some(Duration::from_secs(u64::from(number) * seconds))
+        Some(Duration::from_secs(u64::from(number) * unit_seconds))
     }
 }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Number;
 
 use crate::tls::SecretRef;
-use crate::validation::object_name;
+use crate::validation::check_object_name;
 
 /// Restarts workloads in stages when the projected values change; see `docs/guides/rollouts.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
@@ -124,7 +124,7 @@ pub struct WorkloadRef {
     pub kind: WorkloadKind,
     /// Name of the workload.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
-    #[garde(length(chars, min = 1, max = 253), custom(object_name))]
+    #[garde(length(chars, min = 1, max = 253), custom(check_object_name))]
     pub name: String,
 }
 

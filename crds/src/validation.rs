@@ -11,13 +11,13 @@ const MAX_ERRORS: usize = 8;
 pub fn validate(field: &str, value: &impl Validate<Context = ()>) -> Result<(), String> {
     value.validate().map_err(|report| {
         let errors = report.iter().take(MAX_ERRORS);
-        let errors = errors.map(|(path, error)| format!("{field}.{}: {error}", json_path(&path.to_string())));
+        let errors = errors.map(|(path, error)| format!("{field}.{}: {error}", to_json_path(&path.to_string())));
         errors.collect::<Vec<_>>().join("; ")
     })
 }
 
 /// Converts a path of Rust field names to their serialized names.
-fn json_path(path: &str) -> String {
+fn to_json_path(path: &str) -> String {
     let path = path.replace("schema.reference", "schema.ref");
     let mut words = path.split('_');
     let mut renamed = words.next().unwrap_or_default().to_owned();
@@ -31,7 +31,7 @@ fn json_path(path: &str) -> String {
 /// garde rule: a valid Kubernetes object name. Needed because admission puts the name into a request path before the
 /// API server has checked its pattern.
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature of a garde rule")]
-pub(crate) fn object_name(name: &str, (): &()) -> garde::Result {
+pub(crate) fn check_object_name(name: &str, (): &()) -> garde::Result {
     let is_alphanumeric = |character: char| character.is_ascii_lowercase() || character.is_ascii_digit();
     let is_allowed = |character: char| is_alphanumeric(character) || matches!(character, '-' | '.');
     if name.starts_with(is_alphanumeric) && name.ends_with(is_alphanumeric) && name.chars().all(is_allowed) {

@@ -35,7 +35,7 @@ fn assert_committed(file: &str, generated: &str) {
 
 #[test]
 fn committed_crds_match_types() {
-    for manifest in confman_crds::manifest::all().expect("the manifests") {
+    for manifest in confman_crds::manifest::generate_all().expect("the manifests") {
         let file = format!("charts/confman-crds/templates/{}", manifest.file);
         assert_committed(&file, &manifest.yaml);
     }
@@ -44,7 +44,7 @@ fn committed_crds_match_types() {
 #[test]
 fn committed_reference_describes_every_field() -> std::fmt::Result {
     let (mut contents, mut sections) = (Vec::new(), String::new());
-    for crd in confman_crds::manifest::crds().expect("the CRDs") {
+    for crd in confman_crds::manifest::generate_crds().expect("the CRDs") {
         let kind = &crd.spec.names.kind;
         let version = serde_json::to_value(&crd.spec.versions[0]).expect("a version is JSON");
         let schema = &version["schema"]["openAPIV3Schema"];

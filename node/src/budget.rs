@@ -23,14 +23,16 @@ impl Default for MemoryBudget {
 
 impl MemoryBudget {
     /// A smaller limit does not shrink the shares any further.
-    const MIN: usize = 256 * MIB;
+    const MIN_BYTES: usize = 256 * MIB;
     /// A larger limit does not make a node faster.
-    const MAX: usize = 8192 * MIB;
+    const MAX_BYTES: usize = 8192 * MIB;
 
     /// `limit` is in bytes, and is clamped to the supported range.
     pub fn new(limit: u64) -> Self {
         Self {
-            limit: usize::try_from(limit).unwrap_or(usize::MAX).clamp(Self::MIN, Self::MAX),
+            limit: usize::try_from(limit)
+                .unwrap_or(usize::MAX)
+                .clamp(Self::MIN_BYTES, Self::MAX_BYTES),
         }
     }
 
@@ -46,23 +48,23 @@ impl MemoryBudget {
     }
 
     /// Bytes allowed for request bodies in flight. Writes forwarded by followers get the same amount again.
-    pub const fn bodies(self) -> usize {
+    pub const fn request_body_bytes(self) -> usize {
         self.limit / 64
     }
 
     /// Capacity of the rendered view cache, in bytes.
-    pub const fn views(self) -> usize {
+    pub const fn view_cache_bytes(self) -> usize {
         self.limit / 16
     }
 
     /// The default limit on concurrent streams and long polls. A long poll with its connection takes up to 50 KiB.
-    pub fn watches(self) -> usize {
+    pub fn max_watches(self) -> usize {
         limits::WATCHES.value.min(self.limit / (64 << 10))
     }
 
     /// The store's cache and buffer sizes. Write buffers never exceed their default, because larger ones would lengthen
     /// the replay after a crash.
-    pub fn store(self) -> confman_store::Options {
+    pub fn store_options(self) -> confman_store::Options {
         let default = confman_store::Options::default();
         confman_store::Options {
             block_cache_bytes: self.limit / 32,
@@ -127,14 +129,20 @@ mod tests {
 
     #[test]
     fn defaults_match_limits_and_minimum_fits_bodies() {
-        assert_eq!(MemoryBudget::default().bodies(), limits::BODIES.value);
-        assert_eq!(MemoryBudget::default().store(), confman_store::Options::default());
-        assert!(MemoryBudget::new(1).bodies() >= 2 * limits::BODY.value);
+        assert_eq!(
+            MemoryBudget::default().request_body_bytes(),
+            limits::BODY_BYTES_IN_FLIGHT.value
+        );
+        assert_eq!(
+            MemoryBudget::default().store_options(),
+            confman_store::Options::default()
+        );
+        assert!(MemoryBudget::new(1).request_body_bytes() >= 2 * limits::BODY.value);
     }
 
     #[test]
     fn small_container_allows_fewer_watches() {
-        let watches = |mib: u64| MemoryBudget::new(mib << 20).watches();
+        let watches = |mib: u64| MemoryBudget::new(mib << 20).max_watches();
         assert_eq!([256, 512, 1024, 4096].map(watches), [4_096, 8_192, 16_384, 16_384]);
     }
 }

@@ -16,25 +16,25 @@ pub(crate) struct KeyDiff<'r> {
 }
 
 impl KeyDiff<'_> {
-    fn sides(&self) -> impl Iterator<Item = &EffectiveValue> {
+    fn present_values(&self) -> impl Iterator<Item = &EffectiveValue> {
         self.before.iter().chain(&self.after)
     }
 
     /// Returns `true` if either side is a secret. Both are then masked, because the old value hints at the new one.
     pub(crate) fn is_secret(&self) -> bool {
-        self.sides().any(|side| side.is_secret)
+        self.present_values().any(|side| side.is_secret)
     }
 
     /// False once retention has dropped one of the values.
     pub(crate) fn is_complete(&self) -> bool {
-        self.sides().all(|side| side.value.is_some())
+        self.present_values().all(|side| side.value.is_some())
     }
 
     pub(crate) fn involves_inheritance(&self, namespace: &NamespacePath) -> bool {
-        self.sides().any(|side| side.namespace != *namespace)
+        self.present_values().any(|side| side.namespace != *namespace)
     }
 
-    pub(crate) fn view(&self, namespace: &NamespacePath) -> EffectiveChangeView {
+    pub(crate) fn to_view(&self, namespace: &NamespacePath) -> EffectiveChangeView {
         EffectiveChangeView::new(namespace, self.key, self.before.as_ref(), self.after.as_ref())
     }
 
@@ -62,8 +62,8 @@ pub(crate) fn diff_for_request<'r>(
     let current = effect.map(|effect| effect.inherited().get(key));
     let inherited = |origin: Option<&Origin>| origin.map(|it| load_value(state, key, it)).transpose();
     let base = state.version(namespace, key, change.base_version)?;
-    let is_own = change.base_version > 0 && base.as_ref().is_none_or(|base| base.value.is_some());
-    let before = if is_own {
+    let has_own_value = change.base_version > 0 && base.as_ref().is_none_or(|base| base.value.is_some());
+    let before = if has_own_value {
         Some(EffectiveValue {
             namespace: namespace.clone(),
             version: Some(change.base_version),
@@ -82,7 +82,7 @@ pub(crate) fn diff_for_request<'r>(
         }),
         None => inherited(recorded.or(current).flatten())?,
     };
-    Ok(KeyDiff { key, before, after }.mask_if(change.is_hidden()))
+    Ok(KeyDiff { key, before, after }.mask_if(change.is_masked()))
 }
 
 /// Returns the diff for a `change` in any affected view. `new` is the value that the request writes to the key, if any.
@@ -91,19 +91,19 @@ pub(crate) fn diff_for_effect<'r>(
     change: &'r KeyEffect,
     new: Option<&ConfigValue>,
 ) -> Result<KeyDiff<'r>, ReadError> {
-    let side = |origin: Option<&Origin>| match origin {
+    let load_side = |origin: Option<&Origin>| match origin {
         Some(origin) if origin.is_new() => Ok(Some(EffectiveValue {
             namespace: origin.namespace.clone(),
             version: None,
             value: new.cloned(),
             is_secret: false,
         })),
-        origin => origin.map(|it| load_value(state, change.key(), it)).transpose(),
+        origin => origin.map(|stored| load_value(state, change.key(), stored)).transpose(),
     };
     Ok(KeyDiff {
         key: change.key(),
-        before: side(change.before())?,
-        after: side(change.after())?,
+        before: load_side(change.before())?,
+        after: load_side(change.after())?,
     })
 }
 

@@ -25,7 +25,7 @@ const NO_PROXY_VAR: &str = "CONFMAN_EGRESS_NO_PROXY";
 const WEBHOOK_HOSTS_VAR: &str = "CONFMAN_EGRESS_PROXY_WEBHOOK_HOSTS";
 
 /// Destinations that a proxy cannot reach for the node: localhost, cloud metadata endpoints and Kubernetes Services.
-const ALWAYS_DIRECT: &str = "localhost,127.0.0.0/8,::1,169.254.0.0/16,fe80::/10,fd00:ec2::/32,fd20:ce::254,\
+const BUILT_IN_NO_PROXY: &str = "localhost,127.0.0.0/8,::1,169.254.0.0/16,fe80::/10,fd00:ec2::/32,fd20:ce::254,\
                              metadata.google.internal,.svc,.cluster.local";
 
 /// Why the proxy settings are invalid. Messages omit the URL, which may contain a password.
@@ -41,9 +41,9 @@ pub enum EgressError {
 
 /// An egress proxy. Cheap to clone.
 #[derive(Clone)]
-pub struct EgressProxy(Arc<Settings>);
+pub struct EgressProxy(Arc<ProxySettings>);
 
-struct Settings {
+struct ProxySettings {
     url: Url,
     no_proxy: String,
     matcher: Matcher,
@@ -72,10 +72,10 @@ impl EgressProxy {
             return Ok(None);
         };
         let url = parse_proxy_url(&url, variable(USERNAME_VAR), variable(PASSWORD_VAR))?;
-        let no_proxy = format!("{ALWAYS_DIRECT},{}", variable(NO_PROXY_VAR).unwrap_or_default());
+        let no_proxy = format!("{BUILT_IN_NO_PROXY},{}", variable(NO_PROXY_VAR).unwrap_or_default());
         let hosts = variable(WEBHOOK_HOSTS_VAR).unwrap_or_default();
         let hosts = hosts.split(',').map(str::trim).filter(|host| !host.is_empty());
-        Ok(Some(Self(Arc::new(Settings {
+        Ok(Some(Self(Arc::new(ProxySettings {
             matcher: Matcher::builder().all(url.as_str()).no(&no_proxy).build(),
             webhook_hosts: hosts.map(parse_webhook_host).collect::<Result<_, _>>()?,
             url,
@@ -95,11 +95,11 @@ impl EgressProxy {
 
     /// `authority` is `host:port`.
     pub fn applies_to(&self, authority: &str) -> bool {
-        self.intercept(authority).is_some()
+        self.match_destination(authority).is_some()
     }
 
     /// Whether the proxy is configured to resolve this webhook host, so that the node cannot check its addresses.
-    pub fn resolves(&self, name: &str) -> bool {
+    pub fn resolves_webhook_host(&self, name: &str) -> bool {
         let matches = |host: &String| {
             host.strip_prefix('*')
                 .map_or(host == name, |suffix| name.ends_with(suffix))
@@ -108,9 +108,9 @@ impl EgressProxy {
     }
 
     /// Opens an HTTP `CONNECT` tunnel to `authority` (`host:port`).
-    pub async fn tunnel(&self, authority: &str) -> io::Result<TcpStream> {
+    pub async fn open_tunnel(&self, authority: &str) -> io::Result<TcpStream> {
         let bypassed = || io::Error::other("the destination bypasses the proxy");
-        let (target, proxy) = self.intercept(authority).ok_or_else(bypassed)?;
+        let (target, proxy) = self.match_destination(authority).ok_or_else(bypassed)?;
         let headers = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(NODE_USER_AGENT))]);
         let mut connector = HttpConnector::new();
         connector.set_nodelay(true);
@@ -121,7 +121,7 @@ impl EgressProxy {
         Ok(tunnel.oneshot(target).await.map_err(io::Error::other)?.into_inner())
     }
 
-    fn intercept(&self, authority: &str) -> Option<(Uri, Intercept)> {
+    fn match_destination(&self, authority: &str) -> Option<(Uri, Intercept)> {
         let target = format!("https://{authority}").parse().ok()?;
         let proxy = self.0.matcher.intercept(&target)?;
         Some((target, proxy))
@@ -165,7 +165,7 @@ pub(crate) mod tests {
     }
 
     /// Proxy settings for tests that never connect.
-    pub(crate) fn proxy(no_proxy: &str, webhook_hosts: &str) -> EgressProxy {
+    pub(crate) fn test_proxy(no_proxy: &str, webhook_hosts: &str) -> EgressProxy {
         let variables = [
             (URL_VAR, "http://proxy.test:3128"),
             (NO_PROXY_VAR, no_proxy),
@@ -176,7 +176,7 @@ pub(crate) mod tests {
 
     #[test]
     fn local_and_listed_destinations_bypass_proxy() {
-        let proxy = proxy("corp.test, 10.0.0.0/8", "");
+        let proxy = test_proxy("corp.test, 10.0.0.0/8", "");
         for direct in [
             "localhost:80",
             "127.0.0.6:80",
@@ -198,7 +198,7 @@ pub(crate) mod tests {
 
     #[test]
     fn proxy_resolves_only_listed_webhook_hosts() {
-        let proxy = proxy("direct.flows.test", "Hooks.test,*.flows.test");
+        let proxy = test_proxy("direct.flows.test", "Hooks.test,*.flows.test");
         for (name, expected) in [
             ("hooks.test", true),
             ("a.b.flows.test", true),
@@ -207,7 +207,7 @@ pub(crate) mod tests {
             ("hooks.test.other.test", false),
             ("direct.flows.test", false),
         ] {
-            assert_eq!(proxy.resolves(name), expected, "{name}");
+            assert_eq!(proxy.resolves_webhook_host(name), expected, "{name}");
         }
     }
 

@@ -42,7 +42,7 @@ use crate::raft::report::Reporter;
 use crate::secrets::{KeyPath, Secrets};
 use crate::shares::Shares;
 use crate::tasks::backup::Backups;
-use crate::tasks::rotation::Rotation;
+use crate::tasks::rotation::RotationTracker;
 use crate::tasks::watch::Feed;
 use crate::telemetry::metrics::Metrics;
 use crate::validate::Validator;
@@ -66,7 +66,7 @@ pub struct App {
     /// Storage sizes, for metrics.
     pub stats: StoreStats,
     pub authenticator: Arc<Authenticator>,
-    pub rotation: Rotation,
+    pub rotation: RotationTracker,
     pub metrics: Metrics,
     #[doc(hidden)]
     pub public_places: Arc<ConcurrencyLimiter>,
@@ -123,24 +123,31 @@ impl App {
     ) -> Result<ReadPoint, Problem> {
         let (requested, max_age) = (ctx.consistency()?, ctx.max_age()?);
         let may_read = || may_read(&self.reader.state().namespaces());
-        let prepare = async |consistency| {
+        let wait_for = async |consistency| {
             let read_point = self.reader.wait_for(consistency).await;
             read_point.map_err(|error| read_problem(&error))
         };
-        let reached = |index| self.reader.state().applied().is_some_and(|at| at.index >= index);
+        let is_applied = |index| {
+            self.reader
+                .state()
+                .applied_position()
+                .is_some_and(|at| at.index >= index)
+        };
         let read_point = match requested {
             // The caller's role may have been granted by an entry that this node has not applied yet.
             Consistency::AtLeast(_) if !may_read() => {
-                let read_point = prepare(Consistency::Linearizable).await?;
+                let read_point = wait_for(Consistency::Linearizable).await?;
                 if may_read() {
-                    Box::pin(ctx.long_wait(prepare(requested))).await
+                    Box::pin(ctx.long_wait_without_slot(wait_for(requested))).await
                 } else {
                     Ok(read_point)
                 }
             }
             // Boxed, so that reads that do not wait keep a small future.
-            Consistency::AtLeast(index) if !reached(index) => Box::pin(ctx.long_wait(prepare(requested))).await,
-            Consistency::AtLeast(_) | Consistency::Stale | Consistency::Linearizable => prepare(requested).await,
+            Consistency::AtLeast(index) if !is_applied(index) => {
+                Box::pin(ctx.long_wait_without_slot(wait_for(requested))).await
+            }
+            Consistency::AtLeast(_) | Consistency::Stale | Consistency::Linearizable => wait_for(requested).await,
         }?;
         read_point.check_max_age(max_age).map_err(|error| read_problem(&error))
     }
@@ -153,7 +160,7 @@ impl App {
 
     /// Returns the rules that the current schemas set for a key.
     pub(crate) fn key_rules(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<KeyRules, Problem> {
-        Ok(self.schemas(namespace)?.key_rules(key.as_str()))
+        Ok(self.load_schemas(namespace)?.key_rules(key.as_str()))
     }
 
     /// Returns the namespace's schemas if they deprecate any key. Errors are only logged, and never block a read.
@@ -164,8 +171,8 @@ impl App {
         })
     }
 
-    pub(crate) fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
-        self.validator().schemas(namespace).map_err(|error| {
+    pub(crate) fn load_schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
+        self.validator().schema_set(namespace).map_err(|error| {
             tracing::error!(error = with_causes(&error), "the schemas of a namespace cannot be read");
             let detail = "the schemas cannot be read; the log of the node says why";
             Problem::new(ProblemType::Internal, detail)
@@ -185,8 +192,8 @@ impl App {
         read: impl FnOnce(&SnapshotView<'_>) -> Result<T, confman_store::ReadError> + Send + 'static,
     ) -> Result<T, Problem> {
         let state = self.reader.state().clone();
-        let listed = run_blocking(move || state.read(read)).await?;
-        listed.map_err(|error| storage_problem(&error))
+        let result = run_blocking(move || state.read(read)).await?;
+        result.map_err(|error| storage_problem(&error))
     }
 }
 
@@ -199,7 +206,7 @@ pub(crate) fn decrypt_version(secrets: &Secrets, mut version: Version) -> Result
 
 /// Returns the plaintext of the version's value, or `None` if it is not encrypted.
 fn decrypt_value(secrets: &Secrets, version: &Version) -> Result<Option<ConfigValue>, Problem> {
-    let Some(encrypted) = version.value.as_ref().filter(|value| value.is_sealed()) else {
+    let Some(encrypted) = version.value.as_ref().filter(|value| value.is_encrypted()) else {
         return Ok(None);
     };
     let location = KeyPath {

@@ -16,7 +16,7 @@ fn main() -> ExitCode {
         Command::Dev(args) => dev::run(args),
         Command::Keys(args) => keys::run(&args),
         Command::Audit(args) => audit::run(&args),
-        Command::Backups(args) => recover::list(&args),
+        Command::Backups(args) => recover::list_backups(&args),
         Command::Restore(args) => recover::restore(args),
         Command::Recover(args) => recover::recover(&args),
         Command::Healthcheck(args) => healthcheck::run(&args),

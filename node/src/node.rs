@@ -41,8 +41,8 @@ pub struct Node {
     raft: Raft,
     log: LogStore,
     fault: FaultHandle,
-    clients: TaskGroup,
-    background: TaskGroup,
+    client_tasks: TaskGroup,
+    background_tasks: TaskGroup,
 }
 
 /// Tasks that are cancelled and awaited together.
@@ -77,7 +77,7 @@ impl Node {
     }
 
     /// Completes with the reason if the storage fails or Raft stops unexpectedly.
-    pub async fn failed(&self) -> String {
+    pub async fn wait_for_failure(&self) -> String {
         // Watch the server metrics; the full metrics change several times per write and would wake this task as often.
         let mut metrics = self.raft.server_metrics();
         let stopped = async {
@@ -100,11 +100,11 @@ impl Node {
         self.app.stopping.cancel();
         // Shutdown continues even if there is no successor.
         leader_transfer::transfer_leadership(&self.raft, |_| true).await;
-        self.clients.stop(DRAIN_TIMEOUT).await;
+        self.client_tasks.stop(DRAIN_TIMEOUT).await;
         if let Err(error) = self.raft.shutdown().await {
             tracing::warn!(%error, "raft did not stop cleanly");
         }
-        self.background.stop(TASK_STOP_TIMEOUT).await;
+        self.background_tasks.stop(TASK_STOP_TIMEOUT).await;
         if let Err(error) = self.log.close().await {
             tracing::error!(%error, "the log was not closed cleanly");
         }

@@ -30,7 +30,7 @@ pub mod upgrade;
 pub mod wire;
 
 pub use crate::compat::raft::*;
-pub use confman_replication::settings::{RaftTiming, SettingsError, config};
+pub use confman_replication::settings::{RaftTiming, SettingsError, raft_config};
 use confman_store::{StateMachine, TypeConfig};
 
 /// Generated gRPC clients and servers of the peer services.

@@ -21,7 +21,7 @@ use confman_core::value::{ConfigValue, ValueType};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hmac;
 
-pub use self::reload::Voters;
+pub use self::reload::VoterKeySource;
 pub use crate::compat::secrets::*;
 
 /// Maximum number of keys in the file, counting the current key and those kept only for decryption.
@@ -131,7 +131,7 @@ impl EncryptionKeySet {
 
 impl Secrets {
     /// The key that encrypts; `None` if no keys are loaded.
-    pub fn current_name(&self) -> Option<String> {
+    pub fn current_key_name(&self) -> Option<String> {
         self.keys.load().as_ref().map(|keys| keys.current.clone())
     }
 
@@ -141,7 +141,7 @@ impl Secrets {
     }
 
     /// In file order.
-    pub fn names(&self) -> Vec<String> {
+    pub fn key_names(&self) -> Vec<String> {
         self.keys().map(|keys| keys.names.clone()).unwrap_or_default()
     }
 
@@ -159,26 +159,26 @@ impl Secrets {
         if rules.encrypted {
             *value = self.encrypt(path, value.clone())?;
         } else if rules.sensitive {
-            *value = self.key_digest(value.clone())?;
+            *value = self.add_keyed_digest(value.clone())?;
         }
         Ok(())
     }
 
     /// Decrypts `value`, or returns it unchanged if it is not encrypted or cannot be decrypted.
-    pub(crate) fn reveal<'v>(
+    pub(crate) fn decrypt_or_original<'v>(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         value: &'v ConfigValue,
     ) -> Cow<'v, ConfigValue> {
         let path = KeyPath { namespace, key };
-        let plaintext = value.is_sealed().then(|| self.decrypt(path, value));
+        let plaintext = value.is_encrypted().then(|| self.decrypt(path, value));
         plaintext.and_then(Result::ok).map_or(Cow::Borrowed(value), Cow::Owned)
     }
 
     /// Encrypts `value` with the current key. Secret references and already encrypted values are returned unchanged.
     pub fn encrypt(&self, key_path: KeyPath<'_>, value: ConfigValue) -> Result<ConfigValue, SecretError> {
-        if value.value_type() == ValueType::SecretRef || value.is_sealed() {
+        if value.value_type() == ValueType::SecretRef || value.is_encrypted() {
             return Ok(value);
         }
         let keys = self.keys()?;
@@ -198,7 +198,7 @@ impl Secrets {
     }
 
     /// Gives `value` an HMAC digest under the current key, for values that are sensitive but not encrypted.
-    pub fn key_digest(&self, value: ConfigValue) -> Result<ConfigValue, SecretError> {
+    pub fn add_keyed_digest(&self, value: ConfigValue) -> Result<ConfigValue, SecretError> {
         if value.value_type() == ValueType::SecretRef || value.protection().is_some() {
             return Ok(value);
         }

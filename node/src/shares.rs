@@ -99,7 +99,7 @@ impl<K: Ord + Clone> Shares<K> {
         })
     }
 
-    pub fn taken(&self) -> usize {
+    pub fn in_use(&self) -> usize {
         let usage = self.0.lock();
         usage.total - usage.free
     }
@@ -148,7 +148,7 @@ mod tests {
         assert!(held.iter().all(|held| !held.is_empty()));
         assert!(shares.take(10, 1).is_some(), "capacity remains");
         drop(held);
-        assert_eq!(shares.taken(), 0);
+        assert_eq!(shares.in_use(), 0);
         assert!(shares.0.lock().by_holder.is_empty(), "no holder remains");
         assert_eq!(take_all(&shares, 1).len(), 512);
     }
@@ -174,10 +174,10 @@ mod tests {
         held.shrink_to(60);
         assert!(poll!(&mut waiter).is_pending());
         held.shrink_to(10);
-        assert_eq!(shares.taken(), 10);
+        assert_eq!(shares.in_use(), 10);
         assert!(poll!(&mut waiter).is_ready());
         drop(held);
-        assert_eq!(shares.taken(), 0);
+        assert_eq!(shares.in_use(), 0);
     }
 
     #[test]

@@ -27,12 +27,12 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, is_authorized, iter_lineage, schema_lineage};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
-use confman_core::proposal::{Command, DeclareNamespace, DescribeEntry, Proposal, PutNamespace};
+use confman_core::proposal::{Command, DeclareNamespace, Proposal, PutNamespace, UpdateEntryMetadata};
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
-use confman_schema::{NamespaceObject, SchemaCache, SchemaSet, SchemaValue};
+use confman_schema::{NamespaceDocument, SchemaCache, SchemaSet, SchemaValue};
 use confman_store::{ReadError, SnapshotView, StateReader};
 use parking_lot::RwLock;
 
@@ -41,14 +41,14 @@ pub use self::namespaces::SchemaImpact;
 pub use self::schemas::{compile_with_references, own_schema_text};
 use self::spec::{http_reviewer, reject_plain_secrets};
 use self::verdict::validates_effective_views;
-use self::violations::Purpose;
-pub use self::warnings::layout;
+use self::violations::ValidationPurpose;
+pub use self::warnings::projection_layout;
 use crate::auth::access::lineage;
 pub use crate::compat::validate::*;
 use crate::secrets::{KeyPath, SecretError, Secrets};
 use crate::time::now;
 
-const CACHED_SCHEMAS: usize = 1_024;
+const SCHEMA_CACHE_SIZE: usize = 1_024;
 /// Maximum keys per namespace that a cross-key schema can validate.
 const MAX_KEYS: usize = 10_000;
 /// Maximum keys that inline validation reads.
@@ -89,7 +89,7 @@ impl Validator {
     pub fn new(state: StateReader, secrets: Secrets) -> Self {
         Self {
             state,
-            schemas: Arc::new(SchemaCache::new(CACHED_SCHEMAS)),
+            schemas: Arc::new(SchemaCache::new(SCHEMA_CACHE_SIZE)),
             secrets,
             is_inline: false,
             active_schemas: Arc::default(),
@@ -107,8 +107,10 @@ impl Validator {
     }
 
     /// The log position of the state used for validation; zero before the first entry.
-    pub fn applied(&self) -> LogPosition {
-        self.state.applied().unwrap_or(LogPosition { term: 0, index: 0 })
+    pub fn applied_position(&self) -> LogPosition {
+        self.state
+            .applied_position()
+            .unwrap_or(LogPosition { term: 0, index: 0 })
     }
 
     /// Returns the outcome that `command` would have as the next log entry, without storing anything.
@@ -117,7 +119,7 @@ impl Validator {
         view: &SnapshotView<'_>,
         command: Command,
     ) -> Result<Result<Outcome, Rejection>, ReadError> {
-        let applied = self.applied();
+        let applied = self.applied_position();
         let at = LogPosition {
             index: applied.index + 1,
             ..applied
@@ -137,7 +139,7 @@ impl Validator {
 
     /// Rejects a command that needs a newer cluster version, because some member may not be able to decode it.
     pub fn check_cluster_version(&self, command: &Command) -> Result<(), Rejection> {
-        let needed = command.needed_version();
+        let needed = command.min_cluster_version();
         let version = self.state.cluster_version();
         // Bootstrap has already checked the version that every member supports.
         if needed <= version || (matches!(command, Command::InitialiseCluster(_)) && self.state.cluster().is_none()) {
@@ -162,23 +164,23 @@ impl Validator {
     fn prepare_in(&self, view: &SnapshotView<'_>, command: &mut Command) -> Result<(), ValidationError> {
         match command {
             Command::PutEntry(put) => {
-                let edit = Edit::value(&put.key, Some(&put.value));
+                let edit = Edit::single_value(&put.key, Some(&put.value));
                 put.verdict = self.validate_write(view, &put.namespace, &edit, Some(&put.actor))?;
                 self.protect_secret(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::PutDraft(put) => {
-                let edit = Edit::value(&put.key, Some(&put.value));
-                put.verdict = self.build_verdict(view, &put.namespace, &edit, Purpose::Write, &|_| false)?;
+                let edit = Edit::single_value(&put.key, Some(&put.value));
+                put.verdict = self.build_verdict(view, &put.namespace, &edit, ValidationPurpose::Write, &|_| false)?;
                 self.protect_secret(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::DeleteEntry(delete) => {
-                let edit = Edit::value(&delete.key, None);
+                let edit = Edit::single_value(&delete.key, None);
                 delete.verdict = self.validate_write(view, &delete.namespace, &edit, Some(&delete.actor))?;
             }
             Command::RollBackEntry(rollback) => {
                 let version = view.version(&rollback.namespace, &rollback.key, rollback.to_version)?;
                 let value = version.and_then(|version| version.value);
-                let edit = Edit::value(&rollback.key, value.as_ref());
+                let edit = Edit::single_value(&rollback.key, value.as_ref());
                 rollback.verdict = self.validate_write(view, &rollback.namespace, &edit, Some(&rollback.actor))?;
             }
             Command::DescribeEntry(describe) => describe.verdict = self.validate_metadata(view, describe)?,
@@ -213,7 +215,7 @@ impl Validator {
                 if let Command::DeclareNamespace(DeclareNamespace { path, settings, .. })
                 | Command::PutNamespace(PutNamespace { path, settings, .. }) = &*command
                 {
-                    self.check_new_readers(view, command, path, &settings.governance)?;
+                    self.check_secret_exposure(view, command, path, &settings.governance)?;
                 }
             }
             Command::InitialiseCluster(_)
@@ -241,17 +243,17 @@ impl Validator {
     }
 
     /// Returns the new violations that publishing `value` as `key` would cause now.
-    pub fn would_violate(
+    pub fn preview_violations(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         value: &ConfigValue,
     ) -> Result<Vec<Violation>, ValidationError> {
-        let edit = Edit::value(key, Some(value));
+        let edit = Edit::single_value(key, Some(value));
         // Descendants may be named: only editors read drafts, and descendants inherit roles along with values.
         let verdict = self
             .state
-            .read(|view| self.build_verdict(view, namespace, &edit, Purpose::Write, &|_| true))?;
+            .read(|view| self.build_verdict(view, namespace, &edit, ValidationPurpose::Write, &|_| true))?;
         Ok(verdict.map(|verdict| verdict.violations).unwrap_or_default())
     }
 
@@ -264,8 +266,8 @@ impl Validator {
         edit: &Edit<'_>,
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, ValidationError> {
-        let may_read = |path: &NamespacePath| may_read(view, actor, path);
-        let mut verdict = self.build_verdict(view, namespace, edit, Purpose::Write, &may_read)?;
+        let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
+        let mut verdict = self.build_verdict(view, namespace, edit, ValidationPurpose::Write, &may_read)?;
         self.add_warnings(view, namespace, edit, &may_read, &mut verdict)?;
         Ok(verdict)
     }
@@ -274,7 +276,7 @@ impl Validator {
     fn validate_metadata(
         &self,
         view: &SnapshotView<'_>,
-        command: &DescribeEntry,
+        command: &UpdateEntryMetadata,
     ) -> Result<Option<Verdict>, ValidationError> {
         let entry = view.entry(&command.namespace, &command.key)?;
         let is_flipped = entry.is_some_and(|entry| entry.meta.is_final != command.meta.is_final);
@@ -294,8 +296,8 @@ impl Validator {
     }
 
     /// Like [`Self::defer_if`], but estimates the cost of validating `object`, and only in inline mode.
-    fn defer_if_slow(&self, schema_set: &SchemaSet, object: &NamespaceObject) -> Result<(), ValidationError> {
-        self.defer_if(self.is_inline && !schema_set.is_quick(object))
+    fn defer_if_slow(&self, schema_set: &SchemaSet, object: &NamespaceDocument) -> Result<(), ValidationError> {
+        self.defer_if(self.is_inline && !schema_set.fits_quick_budget(object))
     }
 
     /// Compiles the schemas that apply to the first namespace of `lineage` into one set.
@@ -314,7 +316,7 @@ impl Validator {
 
     /// Converts a value to the form that schemas validate, decrypting it if possible.
     fn schema_value(&self, namespace: &NamespacePath, key: &ConfigKey, value: &ConfigValue) -> SchemaValue {
-        SchemaValue::from_value(&self.secrets.reveal(namespace, key, value))
+        SchemaValue::from_value(&self.secrets.decrypt_or_original(namespace, key, value))
     }
 
     /// Protects `value` if the verdict marks its key as a secret.
@@ -341,7 +343,7 @@ impl Validator {
 
 /// Always `false` without an `actor`: the rejection then goes into an object's status or the log, and must not name
 /// descendants.
-fn may_read(view: &SnapshotView<'_>, actor: Option<&Actor>, path: &NamespacePath) -> bool {
+fn can_read_namespace(view: &SnapshotView<'_>, actor: Option<&Actor>, path: &NamespacePath) -> bool {
     let lineage = || lineage(view.namespaces(), path);
     actor.is_some_and(|actor| is_authorized(iter_lineage(&lineage()), actor, Action::ReadPublished))
 }

@@ -42,7 +42,7 @@ use crate::telemetry;
 
 pub use crate::compat::in_admission::*;
 pub use certificate::ServingCertificate;
-pub use lookup::Lookup;
+pub use lookup::ApiServerLookup;
 pub use metrics::Metrics;
 pub use review::{AdmissionResult, AdmissionReview, Denial, UserInfo};
 pub use server::serve;
@@ -62,7 +62,7 @@ pub struct Listeners {
 }
 
 pub async fn run(args: AdmissionArgs) -> anyhow::Result<()> {
-    let client = Client::try_from(crate::runtime::kube_config::infer().await?)?;
+    let client = Client::try_from(crate::runtime::kube_config::load().await?)?;
     let stop = crate::runtime::signal::stop_on_signal()?;
     let listen = async |address: SocketAddr| {
         let bound = confman_api::listen::bind(address).await;
@@ -85,7 +85,7 @@ pub async fn run_with_listeners(
     let certificate = ServingCertificate::ensure(&client, &args)
         .await
         .context("make the certificate of the service")?;
-    let signer = Signer::ensure(&client, &args.namespace)
+    let signer = Signer::load_or_create(&client, &args.namespace)
         .await
         .context("make the stamp keys")?;
     let signer = Arc::new(signer);
@@ -100,7 +100,7 @@ pub async fn run_with_listeners(
     let admission = Admission {
         guards,
         signer: Arc::clone(&signer),
-        lookup: Lookup::new(client.clone()),
+        lookup: ApiServerLookup::new(client.clone()),
         metrics: metrics.clone(),
     };
     tracing::info!(key_id = signer.current_key_id(), "admission serves");

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+pub use crate::compat::in_certificates::*;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use rcgen::{
@@ -26,7 +27,7 @@ pub struct Authority {
     issuer: Issuer<'static, KeyPair>,
 }
 
-pub struct Leaf {
+pub struct LeafCertificate {
     pub certificate_pem: String,
     pub key_pem: String,
 }
@@ -34,7 +35,7 @@ pub struct Leaf {
 impl Authority {
     pub fn new(name: &str) -> Result<Self, CertificateError> {
         let key = KeyPair::generate()?;
-        let params = authority_params(name)?;
+        let params = ca_params(name)?;
         Ok(Self {
             certificate_pem: params.self_signed(&key)?.pem(),
             issuer: Issuer::new(params, key),
@@ -45,7 +46,7 @@ impl Authority {
     pub fn load(name: &str, certificate_pem: String, key_pem: &str) -> Result<Self, CertificateError> {
         Ok(Self {
             certificate_pem,
-            issuer: Issuer::new(authority_params(name)?, KeyPair::from_pem(key_pem)?),
+            issuer: Issuer::new(ca_params(name)?, KeyPair::from_pem(key_pem)?),
         })
     }
 
@@ -64,7 +65,7 @@ impl Authority {
         hosts: &[String],
         uri: Option<&str>,
         ttl: Duration,
-    ) -> Result<Leaf, CertificateError> {
+    ) -> Result<LeafCertificate, CertificateError> {
         let mut params = CertificateParams::new(hosts)?;
         params.distinguished_name.push(DnType::CommonName, name);
         if let Some(uri) = uri {
@@ -75,14 +76,14 @@ impl Authority {
         params.use_authority_key_identifier_extension = true;
         set_validity(&mut params, ttl);
         let key = KeyPair::generate()?;
-        Ok(Leaf {
+        Ok(LeafCertificate {
             certificate_pem: params.signed_by(&key, &self.issuer)?.pem(),
             key_pem: key.serialize_pem(),
         })
     }
 }
 
-fn authority_params(name: &str) -> Result<CertificateParams, CertificateError> {
+fn ca_params(name: &str) -> Result<CertificateParams, CertificateError> {
     let mut params = CertificateParams::new(Vec::<String>::new())?;
     params.distinguished_name.push(DnType::CommonName, name);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));

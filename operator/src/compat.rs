@@ -20,6 +20,7 @@ pub mod args {
 }
 
 pub mod confman_cluster {
+pub use self::build_controller as controller;
 pub use self::run as control;
     pub use crate::controllers::cluster::*;
     pub use crate::runtime::caches::{applied, unreachable as silence};
@@ -76,6 +77,7 @@ pub mod known {
 }
 
 pub mod publish_request {
+pub use self::build_controller as controller;
 pub use self::run as control;
     pub use confman_translate::changes;
 
@@ -112,18 +114,18 @@ impl metrics::ObjectHealth {
     pub const ALL: [Self; 3] = [Self::Ready, Self::Pending, Self::Stalled];
 }
 
-pub(crate) mod in_admission { pub use crate::admission::{AdmissionResult as Answer, AdmissionReview as Review, Denial as Denied, run_with_listeners as operate}; }
-pub(crate) mod in_cli_check { pub use crate::cli::check::CheckResult as Finding;
-    pub async fn run(namespace: &str) -> anyhow::Result<()> { crate::cli::check::run_with(&crate::cli::args::CheckArgs { namespace: namespace.to_owned(), expect_blocked: None }).await }
+pub(crate) mod in_admission { pub use crate::admission::ApiServerLookup as Lookup; pub use crate::admission::{AdmissionResult as Answer, AdmissionReview as Review, Denial as Denied, run_with_listeners as operate}; }
+pub(crate) mod in_cli_check { pub use crate::cli::check::{check_installation as check, run_with_args as run_with}; pub use crate::cli::check::CheckResult as Finding;
+    pub async fn run(namespace: &str) -> anyhow::Result<()> { crate::cli::check::run_with_args(&crate::cli::args::CheckArgs { namespace: namespace.to_owned(), expect_blocked: None }).await }
 }
 pub(crate) mod in_cli_run { pub use crate::cli::run::run_with_config as operate; }
-pub(crate) mod in_controllers_cluster { pub use crate::controllers::cluster::run as control; }
-pub(crate) mod in_controllers_config_set { pub use crate::controllers::config_set::run as control; }
+pub(crate) mod in_controllers_cluster { pub use crate::controllers::cluster::build_controller as controller; pub use crate::controllers::cluster::run as control; }
+pub(crate) mod in_controllers_config_set { pub use crate::controllers::config_set::build_controller as controller; pub use crate::controllers::config_set::run as control; }
 pub(crate) mod in_controllers_governance { pub use crate::controllers::governance::{approve_command as how_to_agree, restamp_hint as how_to_stamp_again};
     pub fn advised<K: kube::Resource<DynamicType = ()>>(object: &K, reason: &str, message: &str) -> String { crate::controllers::governance::with_restamp_hint(object, crate::reason::Cause::from_code(reason, message)).message }
 }
-pub(crate) mod in_controllers_namespace { pub use crate::controllers::namespace::run as control; }
-pub(crate) mod in_controllers_request { pub use crate::controllers::request::run as control; }
+pub(crate) mod in_controllers_namespace { pub use crate::controllers::namespace::build_controller as controller; pub use crate::controllers::namespace::run as control; }
+pub(crate) mod in_controllers_request { pub use crate::controllers::request::build_controller as controller; pub use crate::controllers::request::run as control; }
 pub(crate) mod in_error { pub use crate::error::NodeClientError as CourierError; }
 pub(crate) mod in_root { pub use crate::result_cache as answers; }
 pub(crate) mod in_names { pub use crate::names::{ClusterNames as Names, is_reserved_config_map_name as is_config_map_of_a_cluster}; }
@@ -135,7 +137,7 @@ pub(crate) mod in_runtime { pub use crate::runtime::connect as reach; }
 pub(crate) mod in_runtime_backoff { pub use crate::runtime::backoff::MAX_UNREPORTED_FAILURES as QUIET_FAILURES; }
 pub(crate) mod in_runtime_caches_applied { pub use crate::runtime::caches::applied::AppliedCache as Applied; }
 pub(crate) mod in_runtime_caches_reconciles { pub use crate::runtime::caches::reconciles::ReconcileLog as Looks; }
-pub(crate) mod in_runtime_caches_revisions { pub use crate::runtime::caches::revisions::Revisions as News; }
+pub(crate) mod in_runtime_caches_revisions { pub use crate::runtime::caches::revisions::DeclarationCache as News; }
 pub(crate) mod in_runtime_caches_settled { pub use crate::runtime::caches::settled::SyncedRequests as Settled; }
 pub(crate) mod in_runtime_caches_unreachable { pub use crate::runtime::caches::unreachable::UnreachableNodes as Silences; }
 pub(crate) mod in_runtime_conditions {
@@ -148,7 +150,7 @@ pub(crate) mod in_runtime_conditions {
 }
 pub(crate) mod in_runtime_context { pub use crate::runtime::context::{CLUSTER_HOST_ROLE as CLUSTER_HOST, EventSpec as Happened, PROJECTOR_ROLE as PROJECTOR, ROLLOUT_ROLE as ROLLOUT, SECRET_READER_ROLE as SECRET_READER, SharedContext as Shared, missing_rbac_message as let_in, request_client as calling_client, role_binding_command as how_to_bind}; }
 pub(crate) mod in_runtime_guards { pub use crate::runtime::guards::AdmissionGuards as Guards; }
-pub(crate) mod in_runtime_patch { pub use crate::runtime::patch::status_with_version as status_since; }
+pub(crate) mod in_runtime_patch { pub use crate::runtime::patch::patch_status as status; pub use crate::runtime::patch::patch_status_with_version as status_since; }
 pub(crate) mod in_runtime_rate_limit { pub use crate::runtime::rate_limit::RateLimiter as Allowance; }
 pub(crate) mod in_runtime_connect {
     use crate::{error::Error, names::ClusterNames, reason::{Cause, Reason}, runtime::{connect, context::Context, guards::NOT_ENFORCED}};
@@ -167,30 +169,38 @@ pub(crate) mod in_runtime_connect {
 }
 pub(crate) mod in_runtime_request_queue { pub use crate::runtime::request_queue::FairQueue as Turns; }
 pub(crate) mod in_runtime_service_accounts { pub use crate::runtime::service_accounts::TokenIssuerCache as TokenIssuers; }
-pub(crate) mod in_runtime_watches { pub use crate::runtime::watches::ConstantBackoff as Pause; }
+pub(crate) mod in_runtime_watches { pub use crate::runtime::watches::build_client as client; pub use crate::runtime::watches::ConstantBackoff as Pause; }
 pub(crate) mod in_stamp_keys {
     use confman_api::{ids::ClusterId, internal::StampKey, stamp::{Signed, StampKeyStatement}};
     pub async fn to_learn(client: &kube::Client, namespace: &str, id: &ClusterId, known: &[StampKey]) -> Result<Vec<Signed<StampKeyStatement>>, crate::stamp_keys::StampKeysError> { Ok(crate::stamp_keys::pending_updates(client, namespace, id, known).await?.to_register) }
 }
 pub(crate) mod in_tasks_expiry { pub use crate::tasks::expiry::delete_expired_requests as remove; }
 pub(crate) mod in_tasks_follow { pub use crate::tasks::follow::Triggers as Bells; }
-pub(crate) mod in_telemetry_metrics { pub use crate::telemetry::metrics::{ControllerKind as Kind, ObjectHealth as Standing}; }
+pub(crate) mod in_telemetry_metrics { pub use crate::telemetry::metrics::MetricsRegistry as Exposition; pub use crate::telemetry::metrics::{ControllerKind as Kind, ObjectHealth as Standing}; }
 pub(crate) mod in_telemetry_server { pub use crate::telemetry::server::serve_with_drain as serve_until_left; }
+pub(crate) mod in_certificates { pub use crate::certificates::LeafCertificate as Leaf; }
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
+    use confman_api::stamp::{Signed, Statement};
+    use confman_crds::ClusterRef;
+    use crate::admission::ApiServerLookup;
+    use crate::admission::args::AdmissionArgs;
+    use crate::admission::lookup::TargetCluster;
+    use crate::runtime::caches::config_set_summary::ConfigSetSummary;
+    use crate::telemetry::metrics::MetricsRegistry;
     use confman_api::digest::Digest;
     use confman_api::publish_request::PublishRequestView;
     use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-    use crate::admission::{AdmissionResult, Denial, Lookup, Metrics, ServingCertificate, Signer, UserInfo};
-    use crate::certificates::{Authority, CertificateError, Leaf};
+    use crate::admission::{AdmissionResult, Denial, ApiServerLookup, Metrics, ServingCertificate, Signer, UserInfo};
+    use crate::certificates::{Authority, CertificateError, LeafCertificate};
     use crate::names::ClusterNames;
     use crate::node_client::command_result::CommandResult;
     use crate::node_client::result_cache::{CachedResults, ResultCache};
     use crate::runtime::backoff::Backoffs;
     use crate::runtime::caches::applied::AppliedCache;
     use crate::runtime::caches::request_summary::RequestSummary;
-    use crate::runtime::caches::revisions::{DeclarationChange, Revisions};
+    use crate::runtime::caches::revisions::{DeclarationChange, DeclarationCache};
     use crate::runtime::caches::settled::SyncedRequests;
     use crate::runtime::caches::stores::Stores;
     use crate::runtime::context::{Context, EventSpec};
@@ -224,9 +234,10 @@ mod methods {
         pub fn done(&self, uid: &str, objects: &[DynamicObject]) { self.record(uid, objects); }
     }
     impl Authority {
-        pub fn leaf(&self, name: &str, hosts: &[String], uri: Option<&str>, ttl: Duration) -> Result<Leaf, CertificateError> { self.issue_leaf(name, hosts, uri, ttl) }
+        pub fn leaf(&self, name: &str, hosts: &[String], uri: Option<&str>, ttl: Duration) -> Result<LeafCertificate, CertificateError> { self.issue_leaf(name, hosts, uri, ttl) }
     }
     impl Backoffs {
+        pub fn count(&self, uid: &str) -> u32 { self.retry_count(uid) }
         pub fn failed(&self, uid: &str) -> Duration { self.next_delay(uid) }
         pub fn waits_for_people(&self, uid: &str) -> Duration { self.next_user_action_delay(uid) }
         pub fn failed_by(&self, error: &crate::error::Error, uid: &str) -> Duration { self.next_error_delay(error, uid) }
@@ -236,6 +247,10 @@ mod methods {
         pub fn to(&self, key: Digest) -> Option<&CommandResult<()>> { self.get(key) }
     }
     impl ClusterNames {
+        pub fn pod_labels(&self) -> String { self.pod_label_selector() }
+        pub fn authority_secret(&self) -> String { self.ca_secret() }
+        pub fn server_ca(&self) -> String { self.server_ca_config_map() }
+        pub fn service_accounts(&self) -> String { self.token_issuer_config_map() }
         pub fn of(cluster: &ConfmanCluster) -> Self { Self::for_cluster(cluster) }
         pub fn courier_secret(&self) -> String { self.operator_client_secret() }
     }
@@ -253,10 +268,12 @@ mod methods {
         pub fn unable(message: impl Into<String>) -> Self { Self::internal(message) }
     }
     impl FairQueue {
+        pub fn queued(&self) -> usize { self.queued_count() }
         pub fn take(&self, request: &RequestSummary) -> bool { self.admit_or_enqueue(request) }
         pub async fn call(&self, trigger: UnboundedSender<ObjectRef<RequestSummary>>, stop: CancellationToken) { self.run_dispatcher(trigger, stop).await; }
     }
-    impl Lookup {
+    impl ApiServerLookup {
+        pub async fn cluster(&self, kubernetes_namespace: &str, reference: &ClusterRef) -> Result<TargetCluster, Denial> { self.resolve_cluster(kubernetes_namespace, reference).await }
         pub async fn stored<K>(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<K>, Denial> where K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned { self.get_object(kubernetes_namespace, name).await }
         pub async fn may(&self, user: &UserInfo, verb: &str, argument2: (&str, &str, &str)) -> Result<bool, Denial> { self.is_authorized(user, verb, argument2.0, argument2.1, argument2.2).await }
     }
@@ -267,19 +284,22 @@ mod methods {
         pub fn take(&self, now: Instant) -> bool { self.try_acquire(now) }
     }
     impl RequestSummary {
+        pub fn is_tracked(&self) -> bool { self.is_managed_by_deploy_tool() }
         pub fn whole(&self) -> Option<PublishRequest> { self.full_object() }
     }
     impl ResultCache {
         pub fn of(&self, uid: &str) -> CachedResults { self.for_object(uid) }
         pub fn remember(&self, uid: &str, key: Digest, result: CommandResult<()>) { self.insert(uid, key, result); }
     }
-    impl Revisions {
+    impl DeclarationCache {
         pub fn is_news(&self, config_namespace: &ConfigNamespace) -> bool { self.record(config_namespace) != DeclarationChange::None }
     }
     impl ServingCertificate {
         pub fn end(&self) -> Timestamp { self.expires_at() }
     }
     impl Signer {
+        pub async fn ensure(client: &Client, namespace: &str) -> anyhow::Result<Self> { Self::load_or_create(client, namespace).await }
+        pub fn mac<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> { self.attach_mac(statement, dry_run) }
         pub fn end(&self) -> jiff::Timestamp { self.expires_at() }
     }
     impl Stores {
@@ -287,7 +307,7 @@ mod methods {
         pub fn may_be_for(&self, request: &RequestSummary, cluster: &ClusterNames) -> bool { self.may_target(request, cluster) }
     }
     impl SyncedRequests {
-        pub fn is_reached(&self, uid: &str, version: &str) -> bool { self.is_at_least_recorded(uid, version) }
+        pub fn is_reached(&self, uid: &str, version: &str) -> bool { self.is_not_older_than_last_write(uid, version) }
         pub fn shows(&self, uid: &str, view: &PublishRequestView) -> bool { self.matches_view(uid, view) }
     }
     impl crate::telemetry::metrics::Metrics {
@@ -300,5 +320,14 @@ mod methods {
     }
     impl<T> UidMap<T> {
         pub fn of<R>(&self, uid: &str, read: impl FnOnce(&T) -> R) -> Option<R> { self.get_with(uid, read) }
+    }
+    impl AdmissionArgs {
+        pub fn hosts(&self) -> Vec<String> { self.certificate_hosts() }
+    }
+    impl ConfigSetSummary {
+        pub fn is_for(&self, namespace: Option<&String>, name: &str) -> bool { self.targets_namespace(namespace, name) }
+    }
+    impl MetricsRegistry {
+        pub fn text(&self) -> String { self.render() }
     }
 }

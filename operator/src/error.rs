@@ -38,9 +38,9 @@ pub enum Error {
 }
 
 impl Error {
-    pub fn kubernetes(doing: &'static str) -> impl FnOnce(kube::Error) -> Self {
+    pub fn kubernetes(action: &'static str) -> impl FnOnce(kube::Error) -> Self {
         move |source| Self::Kubernetes {
-            doing,
+            doing: action,
             source: Box::new(source),
         }
     }
@@ -59,9 +59,9 @@ impl Error {
         }
     }
 
-    pub fn node(doing: &'static str) -> impl FnOnce(ClientError) -> Self {
+    pub fn node(action: &'static str) -> impl FnOnce(ClientError) -> Self {
         move |source| Self::Node {
-            doing,
+            doing: action,
             source: Box::new(source),
         }
     }

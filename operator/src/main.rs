@@ -12,7 +12,7 @@ fn main() -> anyhow::Result<()> {
         match command {
             Command::Run(args) => confman_operator::cli::run::run(RunConfig { args, node_image }).await,
             Command::Admission(args) => confman_operator::admission::run(args).await,
-            Command::Check(args) => confman_operator::cli::check::run_with(&args).await,
+            Command::Check(args) => confman_operator::cli::check::run_with_args(&args).await,
             Command::Crds => confman_operator::cli::args::print_crds(),
         }
     })

@@ -22,7 +22,7 @@ pub fn cluster_id(cluster: &ConfmanCluster) -> String {
     let recorded = cluster.status.as_ref().and_then(|status| status.cluster_id.clone());
     let adopted = cluster.spec.adopt_cluster_id.clone();
     recorded
-        .filter(|id| incarnation(id, &original).is_some())
+        .filter(|id| incarnation_number(id, &original).is_some())
         .or(adopted)
         .unwrap_or(original)
 }
@@ -40,7 +40,7 @@ pub(super) fn original_uid(cluster: &ConfmanCluster) -> String {
 }
 
 /// 1 if `id` is `uid`, and N if it is `uid-N` (after N - 1 recoveries). `None` if `id` belongs to another cluster.
-pub(super) fn incarnation(id: &str, uid: &str) -> Option<u32> {
+pub(super) fn incarnation_number(id: &str, uid: &str) -> Option<u32> {
     match id.strip_prefix(uid)? {
         "" => Some(1),
         rest => rest.strip_prefix('-')?.parse().ok(),
@@ -49,7 +49,7 @@ pub(super) fn incarnation(id: &str, uid: &str) -> Option<u32> {
 
 /// Returns the ID for the cluster that is recovered from the one with this `id`.
 pub(super) fn next_cluster_id(id: &str, uid: &str) -> String {
-    format!("{uid}-{}", incarnation(id, uid).unwrap_or(1) + 1)
+    format!("{uid}-{}", incarnation_number(id, uid).unwrap_or(1) + 1)
 }
 
 /// Identifies a cluster, and derives the names of its Kubernetes objects.
@@ -92,7 +92,7 @@ impl ClusterNames {
     }
 
     /// The label selector for the cluster's pods and claims.
-    pub fn pod_labels(&self) -> String {
+    pub fn pod_label_selector(&self) -> String {
         format!(
             "app.kubernetes.io/name=confman,app.kubernetes.io/instance={}",
             self.cluster
@@ -105,7 +105,7 @@ impl ClusterNames {
     }
 
     /// The Secret with the CA and its key. It outlives the `ConfmanCluster`.
-    pub fn authority_secret(&self) -> String {
+    pub fn ca_secret(&self) -> String {
         format!("{}-ca", self.cluster)
     }
 
@@ -124,12 +124,12 @@ impl ClusterNames {
     }
 
     /// The `ConfigMap` with the CA that clients verify the nodes with.
-    pub fn server_ca(&self) -> String {
+    pub fn server_ca_config_map(&self) -> String {
         format!("{}{SERVER_CA_SUFFIX}", self.cluster)
     }
 
     /// The `ConfigMap` with the issuer and keys of `ServiceAccount` tokens.
-    pub fn service_accounts(&self) -> String {
+    pub fn token_issuer_config_map(&self) -> String {
         format!("{}{SERVICE_ACCOUNTS_SUFFIX}", self.cluster)
     }
 
@@ -192,14 +192,17 @@ mod tests {
         let second = next_cluster_id(uid, uid);
         assert_eq!(second, format!("{uid}-2"));
         assert_eq!(next_cluster_id(&second, uid), format!("{uid}-3"));
-        assert_eq!((incarnation(uid, uid), incarnation(&second, uid)), (Some(1), Some(2)));
+        assert_eq!(
+            (incarnation_number(uid, uid), incarnation_number(&second, uid)),
+            (Some(1), Some(2))
+        );
         for other in [
             "",
             "other",
             "3a5e2a0e-6a0e-4a59-9c53-d2b7b3a0c0012",
             &format!("{uid}-x"),
         ] {
-            assert_eq!(incarnation(other, uid), None, "{other}");
+            assert_eq!(incarnation_number(other, uid), None, "{other}");
         }
     }
 }

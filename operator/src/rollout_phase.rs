@@ -5,7 +5,7 @@ use confman_crds::{ConfigNamespaceStatus, DeliveryState, RolloutStatus, StageSta
 pub(crate) use crate::telemetry::metrics::RolloutPhase;
 
 /// Converts a log index, term or version to the signed integer that the status stores.
-pub(crate) fn to_revision(index: u64) -> i64 {
+pub(crate) fn saturating_i64(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
 }
 
@@ -45,7 +45,7 @@ pub(crate) fn describe_workload(workload: &WorkloadStatus) -> String {
     format!("{kind:?} {name} ({updated}/{desired}){}", why.unwrap_or_default())
 }
 
-fn describe_in_state(workloads: &[WorkloadStatus], state: DeliveryState) -> impl Iterator<Item = String> {
+fn describe_workloads_in_state(workloads: &[WorkloadStatus], state: DeliveryState) -> impl Iterator<Item = String> {
     workloads
         .iter()
         .filter(move |it| it.state == state)
@@ -58,25 +58,26 @@ pub(crate) fn rollout_failures(rollout: &RolloutStatus) -> Vec<String> {
     if !failures.is_empty() {
         return failures;
     }
-    let failed = reached_stages(rollout).flat_map(|stage| describe_in_state(&stage.workloads, DeliveryState::Failed));
+    let failed =
+        reached_stages(rollout).flat_map(|stage| describe_workloads_in_state(&stage.workloads, DeliveryState::Failed));
     failed
         .map(|why| format!("the last good values fail too: {why}"))
         .collect()
 }
 
 pub(crate) fn rollout_blockers(rollout: &RolloutStatus) -> Vec<String> {
-    let of_stage = |stage: &StageStatus| {
+    let stage_blockers = |stage: &StageStatus| {
         let check = stage.blocked.as_ref().map(|why| format!("stage {}: {why}", stage.name));
-        describe_in_state(&stage.workloads, DeliveryState::Waiting)
+        describe_workloads_in_state(&stage.workloads, DeliveryState::Waiting)
             .chain(check)
             .collect::<Vec<_>>()
     };
-    reached_stages(rollout).flat_map(of_stage).collect()
+    reached_stages(rollout).flat_map(stage_blockers).collect()
 }
 
 pub(crate) fn watch_blockers(watch: &WatchProgress) -> Vec<String> {
     let check = watch.blocked.as_ref().map(|why| format!("watch: {why}"));
-    describe_in_state(&watch.workloads, DeliveryState::Waiting)
+    describe_workloads_in_state(&watch.workloads, DeliveryState::Waiting)
         .chain(check)
         .collect()
 }
@@ -107,10 +108,10 @@ fn watch_phase(watch: &WatchProgress) -> RolloutPhase {
 
 /// Returns the worst phase of all rollouts and the watch in `status`; `None` if there are none.
 pub(crate) fn worst_phase(status: &ConfigNamespaceStatus) -> Option<RolloutPhase> {
-    let unwritable = |rollout: &RolloutStatus| match rollout.blocked {
+    let blocked_phase = |rollout: &RolloutStatus| match rollout.blocked {
         Some(_) => RolloutPhase::Blocked,
         None => RolloutPhase::Complete,
     };
-    let rollouts = status.rollouts.iter().map(|it| phase(it).max(unwritable(it)));
+    let rollouts = status.rollouts.iter().map(|it| phase(it).max(blocked_phase(it)));
     rollouts.chain(status.watch_progress.iter().map(watch_phase)).max()
 }

@@ -6,7 +6,7 @@ use kube::Api;
 use kube::api::PostParams;
 
 /// `None` if the entry is missing or not UTF-8.
-pub(crate) fn text<'s>(secret: &'s Secret, entry: &str) -> Option<&'s str> {
+pub(crate) fn entry_text<'s>(secret: &'s Secret, entry: &str) -> Option<&'s str> {
     std::str::from_utf8(&secret.data.as_ref()?.get(entry)?.0).ok()
 }
 
@@ -14,15 +14,15 @@ pub(crate) fn text<'s>(secret: &'s Secret, entry: &str) -> Option<&'s str> {
 pub(crate) async fn write(
     api: &Api<Secret>,
     name: &str,
-    found: Option<Secret>,
+    existing: Option<Secret>,
     data: impl IntoIterator<Item = (String, ByteString)>,
 ) -> kube::Result<Option<Secret>> {
     let mut secret = Secret {
         data: Some(data.into_iter().collect()),
         ..Secret::default()
     };
-    let written = if let Some(found) = found {
-        secret.metadata = found.metadata;
+    let written = if let Some(existing) = existing {
+        secret.metadata = existing.metadata;
         api.replace(name, &PostParams::default(), &secret).await
     } else {
         secret.metadata.name = Some(name.to_owned());

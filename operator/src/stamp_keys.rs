@@ -57,7 +57,7 @@ pub(crate) async fn pending_updates(
     let mut to_retire: Vec<Signed<KeyRetirementStatement>> = parse_list(map.as_ref(), RETIREMENTS_ENTRY)?;
     to_retire.retain(|order| {
         let KeyRetirementStatement { cluster_id, key_id } = &order.statement;
-        cluster_id == id && is_valid(known, key_id) && is_valid(known, &order.key_id)
+        cluster_id == id && has_unexpired_key(known, key_id) && has_unexpired_key(known, &order.key_id)
     });
     let to_register = registrable_vouchers(vouchers, known);
     Ok(StampKeyUpdates { to_register, to_retire })
@@ -71,7 +71,7 @@ pub(crate) fn registrable_vouchers(
     let mut known = known.to_vec();
     vouchers.retain(|voucher| {
         let new = &voucher.statement.key;
-        let adds_key = is_valid(&known, &voucher.key_id) && known.iter().all(|key| key.key_id != new.key_id);
+        let adds_key = has_unexpired_key(&known, &voucher.key_id) && known.iter().all(|key| key.key_id != new.key_id);
         known.extend(adds_key.then(|| new.clone()));
         adds_key
     });
@@ -83,7 +83,7 @@ pub(crate) fn is_expired(key: &StampKey) -> bool {
     key.not_after.as_millis() < jiff::Timestamp::now().as_millisecond()
 }
 
-fn is_valid(known: &[StampKey], key_id: &str) -> bool {
+fn has_unexpired_key(known: &[StampKey], key_id: &str) -> bool {
     known.iter().any(|key| key.key_id == key_id && !is_expired(key))
 }
 

@@ -22,25 +22,25 @@ impl<T> Default for UidMap<T> {
 }
 
 impl<T> UidMap<T> {
-    pub fn with<R>(&self, action: impl FnOnce(&mut HashMap<String, T>) -> R) -> R {
+    pub fn with_entries<R>(&self, action: impl FnOnce(&mut HashMap<String, T>) -> R) -> R {
         action(&mut self.0.lock())
     }
 
     pub fn get_with<R>(&self, uid: &str, read: impl FnOnce(&T) -> R) -> Option<R> {
-        self.with(|all| all.get(uid).map(read))
+        self.with_entries(|all| all.get(uid).map(read))
     }
 
     /// Returns the previous entry.
     pub fn set(&self, uid: &str, value: T) -> Option<T> {
-        self.with(|all| all.insert(uid.to_owned(), value))
+        self.with_entries(|all| all.insert(uid.to_owned(), value))
     }
 
     /// Inserts the default first if `uid` has no entry.
-    pub fn change<R>(&self, uid: &str, change: impl FnOnce(&mut T) -> R) -> R
+    pub fn update<R>(&self, uid: &str, change: impl FnOnce(&mut T) -> R) -> R
     where
         T: Default,
     {
-        self.with(|all| change(all.entry(uid.to_owned()).or_default()))
+        self.with_entries(|all| change(all.entry(uid.to_owned()).or_default()))
     }
 }
 
@@ -53,10 +53,10 @@ pub trait Forget {
 
 impl<T> Forget for UidMap<T> {
     fn forget(&self, uid: &str) {
-        self.with(|all| all.remove(uid));
+        self.with_entries(|all| all.remove(uid));
     }
 
     fn keep(&self, live_uids: &HashSet<String>) {
-        self.with(|all| all.retain(|uid, _| live_uids.contains(uid)));
+        self.with_entries(|all| all.retain(|uid, _| live_uids.contains(uid)));
     }
 }

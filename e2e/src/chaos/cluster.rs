@@ -187,7 +187,7 @@ impl Cluster {
     }
 
     pub async fn status(&self, node: usize) -> anyhow::Result<NodeStatus> {
-        Ok(self.nodes[node].client.status().await?)
+        Ok(self.nodes[node].client.get_status().await?)
     }
 
     /// Waits for a leader, and returns the one with the highest term together with that term.

@@ -45,7 +45,7 @@ impl Monitor {
 
 async fn poll_leader_terms(client: OperatorClient, terms: Arc<Mutex<BTreeSet<u64>>>) {
     loop {
-        if let Ok(status) = client.status().await
+        if let Ok(status) = client.get_status().await
             && status.role == MemberRole::Leader
         {
             let mut terms = terms.lock().unwrap_or_else(PoisonError::into_inner);

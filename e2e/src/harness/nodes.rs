@@ -179,7 +179,7 @@ pub(crate) async fn bootstrap(
     }
     loop {
         expect_running()?;
-        let status = client.status().await;
+        let status = client.get_status().await;
         if status.is_ok_and(|status| status.members.iter().any(|member| member.role == MemberRole::Leader)) {
             return Ok(());
         }

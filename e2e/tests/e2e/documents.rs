@@ -73,13 +73,13 @@ fn ensure_page_is_current(name: &str, generated: &str) -> anyhow::Result<()> {
 
 #[test]
 fn committed_limits_page_matches_code() -> anyhow::Result<()> {
-    let page = format!("{LIMITS_INTRODUCTION}{}", limits::table());
+    let page = format!("{LIMITS_INTRODUCTION}{}", limits::markdown_table());
     ensure_page_is_current("reference/limits.md", &page)
 }
 
 #[test]
 fn committed_http_api_page_matches_openapi() -> anyhow::Result<()> {
-    let description: Value = serde_json::from_str(&openapi::document())?;
+    let description: Value = serde_json::from_str(&openapi::render_document())?;
     let paths = description["paths"].as_object().context("a description has paths")?;
     let mut page = format!("{HTTP_API_INTRODUCTION}{}.\n", problem_links(&COMMON_PROBLEMS));
     let mut area = "";

@@ -88,7 +88,7 @@ pub struct ApiKeyView {
 
 impl ApiKeyView {
     /// Builds the view of a stored key, leaving out its hash.
-    pub fn of(key: &ApiKeyRecord, last_used_at: Option<Timestamp>) -> Self {
+    pub fn from_record(key: &ApiKeyRecord, last_used_at: Option<Timestamp>) -> Self {
         let ApiKeyRecord {
             name,
             hash: _,

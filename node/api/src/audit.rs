@@ -14,9 +14,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-pub use confman_core::audit::{AuditAction, Chain, ChainError};
+pub use confman_core::audit::{AuditAction, ChainError, VerifiedChain};
 
 pub use self::values::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
+pub use crate::compat::audit::*;
 use crate::config::PositionView;
 
 /// One event. `hash` is SHA-256 over the canonical JSON (RFC 8785) of the event without `hash`.
@@ -71,7 +72,7 @@ pub struct AuditEnd {
 /// Wire form of the lines that are not events.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-enum TaggedLine {
+enum NonEventLine {
     Begin(AuditBegin),
     Hidden(AuditStub),
     End(AuditEnd),
@@ -79,7 +80,7 @@ enum TaggedLine {
 
 /// Detects which tag a line has, if any, without parsing the rest.
 #[derive(Deserialize)]
-struct LineTags<'a> {
+struct LineKindProbe<'a> {
     #[serde(borrow)]
     begin: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -94,18 +95,18 @@ impl AuditLine {
     /// # Errors
     /// If the line is none of the four kinds, or has an unknown or duplicate member.
     pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
-        let LineTags { begin, hidden, end } = serde_json::from_str(text)?;
+        let LineKindProbe { begin, hidden, end } = serde_json::from_str(text)?;
         if begin.is_none() && hidden.is_none() && end.is_none() {
             return serde_json::from_str(text).map(|event| Self::Event(Box::new(event)));
         }
         match serde_json::from_str(text)? {
-            TaggedLine::Begin(begin) if begin.format == AuditBegin::FORMAT => Ok(Self::Begin(begin)),
-            TaggedLine::Begin(AuditBegin { format, .. }) => Err(serde_json::Error::custom(format!(
+            NonEventLine::Begin(begin) if begin.format == AuditBegin::FORMAT => Ok(Self::Begin(begin)),
+            NonEventLine::Begin(AuditBegin { format, .. }) => Err(serde_json::Error::custom(format!(
                 "format {format} is not {}, the one that this version reads",
                 AuditBegin::FORMAT
             ))),
-            TaggedLine::Hidden(stub) => Ok(Self::Hidden(stub)),
-            TaggedLine::End(end) => Ok(Self::End(end)),
+            NonEventLine::Hidden(stub) => Ok(Self::Hidden(stub)),
+            NonEventLine::End(end) => Ok(Self::End(end)),
         }
     }
 
@@ -116,9 +117,9 @@ impl AuditLine {
     pub fn write(self, out: &mut Vec<u8>) -> Result<(), serde_json::Error> {
         match self {
             Self::Event(event) => serde_json::to_writer(&mut *out, &event)?,
-            Self::Begin(begin) => serde_json::to_writer(&mut *out, &TaggedLine::Begin(begin))?,
-            Self::Hidden(stub) => serde_json::to_writer(&mut *out, &TaggedLine::Hidden(stub))?,
-            Self::End(end) => serde_json::to_writer(&mut *out, &TaggedLine::End(end))?,
+            Self::Begin(begin) => serde_json::to_writer(&mut *out, &NonEventLine::Begin(begin))?,
+            Self::Hidden(stub) => serde_json::to_writer(&mut *out, &NonEventLine::Hidden(stub))?,
+            Self::End(end) => serde_json::to_writer(&mut *out, &NonEventLine::End(end))?,
         }
         out.push(b'\n');
         Ok(())

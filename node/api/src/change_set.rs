@@ -110,7 +110,7 @@ pub struct KeyChangeBody {
 impl KeyChangeBody {
     /// Creates a `Put` of `value`, or a `Delete` if it is `None`.
     pub fn put_or_delete(key: ConfigKey, value: Option<&ConfigValue>) -> Self {
-        let string_of = |kind| {
+        let string_if_type = |kind| {
             let value = value.filter(|value| value.value_type() == kind)?;
             value.json_string().map(String::from)
         };
@@ -119,9 +119,9 @@ impl KeyChangeBody {
             key,
             operation: value.map_or(Operation::Delete, |_| Operation::Put),
             value: json.and_then(|value| RawValue::from_string(value.to_json_text()).ok()),
-            text: string_of(ValueType::String),
-            binary: string_of(ValueType::Binary),
-            secret_ref: string_of(ValueType::SecretRef),
+            text: string_if_type(ValueType::String),
+            binary: string_if_type(ValueType::Binary),
+            secret_ref: string_if_type(ValueType::SecretRef),
             draft: None,
             to_version: None,
             expected_version: None,
@@ -172,8 +172,8 @@ pub struct KeyChangeView {
 impl KeyChangeView {
     /// Builds the view of `change`, hiding secrets. Returns `None` if the value is not JSON, which means a corrupt
     /// record.
-    pub fn of(change: RequestedChange<'_>) -> Option<Self> {
-        let sensitive = change.is_hidden();
+    pub fn from_change(change: RequestedChange<'_>) -> Option<Self> {
+        let sensitive = change.is_masked();
         let shown = change.value.filter(|_| !sensitive);
         let value = shown.map(|value| RawValue::from_string(value.to_json_text()));
         Some(Self {

@@ -92,7 +92,7 @@ pub struct DiskView {
 pub struct MembershipBody {
     /// Peer address (`host:port`) of the node to add. It must have been started for this cluster, with an empty volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(custom(|_, (): &()| self.check_add()))]
+    #[garde(custom(|_, (): &()| self.check_add_or_remove()))]
     pub add: Option<String>,
     /// Node ID of the member to remove.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -101,7 +101,7 @@ pub struct MembershipBody {
 }
 
 impl MembershipBody {
-    fn check_add(&self) -> garde::Result {
+    fn check_add_or_remove(&self) -> garde::Result {
         match (&self.add, &self.remove) {
             (Some(address), None) => check_peer_address(address),
             (None, Some(_)) => Ok(()),

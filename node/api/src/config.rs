@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
+pub use crate::compat::config::*;
 use crate::warning_schema::WarningSchema;
 
 /// One published value with its metadata.
@@ -90,7 +91,7 @@ struct FieldsAfterValue<'a> {
 ///
 /// # Panics
 /// Never: the metadata has only string keys, and writing to memory does not fail.
-pub fn render(version: &Version, out: &mut Vec<u8>) -> bool {
+pub fn write_value_view(version: &Version, out: &mut Vec<u8>) -> bool {
     let (Some(value), Some(digest)) = (&version.value, &version.digest) else {
         return false;
     };
@@ -114,9 +115,9 @@ pub fn render(version: &Version, out: &mut Vec<u8>) -> bool {
     out.pop();
     out.extend_from_slice(b",\"value\":");
     write_value(value, out);
-    let brace = out.len();
+    let tail_start = out.len();
     serde_json::to_writer(&mut *out, &tail).expect("metadata serialises to memory");
-    out[brace] = b',';
+    out[tail_start] = b',';
     true
 }
 
@@ -189,7 +190,7 @@ pub struct KeyView {
 
 impl KeyView {
     /// Builds the listing item for `version`, or `None` for a tombstone.
-    pub fn of(version: &Version) -> Option<Self> {
+    pub fn from_version(version: &Version) -> Option<Self> {
         Some(Self {
             namespace: version.namespace.clone(),
             key: version.key.clone(),
@@ -254,7 +255,7 @@ mod tests {
         let binary = ConfigValue::from_bytes(vec![0, 159, 146]).expect("small enough");
         for value in values.into_iter().chain([binary]) {
             let mut bytes = Vec::new();
-            assert!(render(&version(value.clone()), &mut bytes));
+            assert!(write_value_view(&version(value.clone()), &mut bytes));
             let view: ConfigValueView = serde_json::from_slice(&bytes).expect("the body parses as the view");
             assert_eq!(view.value.get(), value.to_json_text());
             assert_eq!(serde_json::to_vec(&view).expect("the view serialises"), bytes);
@@ -269,7 +270,7 @@ mod tests {
             digest: None,
             ..version(ConfigValue::from_text("x").expect("small enough"))
         };
-        assert!(!render(&tombstone, &mut bytes));
+        assert!(!write_value_view(&tombstone, &mut bytes));
         assert!(bytes.is_empty());
     }
 }

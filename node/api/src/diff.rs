@@ -67,7 +67,7 @@ pub(crate) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializ
 
 impl DiffView {
     /// Builds the view of `diff`. `masked` says whether its content was hidden as sensitive.
-    pub fn of(diff: Diff, masked: bool) -> Self {
+    pub fn from_diff(diff: Diff, masked: bool) -> Self {
         Self {
             entries: diff.entries.into_iter().map(DiffEntryView::from_entry).collect(),
             truncated: diff.truncated,
@@ -110,7 +110,7 @@ mod tests {
     fn null_and_absent_differ_in_json() {
         let value = |text| ConfigValue::from_json_text(text).expect("JSON");
         let (before, after) = (value("{\"a\":null,\"b\":1}"), value("{\"a\":1e21}"));
-        let view = DiffView::of(diff(Some(&before), Some(&after), false), false);
+        let view = DiffView::from_diff(diff(Some(&before), Some(&after), false), false);
         let text = serde_json::to_string(&view).expect("a view serialises");
         let expected = "{\"entries\":[{\"op\":\"replace\",\"path\":\"/a\",\"before\":null,\"value\":1e+21},\
                         {\"op\":\"remove\",\"path\":\"/b\",\"before\":1}],\"truncated\":false,\"masked\":false}";
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn binary_diff_shows_size_and_digest() {
         let bytes = ConfigValue::from_bytes(vec![1, 2, 3]).expect("small");
-        let view = DiffView::of(diff(None, Some(&bytes), false), false);
+        let view = DiffView::from_diff(diff(None, Some(&bytes), false), false);
         let digest = bytes.digest();
         assert_eq!(view.entries[0].after_binary, Some(BinaryView { size: 3, digest }));
         assert!(view.entries[0].after.is_none());

@@ -59,8 +59,8 @@ pub struct DraftView {
 
 impl DraftView {
     /// Builds the view of `draft`, omitting the value if it is sensitive or encrypted.
-    pub fn of(draft: Draft, sensitive: bool) -> Self {
-        let shown = Some(&draft.value).filter(|value| !sensitive && !value.is_sealed());
+    pub fn from_draft(draft: Draft, sensitive: bool) -> Self {
+        let shown = Some(&draft.value).filter(|value| !sensitive && !value.is_encrypted());
         Self {
             value: shown.and_then(|value| RawValue::from_string(value.to_json_text()).ok()),
             value_type: draft.value.value_type(),

@@ -44,7 +44,7 @@ pub struct EffectiveValueView {
 impl EffectiveValueView {
     /// Builds the view of `version`, whose value must already be decrypted. `deprecated` is the schema's deprecation
     /// notice. Returns `None` for a tombstone.
-    pub fn of(version: &Version, deprecated: Option<String>) -> Option<Self> {
+    pub fn from_version(version: &Version, deprecated: Option<String>) -> Option<Self> {
         let value = version.value.as_ref()?;
         Some(Self {
             key: version.key.clone(),

@@ -80,7 +80,7 @@ impl EffectiveValue {
         }
     }
 
-    fn summary(&self, seen_from: &NamespacePath) -> String {
+    fn summarize(&self, seen_from: &NamespacePath) -> String {
         let text = match (self.visible_json(), &self.value) {
             (Some(json), _) => truncate_for_summary(&json),
             (None, _) if self.is_secret => "(secret)".to_owned(),
@@ -96,7 +96,7 @@ impl EffectiveValue {
 }
 
 fn truncate_for_summary(json: &str) -> String {
-    let printable = |it: char| {
+    let to_printable = |it: char| {
         if it.is_control() || is_invisible(it) {
             char::REPLACEMENT_CHARACTER
         } else {
@@ -104,7 +104,7 @@ fn truncate_for_summary(json: &str) -> String {
         }
     };
     let ellipsis = json.chars().nth(MAX_SUMMARY_CHARS).map(|_| '…');
-    let start = json.chars().take(MAX_SUMMARY_CHARS).map(printable);
+    let start = json.chars().take(MAX_SUMMARY_CHARS).map(to_printable);
     start.chain(ellipsis).collect()
 }
 
@@ -116,13 +116,14 @@ impl EffectiveChangeView {
         before: Option<&EffectiveValue>,
         after: Option<&EffectiveValue>,
     ) -> Self {
-        let summary = |side: Option<&EffectiveValue>| side.map_or("(none)".to_owned(), |it| it.summary(namespace));
+        let summarize_side =
+            |side: Option<&EffectiveValue>| side.map_or("(none)".to_owned(), |it| it.summarize(namespace));
         Self {
             namespace: namespace.clone(),
             key: key.clone(),
             before: before.map(EffectiveValue::to_view),
             after: after.map(EffectiveValue::to_view),
-            summary: format!("{} → {}", summary(before), summary(after)),
+            summary: format!("{} → {}", summarize_side(before), summarize_side(after)),
         }
     }
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
+pub use crate::compat::history::*;
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
 
@@ -62,8 +63,8 @@ pub struct VersionView {
 
 impl VersionView {
     /// Builds the view of `version`. The value is included if `values` is true and the version is not sensitive.
-    pub fn of(version: Version, values: bool) -> Self {
-        let hidden = is_hidden(&version);
+    pub fn from_version(version: Version, values: bool) -> Self {
+        let hidden = is_value_hidden(&version);
         let value = version.value.as_ref().filter(|_| values && !hidden);
         Self {
             version: version.number,
@@ -84,7 +85,7 @@ impl VersionView {
 }
 
 /// True if histories and diffs do not show the value of `version`.
-pub fn is_hidden(version: &Version) -> bool {
+pub fn is_value_hidden(version: &Version) -> bool {
     version.is_secret()
 }
 
@@ -129,10 +130,11 @@ mod tests {
 
     #[test]
     fn tombstone_is_deleted_but_null_value_is_not() {
-        let tombstone = VersionView::of(version(None), true);
+        let tombstone = VersionView::from_version(version(None), true);
         assert!(tombstone.deleted && tombstone.value.is_none() && tombstone.digest.is_none());
         let null = ConfigValue::from_json_text("null").expect("JSON");
-        let text = serde_json::to_string(&VersionView::of(version(Some(null)), true)).expect("a view serialises");
+        let text =
+            serde_json::to_string(&VersionView::from_version(version(Some(null)), true)).expect("a view serialises");
         let back: VersionView = serde_json::from_str(&text).expect("and parses");
         assert!(!back.deleted);
         assert_eq!(back.value.as_ref().map(|value| value.get()), Some("null"));
@@ -149,7 +151,7 @@ mod tests {
             .with_keyed_digest("k1", Digest::of(b"keyed"))
             .expect("not protected yet");
         for hidden in [sensitive, version(Some(keyed))] {
-            let view = VersionView::of(hidden, true);
+            let view = VersionView::from_version(hidden, true);
             let text = serde_json::to_string(&view).expect("a view serialises");
             assert!(view.sensitive && !text.contains("hunter2"), "{text}");
             assert_eq!(view.value_type, Some(ValueType::String));
@@ -159,8 +161,8 @@ mod tests {
     #[test]
     fn value_is_included_only_on_request() {
         let value = || Some(ConfigValue::from_json_text("[1]").expect("JSON"));
-        assert!(VersionView::of(version(value()), false).value.is_none());
-        let shown = VersionView::of(version(value()), true).value;
+        assert!(VersionView::from_version(version(value()), false).value.is_none());
+        let shown = VersionView::from_version(version(value()), true).value;
         assert_eq!(shown.as_ref().map(|value| value.get()), Some("[1]"));
     }
 }

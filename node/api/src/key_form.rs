@@ -11,7 +11,10 @@ pub fn is_well_formed(text: &str) -> bool {
     let Some((environment, random)) = text.strip_prefix("confman_").and_then(|rest| rest.split_once('_')) else {
         return false;
     };
-    let is_word =
+    let is_valid_part =
         |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
-    text.len() <= limits::API_KEY.value && is_word(environment) && random.len() >= RANDOM_BYTES && is_word(random)
+    text.len() <= limits::API_KEY.value
+        && is_valid_part(environment)
+        && random.len() >= RANDOM_BYTES
+        && is_valid_part(random)
 }

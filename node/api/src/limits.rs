@@ -26,7 +26,7 @@ pub struct Limit {
 
 impl Limit {
     /// Formats the limit as problems show it, such as `1048576 bytes`.
-    pub fn text(&self) -> String {
+    pub fn format_value(&self) -> String {
         format!("{} {}", self.value, self.unit)
     }
 
@@ -53,51 +53,51 @@ limits! {
     KEY = "key", ConfigKey::MAX_BYTES, "bytes", "Longest key.";
     VALUE = "value", ConfigValue::MAX_BYTES, "bytes", "Largest value in canonical form.";
     REQUEST_KEYS = "request-keys", RequestSpec::MAX_KEYS, "keys", "Most keys of a publish request.";
-    REQUEST_BYTES = "request-bytes", RequestSpec::MAX_SET_BYTES, "bytes", "Most bytes of all values of a publish request, drafts included.";
+    REQUEST_BYTES = "request-bytes", RequestSpec::MAX_CHANGE_SET_BYTES, "bytes", "Most bytes of all values of a publish request, drafts included.";
     DESCENDANTS = "descendants", MAX_DESCENDANTS, "namespaces", "Most namespaces that may inherit from a namespace whose values are changed.";
-    VALIDATION_TIME = "validation-time", 5_000, "ms", "How long validating a change against its descendants' schemas may take.";
-    RESTORE_WALK = "restore-walk", 100_000, "events", "Most audit events that a namespace and its descendants may have after the time of a restore point.";
+    VALIDATION_TIMEOUT = "validation-time", 5_000, "ms", "How long validating a change against its descendants' schemas may take.";
+    RESTORE_EVENTS_SCANNED = "restore-walk", 100_000, "events", "Most audit events that a namespace and its descendants may have after the time of a restore point.";
     VALUE_DEPTH = "value-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of JSON in a body.";
     SCHEMA = "schema", MAX_SCHEMA_BYTES_V2, "bytes", "Largest schema; 262144 bytes at cluster version 1.";
     BODY = "body", 2 * 1024 * 1024, "bytes", "Largest body of a request; a value in base64 fits.";
-    BODIES = "bodies", 16 * 1024 * 1024, "bytes", "Most bytes of all bodies over 4 KiB in flight: 1/64 of `--memory-limit`. A single principal may use up to half. Other requests wait up to 10 seconds.";
-    BODY_TIME = "body-time", 30_000, "ms", "Timeout for receiving a request body.";
+    BODY_BYTES_IN_FLIGHT = "bodies", 16 * 1024 * 1024, "bytes", "Most bytes of all bodies over 4 KiB in flight: 1/64 of `--memory-limit`. A single principal may use up to half. Other requests wait up to 10 seconds.";
+    BODY_TIMEOUT = "body-time", 30_000, "ms", "Timeout for receiving a request body.";
     HEADER = "header", 16 * 1024, "bytes", "Largest header of a request, all lines together.";
     HEADER_LINES = "header-lines", 64, "lines", "Most header lines of a request.";
-    HEADER_TIME = "header-time", 30_000, "ms", "Timeout for receiving request headers. An idle connection is closed after one to two times this.";
-    REQUEST_TIME = "request-time", 60_000, "ms", "Request timeout, including the body and the response.";
-    LEADER_WAIT = "leader-wait", 3_000, "ms", "How long a write or a linearizable read waits for a leader.";
-    WRITE_TIME = "write-time", 10_000, "ms", "How long a write waits for its commit before its outcome is unknown.";
-    INDEX_WAIT = "index-wait", 10_000, "ms", "How long a read with `consistency=index=N` waits for N.";
+    HEADER_TIMEOUT = "header-time", 30_000, "ms", "Timeout for receiving request headers. An idle connection is closed after one to two times this.";
+    REQUEST_TIMEOUT = "request-time", 60_000, "ms", "Request timeout, including the body and the response.";
+    LEADER_WAIT_TIMEOUT = "leader-wait", 3_000, "ms", "How long a write or a linearizable read waits for a leader.";
+    WRITE_TIMEOUT = "write-time", 10_000, "ms", "How long a write waits for its commit before its outcome is unknown.";
+    INDEX_WAIT_TIMEOUT = "index-wait", 10_000, "ms", "How long a read with `consistency=index=N` waits for N.";
     CONNECTIONS = "connections", 4_096, "connections", "Most open connections per port, excluding those that carry a watch (`--max-connections`). An address that is not a proxy may hold as many as remain free, so at most half.";
-    REQUESTS = "requests", 2_048, "requests", "Most concurrent requests per port, at most three quarters of them from one address. The same number may also be in a long wait, at most half of them from one address.";
-    STREAMS = "streams", 256, "requests", "Most concurrent requests per connection (HTTP/2).";
-    LONG_POLL = "long-poll", 60_000, "ms", "Longest `wait` of a read, in addition to the request timeout.";
+    CONCURRENT_REQUESTS = "requests", 2_048, "requests", "Most concurrent requests per port, at most three quarters of them from one address. The same number may also be in a long wait, at most half of them from one address.";
+    STREAMS_PER_CONNECTION = "streams", 256, "requests", "Most concurrent requests per connection (HTTP/2).";
+    LONG_POLL_WAIT = "long-poll", 60_000, "ms", "Longest `wait` of a read, in addition to the request timeout.";
     WATCHES = "watches", 16_384, "watches", "Most concurrent streams and long polls per node (`--max-watches`); 16 per MiB if the memory limit is under 1 GiB.";
     WATCHES_PER_PRINCIPAL = "watches-of-one", WATCHES.value / 4 * 3, "watches", "Most streams and long polls of one principal: three quarters of `watches` (`--max-watches-per-principal`).";
     WATCH_VALUE = "watch-value", 64 * 1024, "bytes", "Largest value that a stream carries; larger ones must be fetched separately.";
-    HEARTBEAT = "heartbeat", 15_000, "ms", "Heartbeat interval of an idle stream.";
-    STALL_TIME = "standstill", 60_000, "ms", "Timeout for a slow client that reads nothing of a response, or under 16 KiB of one of several concurrent responses (HTTP/2).";
-    WRITES = "writes", 4_096, "writes", "Most writes waiting to commit per node.";
-    PAGE = "page", 1_000, "items", "Most items on a page.";
-    PAGE_DEFAULT = "page-default", 100, "items", "Default page size.";
-    VIEW = "view", 10_000, "keys", "Most keys of an effective view in a format other than JSON; those are not paginated.";
+    HEARTBEAT_INTERVAL = "heartbeat", 15_000, "ms", "Heartbeat interval of an idle stream.";
+    STALL_TIMEOUT = "standstill", 60_000, "ms", "Timeout for a slow client that reads nothing of a response, or under 16 KiB of one of several concurrent responses (HTTP/2).";
+    PENDING_WRITES = "writes", 4_096, "writes", "Most writes waiting to commit per node.";
+    PAGE_SIZE = "page", 1_000, "items", "Most items on a page.";
+    DEFAULT_PAGE_SIZE = "page-default", 100, "items", "Default page size.";
+    VIEW_KEYS = "view", 10_000, "keys", "Most keys of an effective view in a format other than JSON; those are not paginated.";
     PROJECTION = "projection", 1024 * 1024, "bytes", "Most bytes of the files in one `ConfigMap` (the Kubernetes limit).";
     VIEW_BYTES = "view-bytes", 4 * 1024 * 1024, "bytes", "Most bytes of values in an effective view in a format other than JSON.";
     SPRING_NAMES = "spring-names", 32, "names", "Most applications, and most profiles, in one Spring request.";
     REQUESTS_SCANNED = "requests-looked-at", 1_000, "requests",
         "Most publish requests scanned for one page of their list.";
     CURSOR = "cursor", 2_048, "bytes", "Longest cursor.";
-    AUDIT_WALK = "audit-walk", 10_000, "events", "Most audit events scanned for one page; it may be empty and have a cursor.";
-    AUDIT_VALUES = "audit-values", 4 * 1024 * 1024, "bytes", "Bytes of values at which an audit page with `values=true` ends; its last event may exceed this.";
-    AUDIT_VERIFY = "audit-verify", 100_000, "events", "Most audit events verified by one call of `audit:verify`.";
-    AUDIT_WALKS = "audit-walks", 4, "walks", "Concurrent audit exports and verifications per node; others wait.";
+    AUDIT_EVENTS_SCANNED = "audit-walk", 10_000, "events", "Most audit events scanned for one page; it may be empty and have a cursor.";
+    AUDIT_PAGE_VALUE_BYTES = "audit-values", 4 * 1024 * 1024, "bytes", "Bytes of values at which an audit page with `values=true` ends; its last event may exceed this.";
+    AUDIT_EVENTS_VERIFIED = "audit-verify", 100_000, "events", "Most audit events verified by one call of `audit:verify`.";
+    CONCURRENT_AUDIT_SCANS = "audit-walks", 4, "walks", "Concurrent audit exports and verifications per node; others wait.";
     AUDIT_LINE = "audit-line", 1024 * 1024, "bytes", "Longest line of an audit export that is verified.";
     IMPORT_FILE = "import-file", 2 * 1024 * 1024, "bytes", "Largest file that `kubectl confman import` or `POST /parse` reads.";
     IMPORT_DEPTH = "import-depth", ConfigValue::MAX_DEPTH, "levels", "Deepest nesting of an imported file.";
     IMPORT_VALUES = "import-values", 200_000, "values", "Most values in an imported file, nested ones included.";
     IMPORT_ALIASES = "import-aliases", 4 * 1024 * 1024, "bytes", "Most bytes that the YAML anchors and aliases of an imported file copy; each value counts as 32 bytes plus its text.";
-    PARSES = "parses", 2, "files", "Files that a node parses at once; others wait up to 3 seconds.";
+    CONCURRENT_PARSES = "parses", 2, "files", "Files that a node parses at once; others wait up to 3 seconds.";
     API_KEY = "api-key", 256, "bytes", "Longest API key.";
     API_KEYS = "api-keys", 10_000, "keys", "Most API keys that a node loads from files.";
     TOKEN = "token", 14 * 1024, "bytes", "Longest bearer token.";
@@ -112,10 +112,16 @@ limits! {
 ///
 /// # Panics
 /// Never: writing to a string does not fail.
-pub fn table() -> String {
+pub fn markdown_table() -> String {
     let mut text = String::from("| Limit | Value | Description |\n|---|---|---|\n");
     for limit in ALL {
-        let row = writeln!(text, "| `{}` | {} | {} |", limit.name, limit.text(), limit.about);
+        let row = writeln!(
+            text,
+            "| `{}` | {} | {} |",
+            limit.name,
+            limit.format_value(),
+            limit.about
+        );
         row.expect("writing to a string does not fail");
     }
     text

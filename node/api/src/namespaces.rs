@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use self::settings::{FreezeSchema, NamespaceSettingsSchema, RolesSchema, SchemaBindingSchema, WorkflowSchema};
 use confman_core::cluster::ClusterRecord;
-use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{
@@ -100,7 +100,7 @@ pub struct FreezeView {
 
 impl FreezeView {
     /// Returns the freeze in effect at `time`, if any. `lineage` is the namespace and its ancestors, nearest first.
-    pub fn at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<Self> {
+    pub fn active_at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<Self> {
         freeze_at(lineage, time).map(|(path, freeze)| Self {
             namespace: path.clone(),
             from: freeze.from,
@@ -125,19 +125,19 @@ impl NamespaceView {
                 ..effective_workflow(iter_lineage(lineage))
             },
             inherits_from: ancestors.map(|ancestor| ancestor.path.clone()).collect(),
-            freeze: FreezeView::at(lineage, now),
+            freeze: FreezeView::active_at(lineage, now),
             protect_inherited: None,
         };
         Self {
             effective: Some(effective),
-            ..Self::of(namespace)
+            ..Self::from_namespace(namespace)
         }
     }
 
     /// Adds the effective settings that depend on `cluster`.
     #[must_use]
-    pub fn in_cluster(mut self, cluster: Option<&ClusterRecord>) -> Self {
-        let cluster = cluster.filter(|cluster| cluster.version >= EFFECTIVE_VIEWS);
+    pub fn with_cluster_defaults(mut self, cluster: Option<&ClusterRecord>) -> Self {
+        let cluster = cluster.filter(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);
         if let Some(effective) = &mut self.effective {
             effective.protect_inherited = cluster.map(|cluster| cluster.protects_inherited(effective.workflow));
         }
@@ -145,7 +145,7 @@ impl NamespaceView {
     }
 
     /// Builds the view of `namespace`, without effective settings.
-    pub fn of(namespace: &ConfigNamespace) -> Self {
+    pub fn from_namespace(namespace: &ConfigNamespace) -> Self {
         let ConfigNamespace {
             path,
             claim,

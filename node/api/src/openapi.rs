@@ -16,9 +16,10 @@ use utoipa::openapi::{
     Required, Schema, Type,
 };
 
+pub use crate::compat::openapi::*;
 use crate::limits;
 use crate::problem::ProblemType;
-use crate::routes::operation::Body;
+use crate::routes::operation::BodyKind;
 use crate::routes::{Access, Method, Port, ROUTES, Route};
 
 /// Security scheme of API keys. Client certificates have no scheme, because they are not part of a request.
@@ -30,29 +31,29 @@ const BASIC_SCHEME: &str = "basic";
 ///
 /// # Panics
 /// Never: the document has only string keys.
-pub fn document() -> String {
-    openapi().to_pretty_json().expect("all keys are strings") + "\n"
+pub fn render_document() -> String {
+    build_openapi().to_pretty_json().expect("all keys are strings") + "\n"
 }
 
-fn openapi() -> OpenApi {
+fn build_openapi() -> OpenApi {
     let mut info = Info::new("Confman", env!("CARGO_PKG_VERSION"));
-    info.description = Some(description());
+    info.description = Some(api_description());
     let mut license = License::new("Apache-2.0");
     license.identifier = Some("Apache-2.0".to_owned());
     info.license = Some(license);
     let mut paths = Paths::new();
     for route in ROUTES.iter().filter(|route| route.port == Port::Public) {
         let pattern = route.pattern.replace("{*", "{");
-        paths.add_path_operation(&pattern, vec![http_method(route.method)], operation(route));
+        paths.add_path_operation(&pattern, vec![to_http_method(route.method)], build_operation(route));
     }
     OpenApiBuilder::new()
         .info(info)
         .paths(paths)
-        .components(Some(components::components().build()))
+        .components(Some(components::build_components().build()))
         .build()
 }
 
-fn description() -> String {
+fn api_description() -> String {
     let mut text = String::from(
         "A governed, hierarchical configuration store. Changes are published through reviewed requests, and applications read the published values.\n\n\
          `/api/config` and `/api/admin`, and the paths below them, redirect (308) to the same path under `/api/v1`.\n\n\
@@ -63,11 +64,11 @@ fn description() -> String {
         row.expect("writing to a string does not fail");
     }
     text.push_str("\nLimits:\n\n");
-    text.push_str(&limits::table());
+    text.push_str(&limits::markdown_table());
     text
 }
 
-fn http_method(method: Method) -> HttpMethod {
+fn to_http_method(method: Method) -> HttpMethod {
     match method {
         Method::Get => HttpMethod::Get,
         Method::Put => HttpMethod::Put,
@@ -77,58 +78,62 @@ fn http_method(method: Method) -> HttpMethod {
     }
 }
 
-fn operation(route: &Route) -> utoipa::openapi::path::Operation {
+fn build_operation(route: &Route) -> utoipa::openapi::path::Operation {
     let mut builder = OperationBuilder::new()
         .operation_id(Some(format!("{:?}", route.id)))
         .summary(Some(route.summary));
     for part in route.pattern.split('{').skip(1) {
         let name = part.split('}').next().unwrap_or("");
-        let about = if name.starts_with('*') {
+        let description = if name.starts_with('*') {
             "a config namespace such as `teams/payments`, or an item in one; `%2F` stands for a slash. \
              Percent-encode a key, and append `:key` if it ends with `:meta`, `:diff` or `:key`"
         } else {
             "a single path segment"
         };
-        builder = builder.parameter(parameter(name.trim_start_matches('*'), ParameterIn::Path, about));
+        builder = builder.parameter(string_parameter(
+            name.trim_start_matches('*'),
+            ParameterIn::Path,
+            description,
+        ));
     }
     for query in route.query {
-        builder = builder.parameter(parameter(query.name, ParameterIn::Query, query.about));
+        builder = builder.parameter(string_parameter(query.name, ParameterIn::Query, query.about));
     }
-    let preconditions = [headers::if_match(route), headers::if_none_match(route)];
-    for (name, about) in preconditions.iter().flatten().chain(route.id.operation().headers) {
-        builder = builder.parameter(parameter(name, ParameterIn::Header, about));
+    let preconditions = [headers::if_match_header(route), headers::if_none_match_header(route)];
+    for (name, description) in preconditions.iter().flatten().chain(route.id.operation().headers) {
+        builder = builder.parameter(string_parameter(name, ParameterIn::Header, description));
     }
-    builder = builder.request_body(request_body(route.id.operation().body));
+    builder = builder.request_body(build_request_body(route.id.operation().body));
     if route.access == Access::Known {
         let basic = route.is_spring().then_some(BASIC_SCHEME);
         for scheme in [API_KEY_SCHEME, BEARER_SCHEME].into_iter().chain(basic) {
             builder = builder.security(SecurityRequirement::new(scheme, Vec::<String>::new()));
         }
     }
-    builder.responses(responses::responses(route)).build()
+    builder.responses(responses::build_responses(route)).build()
 }
 
-fn request_body(body: Body) -> Option<RequestBody> {
+fn build_request_body(body: BodyKind) -> Option<RequestBody> {
     let json = |schemas: &[&str], required| {
-        let body = RequestBodyBuilder::new().content("application/json", one_of(schemas));
+        let body = RequestBodyBuilder::new().content("application/json", one_of_content(schemas));
         body.required(Some(required))
     };
     Some(match body {
-        Body::None => return None,
-        Body::Json(schemas) => json(schemas, Required::True).build(),
-        Body::Optional(schema) => json(&[schema], Required::False).build(),
-        Body::File => RequestBodyBuilder::new()
+        BodyKind::None => return None,
+        BodyKind::Json(schemas) => json(schemas, Required::True).build(),
+        BodyKind::Optional(schema) => json(&[schema], Required::False).build(),
+        BodyKind::File => RequestBodyBuilder::new()
             .content("application/octet-stream", text_content())
             .required(Some(Required::True))
             .build(),
-        Body::Value => json(&[], Required::True)
+        BodyKind::Value => json(&[], Required::True)
             .content("text/plain", text_content())
             .content("application/octet-stream", text_content())
             .build(),
     })
 }
 
-fn parameter(name: &str, location: ParameterIn, about: &str) -> ParameterBuilder {
+fn string_parameter(name: &str, location: ParameterIn, description: &str) -> ParameterBuilder {
     let required = if matches!(location, ParameterIn::Path) {
         Required::True
     } else {
@@ -138,19 +143,19 @@ fn parameter(name: &str, location: ParameterIn, about: &str) -> ParameterBuilder
         .name(name)
         .parameter_in(location)
         .required(required)
-        .description(Some(about))
+        .description(Some(description))
         .schema(Some(ObjectBuilder::new().schema_type(Type::String)))
 }
 
-fn schema_ref(schema: &str) -> Content {
+fn ref_content(schema: &str) -> Content {
     let schema: RefOr<Schema> = Ref::from_schema_name(schema).into();
     ContentBuilder::new().schema(Some(schema)).build()
 }
 
-fn one_of(schemas: &[&str]) -> Content {
+fn one_of_content(schemas: &[&str]) -> Content {
     match schemas {
         [] => return any_content(),
-        [schema] => return schema_ref(schema),
+        [schema] => return ref_content(schema),
         _ => {}
     }
     let builder = schemas.iter().fold(OneOfBuilder::new(), |builder, schema| {

@@ -121,7 +121,7 @@ impl ProblemType {
     }
 
     /// Maps a rejection by the state machine to its problem type.
-    const fn of(rejection: &Rejection) -> Self {
+    const fn for_rejection(rejection: &Rejection) -> Self {
         match rejection {
             Rejection::ClusterNotInitialised => Self::NotInitialised,
             Rejection::InvalidField { .. } => Self::InvalidBody,
@@ -238,7 +238,7 @@ impl Problem {
 
     /// Creates the response to a command that the state machine rejected.
     pub fn from_rejection(rejection: Rejection) -> Self {
-        let mut problem = Self::new(ProblemType::of(&rejection), rejection.to_string());
+        let mut problem = Self::new(ProblemType::for_rejection(&rejection), rejection.to_string());
         if let Rejection::InvalidField { field, .. } | Rejection::BelowFloor { field, .. } = &rejection {
             problem.field = Some(field.clone());
         }

@@ -153,14 +153,14 @@ pub struct Publication {
 /// Asks which live values of a namespace differ from the expected ones.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct CompareValues {
+pub struct CompareRequest {
     /// The namespace whose keys are compared.
     pub namespace: NamespacePath,
     /// The expected digest of each key's value; `None` for a key that should not exist.
     pub expected: BTreeMap<ConfigKey, Option<Digest>>,
 }
 
-/// The response to [`CompareValues`].
+/// The response to [`CompareRequest`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CompareResponse {

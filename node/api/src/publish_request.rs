@@ -24,8 +24,9 @@ use crate::terms::with_terms;
 pub use crate::warning_schema::WarningSchema;
 
 // Re-exported for admission and clients: the content that stamps and approvals are bound to.
+pub use crate::compat::publish_request::*;
 pub use confman_core::publish_request::{
-    Content, GovernanceChange, KeyChange, Terms, change_set_digest, content_digest, spec_digest,
+    GovernanceChange, KeyChange, KeyChangeContent, Terms, change_set_digest, content_digest, spec_digest,
 };
 
 with_terms! {
@@ -145,7 +146,7 @@ pub struct UndoneView {
 }
 
 impl UndoneView {
-    fn from_undone(
+    fn from_record(
         UndoRecord {
             by,
             at,
@@ -178,7 +179,7 @@ pub struct WaitingView {
 
 impl WaitingView {
     /// Builds the view of a schedule or freeze.
-    pub fn of(hold: Hold<'_>) -> Self {
+    pub fn from_hold(hold: Hold<'_>) -> Self {
         let reason = match hold {
             Hold::Scheduled(_) => "Scheduled",
             Hold::Frozen(..) => "Frozen",
@@ -274,7 +275,7 @@ pub struct RefusalView {
 
 impl RefusalView {
     /// Builds the view of `rejection`, with its serde tag as the code.
-    pub fn of(rejection: &Rejection) -> Self {
+    pub fn from_rejection(rejection: &Rejection) -> Self {
         let json = serde_json::to_value(rejection).unwrap_or_default();
         let tag = json.as_object().and_then(|tagged| tagged.keys().next());
         Self {
@@ -349,7 +350,7 @@ pub struct PublishRequestItem {
 
 impl PublishRequestItem {
     /// Builds the listing item for `request`.
-    pub fn of(request: &PublishRequest) -> Self {
+    pub fn from_request(request: &PublishRequest) -> Self {
         Self {
             id: request.id.clone(),
             namespace: request.namespace.clone(),
@@ -363,7 +364,7 @@ impl PublishRequestItem {
             required_approvals: request.required_approvals,
             approvers: request.approvers().cloned().collect(),
             published_version: request.published_version,
-            keys: request.is_set().then(|| request.effective_changes().count()),
+            keys: request.is_change_set().then(|| request.effective_changes().count()),
             undo_window: request.terms.undo_window,
             undone: request.undone.is_some(),
         }
@@ -524,16 +525,19 @@ pub struct StepView {
 impl PublishRequestView {
     /// Builds the view of `request`, hiding secrets. Returns `None` if its value is not JSON, which means a corrupt
     /// record.
-    pub fn of(request: PublishRequest) -> Option<Self> {
+    pub fn from_request(request: PublishRequest) -> Option<Self> {
         let approvers = request.approvers().cloned().collect();
         let (key, operation) = (request.key().cloned(), request.operation());
         let reason = request.reason().map(str::to_owned);
-        let sensitive = request.is_hidden();
-        let undo_until = request.undo_until(Workflow::MAX_UNDO_WINDOW);
+        let sensitive = request.has_masked_values();
+        let undo_until = request.undo_deadline(Workflow::MAX_UNDO_WINDOW);
         let value = request.new_value().filter(|_| !sensitive);
         let json = value.map(|value| RawValue::from_string(value.to_json_text()));
         let (json, value_type) = (json.transpose().ok()?, request.new_value().map(ConfigValue::value_type));
-        let changes = request.changes().filter(|_| request.is_set()).map(KeyChangeView::of);
+        let changes = request
+            .changes()
+            .filter(|_| request.is_change_set())
+            .map(KeyChangeView::from_change);
         let changes = changes.collect::<Option<_>>()?;
         let expected_revision = request.spec().and_then(|spec| spec.expected_revision);
         let PublishRequest {
@@ -561,7 +565,7 @@ impl PublishRequestView {
             inheritance: _,
         } = request;
         let (to_version, expected_version, governance) = match subject {
-            Subject::Key(spec) if spec.is_set() => (None, None, None),
+            Subject::Key(spec) if spec.is_change_set() => (None, None, None),
             Subject::Key(spec) => (spec.to_version, spec.expected_version, None),
             Subject::Governance(change) => (None, None, Some(*change)),
         };
@@ -596,7 +600,7 @@ impl PublishRequestView {
             auto_undo: terms.auto_undo,
             publish_at: terms.publish_at,
             undo_until,
-            undone: undone.map(|undone| UndoneView::from_undone(*undone)),
+            undone: undone.map(|undone| UndoneView::from_record(*undone)),
             steps: steps.into_iter().map(StepView::from_step).collect(),
             review: None,
             warnings: Vec::new(),

@@ -8,14 +8,15 @@ pub(crate) mod operation;
 mod parameters;
 
 use self::operation::{
-    AUDIT_HEADERS, Body, IDEMPOTENCY_HEADERS, LISTING_HEADERS, Operation, PENDING_GOVERNANCE, PENDING_REQUEST, Success,
-    VALUE_HEADERS, VIEW_HEADERS, WATCH_HEADERS,
+    AUDIT_HEADERS, BodyKind, IDEMPOTENCY_HEADERS, LISTING_HEADERS, Operation, PENDING_GOVERNANCE_RESPONSE,
+    PENDING_REQUEST_RESPONSE, Success, VALUE_HEADERS, VIEW_HEADERS, WATCH_HEADERS,
 };
 pub use self::parameters::Parameter;
 use self::parameters::{
-    BY_OBJECT, BY_STATE, DRY_RUN, LIST_REQUESTS, NAMESPACE_STATUS, NONE, PAGED, PARSE, PROJECTION, PUBLICATIONS,
-    READ_AUDIT, READ_CONFIG, READ_HISTORY, READ_ONE, READ_SCHEMA, READ_VIEW, READY, SUBMIT, VERIFY_AUDIT, WATCH,
-    WRITE_VALUE,
+    LIST_REQUESTS_PARAMS, NAMESPACE_STATUS_PARAMS, NAMESPACES_BY_OBJECT_PARAMS, NONE, PAGED_READ_PARAMS, PARSE_PARAMS,
+    PROJECTION_PARAMS, PUBLICATIONS_PARAMS, READ_AUDIT_PARAMS, READ_CONFIG_PARAMS, READ_HISTORY_PARAMS,
+    READ_SCHEMA_PARAMS, READ_VIEW_PARAMS, READINESS_PARAMS, REQUESTS_BY_STATE_PARAMS, SINGLE_READ_PARAMS,
+    SUBMIT_PARAMS, VERIFY_AUDIT_PARAMS, WATCH_PARAMS, WRITE_NAMESPACE_PARAMS, WRITE_VALUE_PARAMS,
 };
 
 /// The port that serves a route.
@@ -149,127 +150,127 @@ macro_rules! routes {
 }
 
 routes! {
-    ListRoot: Public Get "/api/v1/config", Known, "Lists the keys of the root namespace", READ_CONFIG,
+    ListRoot: Public Get "/api/v1/config", Known, "Lists the keys of the root namespace", READ_CONFIG_PARAMS,
         headers: VALUE_HEADERS, success: Success::Listing("a page of keys", &["KeyPage"]);
     ReadConfig: Public Get "/api/v1/config/{*path}", Known,
         "Reads the value of a key, or lists the keys of a namespace, depending on the path; `KEY:meta` reads the \
-         key's metadata", READ_CONFIG,
+         key's metadata", READ_CONFIG_PARAMS,
         headers: VALUE_HEADERS, success: Success::ValueOrPage;
     WriteConfig: Public Put "/api/v1/config/{*path}", Known,
-        "Writes a key directly, if the namespace does not require approval", WRITE_VALUE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Value, success: Success::Json("the new version", &["WrittenView"]);
+        "Writes a key directly, if the namespace does not require approval", WRITE_VALUE_PARAMS,
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Value, success: Success::Json("the new version", &["WrittenView"]);
     DeleteConfig: Public Delete "/api/v1/config/{*path}", Known,
         "Deletes a key directly, if the namespace does not require approval", NONE,
         headers: IDEMPOTENCY_HEADERS, success: Success::Json("the new version", &["WrittenView"]);
     DescribeConfig: Public Patch "/api/v1/config/{*path}", Known,
         "Updates a key's description, tags, `final` flag or pins; the path must end with `:meta`", NONE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["MetaPatch"]), accepted: PENDING_GOVERNANCE;
-    EffectiveRoot: Public Get "/api/v1/effective", Known, "Reads all values of the root namespace", READ_VIEW,
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["MetaPatch"]), accepted: PENDING_GOVERNANCE_RESPONSE;
+    EffectiveRoot: Public Get "/api/v1/effective", Known, "Reads all values of the root namespace", READ_VIEW_PARAMS,
         headers: VIEW_HEADERS, success: Success::ViewOrValue;
     Effective: Public Get "/api/v1/effective/{*path}", Known,
-        "Reads the effective view of a namespace, its own and inherited values: all keys, or one", READ_VIEW,
+        "Reads the effective view of a namespace, its own and inherited values: all keys, or one", READ_VIEW_PARAMS,
         headers: VIEW_HEADERS, success: Success::ViewOrValue;
     History: Public Get "/api/v1/history/{*path}", Known,
-        "Lists the versions of a key, newest first; `KEY:diff` compares two versions", READ_HISTORY,
+        "Lists the versions of a key, newest first; `KEY:diff` compares two versions", READ_HISTORY_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of versions, or the diff for KEY:diff",
             &["VersionPage", "VersionDiffView"]);
-    DraftsRoot: Public Get "/api/v1/drafts", Known, "Lists the drafts of the root namespace", PAGED,
+    DraftsRoot: Public Get "/api/v1/drafts", Known, "Lists the drafts of the root namespace", PAGED_READ_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of drafts", &["DraftPage"]);
     ReadDraft: Public Get "/api/v1/drafts/{*path}", Known,
-        "Reads the draft of a key, or lists the drafts of a namespace, depending on the path", PAGED,
+        "Reads the draft of a key, or lists the drafts of a namespace, depending on the path", PAGED_READ_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a draft, or a page of drafts", &["DraftPage", "DraftView"]);
-    WriteDraft: Public Put "/api/v1/drafts/{*path}", Known, "Writes the draft of a key", WRITE_VALUE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Value, success: Success::Json("the draft's digest", &["DraftWrittenView"]);
+    WriteDraft: Public Put "/api/v1/drafts/{*path}", Known, "Writes the draft of a key", WRITE_VALUE_PARAMS,
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Value, success: Success::Json("the draft's digest", &["DraftWrittenView"]);
     DeleteDraft: Public Delete "/api/v1/drafts/{*path}", Known, "Deletes the draft of a key", NONE,
         headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
     ListPublishRequests: Public Get "/api/v1/publish-requests", Known,
-        "Lists publish requests, newest first; a short page is not necessarily the last", LIST_REQUESTS,
+        "Lists publish requests, newest first; a short page is not necessarily the last", LIST_REQUESTS_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of publish requests", &["PublishRequestPage"]);
     OpenPublishRequest: Public Post "/api/v1/publish-requests", Known,
-        "Submits a change of one key, or a change set", SUBMIT,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["OpenRequestBody", "ChangeSetBody"]),
+        "Submits a change of one key, or a change set", SUBMIT_PARAMS,
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["OpenRequestBody", "ChangeSetBody"]),
         success: Success::Created("the request", "PublishRequestView");
     DecidePublishRequest: Public Post "/api/v1/publish-requests/{id}/{action}", Known,
         "Decides a publish request; the action is `approve`, `reject`, `withdraw`, `publish` or `undo`", NONE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Optional("DecisionBody"),
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Optional("DecisionBody"),
         success: Success::Json("the request", &["PublishRequestView"]);
     Parse: Public Post "/api/v1/parse", Known,
-        "Parses a configuration file into the changes of a change set, and stores nothing", PARSE,
-        body: Body::File, success: Success::Json("the file's keys, or the errors that it has", &["ParsedView"]);
+        "Parses a configuration file into the changes of a change set, and stores nothing", PARSE_PARAMS,
+        body: BodyKind::File, success: Success::Json("the file's keys, or the errors that it has", &["ParsedView"]);
     RollBack: Public Post "/api/v1/rollback/{*path}", Known,
         "Rolls back to an earlier version: immediately, or by a publish request if the namespace requires it", NONE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["RollbackBody"]),
-        success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST;
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["RollbackBody"]),
+        success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST_RESPONSE;
     AdminRollBack: Public Post "/api/v1/admin/rollback", Known,
         "Rolls back to an earlier version, with the namespace and key in the body", NONE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["NamedRollbackBody"]),
-        success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST;
-    ListNamespaces: Public Get "/api/v1/namespaces", Known, "Lists the namespaces that the caller may read", PAGED,
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["NamedRollbackBody"]),
+        success: Success::Json("the new version", &["WrittenView"]), accepted: PENDING_REQUEST_RESPONSE;
+    ListNamespaces: Public Get "/api/v1/namespaces", Known, "Lists the namespaces that the caller may read", PAGED_READ_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of namespaces", &["NamespacePage"]);
     CreateNamespace: Public Post "/api/v1/namespaces", Known, "Creates a namespace", NONE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["CreateNamespaceBody"]),
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["CreateNamespaceBody"]),
         success: Success::Created("the created namespace", "NamespaceWrittenView");
     ReadNamespace: Public Get "/api/v1/namespaces/{*path}", Known,
         "Reads a namespace, or one part with the suffix `:roles`, `:schema`, `:workflow`, `:freeze` or `:webhooks`; \
-         `:settings` reads all of `/`. For admins, webhooks include their delivery status", READ_ONE,
+         `:settings` reads all of `/`. For admins, webhooks include their delivery status", SINGLE_READ_PARAMS,
         success: Success::Json("the namespace, or the requested part",
             &["NamespaceView", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]);
     WriteNamespace: Public Put "/api/v1/namespaces/{*path}", Known,
-        "Creates or replaces a namespace, or one part of it; a loosening change becomes a publish request", DRY_RUN,
+        "Creates or replaces a namespace, or one part of it; a loosening change becomes a publish request", WRITE_NAMESPACE_PARAMS,
         headers: IDEMPOTENCY_HEADERS,
-        body: Body::Json(&["NamespaceSettings", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]),
+        body: BodyKind::Json(&["NamespaceSettings", "RolesView", "SchemaBindingView", "WorkflowView", "FreezeSettingView", "Webhooks"]),
         success: Success::Json("the updated namespace, or with `dryRun` the schema violations",
-            &["NamespaceWrittenView", "SchemaReport"]), accepted: PENDING_GOVERNANCE;
+            &["NamespaceWrittenView", "SchemaReport"]), accepted: PENDING_GOVERNANCE_RESPONSE;
     DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace", NONE,
         headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
-    ReadSchema: Public Get "/api/v1/schemas/{*path}", Known, "Reads a schema", READ_SCHEMA,
+    ReadSchema: Public Get "/api/v1/schemas/{*path}", Known, "Reads a schema", READ_SCHEMA_PARAMS,
         success: Success::Json("the schema", &["SchemaView"]);
     WriteSchema: Public Put "/api/v1/schemas/{*path}", Known, "Stores the next revision of a schema", NONE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&[]),
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&[]),
         success: Success::Json("the stored revision", &["SchemaWrittenView"]);
-    ReadPublishRequest: Public Get "/api/v1/publish-requests/{id}", Known, "Reads one publish request", READ_ONE,
+    ReadPublishRequest: Public Get "/api/v1/publish-requests/{id}", Known, "Reads one publish request", SINGLE_READ_PARAMS,
         success: Success::Json("the request", &["PublishRequestView"]);
-    AuditRoot: Public Get "/api/v1/audit", Known, "Reads the audit trail of the whole cluster", READ_AUDIT,
+    AuditRoot: Public Get "/api/v1/audit", Known, "Reads the audit trail of the whole cluster", READ_AUDIT_PARAMS,
         headers: AUDIT_HEADERS, success: Success::Audit;
     Audit: Public Get "/api/v1/audit/{*path}", Known,
-        "Reads the audit trail of a namespace and its descendants", READ_AUDIT,
+        "Reads the audit trail of a namespace and its descendants", READ_AUDIT_PARAMS,
         headers: AUDIT_HEADERS, success: Success::Audit;
-    AdminAuditRoot: Public Get "/api/v1/admin/audit", Known, "Alias of `/audit`", READ_AUDIT,
+    AdminAuditRoot: Public Get "/api/v1/admin/audit", Known, "Alias of `/audit`", READ_AUDIT_PARAMS,
         headers: AUDIT_HEADERS, success: Success::Audit;
-    AdminAudit: Public Get "/api/v1/admin/audit/{*path}", Known, "Alias of `/audit/{path}`", READ_AUDIT,
+    AdminAudit: Public Get "/api/v1/admin/audit/{*path}", Known, "Alias of `/audit/{path}`", READ_AUDIT_PARAMS,
         headers: AUDIT_HEADERS, success: Success::Audit;
-    WatchRoot: Public Get "/api/v1/watch", Known, "Streams the changes of the root namespace", WATCH,
+    WatchRoot: Public Get "/api/v1/watch", Known, "Streams the changes of the root namespace", WATCH_PARAMS,
         headers: WATCH_HEADERS, success: Success::Events;
-    Watch: Public Get "/api/v1/watch/{*path}", Known, "Streams the changes of a namespace, in log order", WATCH,
+    Watch: Public Get "/api/v1/watch/{*path}", Known, "Streams the changes of a namespace, in log order", WATCH_PARAMS,
         headers: WATCH_HEADERS, success: Success::Events;
     VerifyAudit: Public Get "/api/v1/audit:verify", Known,
-        "Verifies the hash chain of the audit trail on this node; for admins of the root namespace", VERIFY_AUDIT,
+        "Verifies the hash chain of the audit trail on this node; for admins of the root namespace", VERIFY_AUDIT_PARAMS,
         success: Success::Json("the verification result", &["AuditVerifyView"]);
     IssueKey: Public Post "/api/v1/keys", Known, "Issues an API key and returns its secret once", NONE,
-        body: Body::Json(&["IssueKeyBody"]),
+        body: BodyKind::Json(&["IssueKeyBody"]),
         success: Success::Created("the key; its secret is never shown again", "KeyIssuedView");
     ListKeys: Public Get "/api/v1/keys", Known,
-        "Lists the API keys that the caller administers; their hashes are never shown", PAGED,
+        "Lists the API keys that the caller administers; their hashes are never shown", PAGED_READ_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of API keys", &["ApiKeyPage"]);
     RevokeKey: Public Delete "/api/v1/keys/{*name}", Known, "Revokes an API key immediately", NONE,
         headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
     ClusterStatus: Public Get "/api/v1/admin/status", Known,
         "Reports the status of every cluster member; for admins of the root namespace", NONE,
         success: Success::Json("the members", &["ClusterStatusView"]);
-    ReadIdentity: Public Get "/api/v1/admin/identity", Known, "Reads the authentication settings", READ_ONE;
+    ReadIdentity: Public Get "/api/v1/admin/identity", Known, "Reads the authentication settings", SINGLE_READ_PARAMS;
     WriteIdentity: Public Put "/api/v1/admin/identity", Known,
         "Changes the authentication settings through a publish request", NONE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&[]), accepted: PENDING_GOVERNANCE;
-    ReadStampKeys: Public Get "/api/v1/admin/stamp-keys", Known, "Lists the keys that verify stamps", READ_ONE,
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&[]), accepted: PENDING_GOVERNANCE_RESPONSE;
+    ReadStampKeys: Public Get "/api/v1/admin/stamp-keys", Known, "Lists the keys that verify stamps", SINGLE_READ_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("the keys", &["StampKeysView"]);
     AddStampKey: Public Post "/api/v1/admin/stamp-keys", Known, "Adds a stamp key once another admin approves", NONE,
-        headers: IDEMPOTENCY_HEADERS, body: Body::Json(&["StampKey"]),
-        success: Success::Json("the key was already registered", &["StampKey"]), accepted: PENDING_GOVERNANCE;
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["StampKey"]),
+        success: Success::Json("the key was already registered", &["StampKey"]), accepted: PENDING_GOVERNANCE_RESPONSE;
     ChangeMembership: Public Post "/api/v1/admin/membership", Known, "Adds or removes a member of the cluster", NONE,
-        body: Body::Json(&["MembershipBody"]),
+        body: BodyKind::Json(&["MembershipBody"]),
         success: Success::Json("the node's membership", &["MembershipView"]);
     TransferLeader: Public Post "/api/v1/admin/transfer-leader", Known, "Transfers leadership to another node", NONE,
-        body: Body::Optional("TransferBody"), success: Success::Json("the new leader", &["LeaderView"]);
+        body: BodyKind::Optional("TransferBody"), success: Success::Json("the new leader", &["LeaderView"]);
     TakeSnapshot: Public Post "/api/v1/admin/snapshot", Known, "Takes a snapshot on the responding node", NONE,
         success: Success::Json("the snapshot", &["SnapshotView"]);
     TakeBackup: Public Post "/api/v1/admin/backup", Known, "Takes a backup from the responding node", NONE,
@@ -287,7 +288,7 @@ routes! {
     OpenApi: Public Get "/api/v1/openapi.json", Open, "Returns this `OpenAPI` document", NONE;
     Health: Public Get "/health", Open, "Liveness probe; never depends on a quorum", NONE,
         success: Success::Json("the node is alive", &["HealthView"]);
-    Ready: Public Get "/health/ready", Open, "Readiness probe", READY,
+    Ready: Public Get "/health/ready", Open, "Readiness probe", READINESS_PARAMS,
         success: Success::Json("the node is ready", &["HealthView"]);
     Metrics: Metrics Get "/metrics", Open, "Metrics in the text format of Prometheus", NONE;
     InternalStatus: Internal Get "/internal/v1/status", Courier, "Reports this node's view of the cluster", NONE;
@@ -302,17 +303,17 @@ routes! {
     ClusterStanding: Internal Get "/internal/v1/governance", Courier, "Reads the cluster-wide governance", NONE;
     DeclareNamespace: Internal Put "/internal/v1/namespaces", Courier, "Creates or updates a namespace", NONE;
     Namespaces: Internal Get "/internal/v1/namespaces", Courier, "Lists all namespaces, or those of one object",
-        BY_OBJECT;
-    NamespaceStanding: Internal Get "/internal/v1/namespace-standing", Courier, "Reads a namespace's status", NAMESPACE_STATUS;
+        NAMESPACES_BY_OBJECT_PARAMS;
+    NamespaceStanding: Internal Get "/internal/v1/namespace-standing", Courier, "Reads a namespace's status", NAMESPACE_STATUS_PARAMS;
     CompareValues: Internal Post "/internal/v1/compare", Courier, "Lists the live values whose digests differ", NONE;
     Projection: Internal Get "/internal/v1/projection", Courier,
-        "Reads the published values of a projected namespace, as files", PROJECTION;
+        "Reads the published values of a projected namespace, as files", PROJECTION_PARAMS;
     Publications: Internal Get "/internal/v1/publications", Courier,
-        "Lists the log entries that changed a projection's content", PUBLICATIONS;
+        "Lists the log entries that changed a projection's content", PUBLICATIONS_PARAMS;
     Follow: Internal Get "/internal/v1/watch", Courier, "Streams every change of the cluster, without values", NONE;
     ReleaseNamespace: Internal Post "/internal/v1/namespaces:release", Courier, "Releases a namespace's claim", NONE;
     SubmitRequest: Internal Post "/internal/v1/publish-requests", Courier, "Submits a publish request", NONE;
-    PublishRequests: Internal Get "/internal/v1/publish-requests", Courier, "Lists publish requests by state", BY_STATE;
+    PublishRequests: Internal Get "/internal/v1/publish-requests", Courier, "Lists publish requests by state", REQUESTS_BY_STATE_PARAMS;
     PublishRequest: Internal Get "/internal/v1/publish-requests/{id}", Courier, "Reads one publish request", NONE;
     ActOnRequest: Internal Post "/internal/v1/publish-requests/{id}", Courier,
         "Relays a review (`{id}:review`) or a withdrawal (`{id}:withdraw`), or reports a failed rollout (`{id}:undo`)", NONE;

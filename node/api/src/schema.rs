@@ -30,7 +30,7 @@ pub struct SchemaView {
 
 impl SchemaView {
     /// Builds the view of `stored`. Returns `None` if its text is not JSON, which means a corrupt record.
-    pub fn of(stored: StoredSchema) -> Option<Self> {
+    pub fn from_stored(stored: StoredSchema) -> Option<Self> {
         let StoredSchema {
             reference,
             text,

@@ -14,9 +14,9 @@ use crate::problem::{Problem, ProblemType};
 use crate::target::invalid_path;
 
 /// The labels that mean the published values. Confman has no branches.
-const LABELS: [&str; 2] = ["main", "master"];
+const ACCEPTED_LABELS: [&str; 2] = ["main", "master"];
 /// Spring's escape for a slash inside a path segment.
-const SLASH: &str = "(_)";
+const SLASH_ESCAPE: &str = "(_)";
 
 /// The configuration of a Spring application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -71,7 +71,7 @@ impl SpringTarget {
         };
         let root = parse_root(root)?;
         let application = |name: &str| {
-            let path = child_path(&root, &name.replace(SLASH, "/"));
+            let path = child_path(&root, &name.replace(SLASH_ESCAPE, "/"));
             NamespacePath::parse(&path).map_err(|error| invalid_path("application", &error))
         };
         let applications = parse_list("application", name)?.into_iter().map(application);
@@ -84,13 +84,13 @@ impl SpringTarget {
                 .collect(),
             label,
         };
-        let is_served = |label: &str| label.split(',').any(|label| LABELS.contains(&label.trim()));
+        let is_served = |label: &str| label.split(',').any(|label| ACCEPTED_LABELS.contains(&label.trim()));
         if !target.label.as_deref().is_none_or(is_served) {
             // 404, so that the client tries its next label.
             let detail = "there is no such label; unset spring.cloud.config.label, and write the root as one segment, \
                           such as teams-payments";
             let problem = Problem::new(ProblemType::NotFound, detail);
-            return Err(problem.field("label").limit(LABELS.join(" or ")));
+            return Err(problem.field("label").limit(ACCEPTED_LABELS.join(" or ")));
         }
         Ok(target)
     }
@@ -131,7 +131,7 @@ fn parse_list<'t>(field: &str, text: &'t str) -> Result<Vec<&'t str>, Problem> {
     if names.is_empty() || names.len() > limits::SPRING_NAMES.value {
         let detail = format!("the {field} segment lists {} names; give one, or a few", names.len());
         let problem = Problem::new(ProblemType::InvalidPath, detail);
-        return Err(problem.field(field).limit(limits::SPRING_NAMES.text()));
+        return Err(problem.field(field).limit(limits::SPRING_NAMES.format_value()));
     }
     Ok(names)
 }

@@ -13,16 +13,16 @@ use crate::limits;
 use crate::problem::{Problem, ProblemType};
 
 /// Suffix for the metadata of a key.
-pub const META: &str = ":meta";
+pub const META_SUFFIX: &str = ":meta";
 /// Suffix for the difference between two versions of a key.
-pub const DIFF: &str = ":diff";
+pub const DIFF_SUFFIX: &str = ":diff";
 /// Suffix for the key itself; required if the key's name ends with one of the three suffixes.
 ///
 /// Escaping the colon would not disambiguate: generated clients send suffixes as `%3A`, and proxies may decode it.
-const KEY: &str = ":key";
+const KEY_SUFFIX: &str = ":key";
 
 /// Everything but the unreserved characters of RFC 3986.
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+const KEY_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// A key and its namespace, parsed from a URL path.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,42 +42,45 @@ pub fn strip_route_prefix<'a>(path: &'a str, prefix: &str) -> &'a str {
 }
 
 /// Parses a namespace path, reporting an error as an `invalid-path` problem.
-pub fn namespace(text: &str) -> Result<NamespacePath, Problem> {
+pub fn parse_namespace(text: &str) -> Result<NamespacePath, Problem> {
     NamespacePath::parse(text).map_err(|error| invalid_path("path", &error))
 }
 
 /// Builds the URL path of a key, to append to a route's prefix.
 pub fn key_path(namespace: &NamespacePath, key: &ConfigKey) -> String {
-    let suffix = suffix_of(key.as_str()).map_or("", |_| KEY);
+    let suffix = find_suffix(key.as_str()).map_or("", |_| KEY_SUFFIX);
     suffixed_path(namespace, key, suffix)
 }
 
-/// Builds the URL path of a key followed by [`META`] or [`DIFF`].
+/// Builds the URL path of a key followed by [`META_SUFFIX`] or [`DIFF_SUFFIX`].
 pub fn suffixed_path(namespace: &NamespacePath, key: &ConfigKey, suffix: &str) -> String {
     let parent = namespace.as_str().trim_end_matches('/');
-    format!("{parent}/{}{suffix}", utf8_percent_encode(key.as_str(), ESCAPED))
+    format!("{parent}/{}{suffix}", utf8_percent_encode(key.as_str(), KEY_ENCODE_SET))
 }
 
-fn suffix_of(text: &str) -> Option<&'static str> {
-    [META, DIFF, KEY].into_iter().find(|suffix| text.ends_with(suffix))
+fn find_suffix(text: &str) -> Option<&'static str> {
+    [META_SUFFIX, DIFF_SUFFIX, KEY_SUFFIX]
+        .into_iter()
+        .find(|suffix| text.ends_with(suffix))
 }
 
 /// Parses the path of a key: the last segment is the key, percent-encoded, with an optional `:key`.
-pub fn key(text: &str) -> Result<KeyTarget, Problem> {
+pub fn parse_key(text: &str) -> Result<KeyTarget, Problem> {
     let decoded = decode_key(text)?;
-    match suffix_of(&decoded) {
+    match find_suffix(&decoded) {
         None => split_key(&decoded),
-        Some(KEY) => split_key(decoded.strip_suffix(KEY).unwrap_or(&decoded)),
+        Some(KEY_SUFFIX) => split_key(decoded.strip_suffix(KEY_SUFFIX).unwrap_or(&decoded)),
         Some(suffix) => {
-            let detail = format!("{suffix} is not supported here; append {KEY} to name a key that ends with {suffix}");
+            let detail =
+                format!("{suffix} is not supported here; append {KEY_SUFFIX} to name a key that ends with {suffix}");
             let problem = Problem::new(ProblemType::InvalidPath, detail);
-            Err(problem.field("key").limit(format!("…{suffix}{KEY}")))
+            Err(problem.field("key").limit(format!("…{suffix}{KEY_SUFFIX}")))
         }
     }
 }
 
 /// Parses the path of a key followed by `suffix`. Returns `None` if the suffix is missing.
-pub fn suffixed_key(text: &str, suffix: &str) -> Result<Option<KeyTarget>, Problem> {
+pub fn parse_suffixed_key(text: &str, suffix: &str) -> Result<Option<KeyTarget>, Problem> {
     decode_key(text)?.strip_suffix(suffix).map(split_key).transpose()
 }
 
@@ -92,7 +95,7 @@ fn decode_key(text: &str) -> Result<Cow<'_, str>, Problem> {
     name.map(|name| format!("{parent}/{name}").into()).ok_or_else(|| {
         let detail = "the key is not percent-encoded UTF-8; write a % as %25";
         let problem = Problem::new(ProblemType::InvalidPath, detail);
-        problem.field("key").limit(ConfigKey::RULE)
+        problem.field("key").limit(ConfigKey::FORMAT_DESCRIPTION)
     })
 }
 
@@ -107,13 +110,13 @@ fn split_key(text: &str) -> Result<KeyTarget, Problem> {
         parent => parent,
     };
     Ok(KeyTarget {
-        namespace: namespace(parent)?,
+        namespace: parse_namespace(parent)?,
         key: ConfigKey::parse(name).map_err(|error| invalid_path("key", &error))?,
     })
 }
 
 /// Parses the ID of a publish request.
-pub fn request_id(text: &str) -> Result<RequestId, Problem> {
+pub fn parse_request_id(text: &str) -> Result<RequestId, Problem> {
     RequestId::parse(text).map_err(|error| invalid_path("id", &error))
 }
 
@@ -121,9 +124,9 @@ pub(crate) fn invalid_path(field: &str, error: &IdError) -> Problem {
     let limit = match error {
         IdError::NotAbsolute => "begins with /".to_owned(),
         IdError::TooLong { limit, .. } => format!("{limit} bytes"),
-        IdError::TooDeep { .. } => limits::PATH_SEGMENTS.text(),
+        IdError::TooDeep { .. } => limits::PATH_SEGMENTS.format_value(),
         IdError::Shape { shape, .. } => (*shape).to_owned(),
-        IdError::Key { .. } => ConfigKey::RULE.to_owned(),
+        IdError::Key { .. } => ConfigKey::FORMAT_DESCRIPTION.to_owned(),
     };
     Problem::new(ProblemType::InvalidPath, error.to_string())
         .field(field)
@@ -136,9 +139,9 @@ mod tests {
 
     #[test]
     fn last_path_segment_parses_as_key() {
-        let found = key("/teams/payments/LOG_LEVEL").map(|found| found.namespace.join(&found.key));
+        let found = parse_key("/teams/payments/LOG_LEVEL").map(|found| found.namespace.join(&found.key));
         assert_eq!(found, Ok("/teams/payments/LOG_LEVEL".to_owned()));
-        let in_root = key("/greeting").expect("a key of the root namespace");
+        let in_root = parse_key("/greeting").expect("a key of the root namespace");
         assert!(in_root.namespace.is_root());
     }
 
@@ -161,13 +164,17 @@ mod tests {
                 key: ConfigKey::parse(name).expect("a key"),
             };
             let plain = key_path(&namespace, &target.key);
-            let meta = suffixed_path(&namespace, &target.key, META);
+            let meta = suffixed_path(&namespace, &target.key, META_SUFFIX);
             // As our client sends it, as a generated client sends it, and as a proxy may forward it.
             for (from, to) in [("", ""), (":", "%3A"), ("%3A", ":")] {
                 let (plain, meta) = (plain.replace(from, to), meta.replace(from, to));
-                assert_eq!(key(&plain).as_ref(), Ok(&target), "{plain}");
-                assert_eq!(suffixed_key(&plain, META), Ok(None), "{plain}");
-                assert_eq!(suffixed_key(&meta, META), Ok(Some(target.clone())), "{meta}");
+                assert_eq!(parse_key(&plain).as_ref(), Ok(&target), "{plain}");
+                assert_eq!(parse_suffixed_key(&plain, META_SUFFIX), Ok(None), "{plain}");
+                assert_eq!(
+                    parse_suffixed_key(&meta, META_SUFFIX),
+                    Ok(Some(target.clone())),
+                    "{meta}"
+                );
             }
         }
     }
@@ -199,7 +206,7 @@ mod tests {
             "/\u{e9}/b",
             "/A/b",
         ] {
-            let problem = key(bad).expect_err(bad);
+            let problem = parse_key(bad).expect_err(bad);
             assert_eq!(problem.kind(), Some(ProblemType::InvalidPath), "{bad}");
             assert!(problem.field.is_some() && problem.limit.is_some(), "{bad}");
         }

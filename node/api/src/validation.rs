@@ -21,7 +21,7 @@ pub fn validate(body: &impl Validate<Context = ()>) -> Result<(), Problem> {
     let Some((path, error)) = violations.as_ref().and_then(|report| report.iter().next()) else {
         return Ok(());
     };
-    let invalid = |detail| Problem::new(ProblemType::InvalidBody, detail).field(camel_case(&path.to_string()));
+    let invalid = |detail| Problem::new(ProblemType::InvalidBody, detail).field(to_camel_case(&path.to_string()));
     Err(match error.message().split_once(LIMIT_SEPARATOR) {
         Some((detail, limit)) => invalid(detail).limit(limit),
         None => invalid(error.message()),
@@ -29,7 +29,7 @@ pub fn validate(body: &impl Validate<Context = ()>) -> Result<(), Problem> {
 }
 
 /// Converts the Rust field path that `garde` reports to the camelCase of the body.
-fn camel_case(path: &str) -> String {
+fn to_camel_case(path: &str) -> String {
     let mut words = path.split('_');
     let mut name = words.next().unwrap_or_default().to_owned();
     for word in words {

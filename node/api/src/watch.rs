@@ -13,18 +13,19 @@ use utoipa::ToSchema;
 
 use crate::diff::present;
 
+pub use crate::compat::watch::*;
 pub use confman_core::audit::AuditAction;
 
 /// Media type of a stream (HTML Living Standard, section 9.2, server-sent events).
 pub const EVENT_STREAM: &str = "text/event-stream";
 /// Name of the first event of a stream; see [`ReadyView`].
-pub const READY: &str = "ready";
+pub const READY_EVENT: &str = "ready";
 /// Name of the event that says that changes may have been missed; see [`ResetView`].
-pub const RESET: &str = "reset";
+pub const RESET_EVENT: &str = "reset";
 /// Name of the event after the last value of a change set; see [`ChangeSetEndView`].
-pub const CHANGE_SET_END: &str = "change-set-end";
+pub const CHANGE_SET_END_EVENT: &str = "change-set-end";
 /// Name of the last event of a stream; see [`ClosedView`].
-pub const CLOSED: &str = "closed";
+pub const CLOSED_EVENT: &str = "closed";
 
 /// The category of a change. Its name is also the event name, and a value of the `types` parameter.
 #[derive(
@@ -68,7 +69,7 @@ impl ChangeKind {
     }
 
     /// Returns the kind of change that an audit action belongs to.
-    pub const fn of(action: AuditAction) -> Self {
+    pub const fn from_action(action: AuditAction) -> Self {
         match action {
             AuditAction::ConfigPublished | AuditAction::ConfigUnreviewed | AuditAction::ConfigRolledBack => {
                 Self::Values
@@ -167,9 +168,9 @@ pub struct ChangeSetEndView {
 
 impl ChangeView {
     /// Builds the watcher's view of `event`, without its actor, comment or value.
-    pub fn of(event: &AuditEvent) -> Self {
+    pub fn from_event(event: &AuditEvent) -> Self {
         // A change that is only proposed exposes neither version nor digest.
-        let is_in_effect = ChangeKind::of(event.action) != ChangeKind::Workflow;
+        let is_in_effect = ChangeKind::from_action(event.action) != ChangeKind::Workflow;
         let change = event.change.as_ref().filter(|_| is_in_effect);
         Self {
             action: event.action,

@@ -12,7 +12,7 @@ use crate::namespaces::settings::WebhookTargetSchema;
 pub use crate::compat::webhook::*;
 pub use confman_core::webhook::{
     AddressClass, Network, SecretSource, TargetName, WebhookError, WebhookEvent, WebhookFormat, WebhookHeaders,
-    WebhookHost, WebhookTarget, WebhookUrl, classify,
+    WebhookHost, WebhookTarget, WebhookUrl, classify_address,
 };
 
 /// The webhooks of one namespace. A response can be sent back unchanged in a PUT, which ignores `status`.

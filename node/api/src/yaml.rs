@@ -19,23 +19,23 @@ const MAX_BLOCK_INDENT: usize = 16;
 
 /// Converts JSON text to YAML. Returns `None` if `json` is not valid JSON.
 pub fn from_json(json: &str) -> Option<String> {
-    write(json, Multiline::Quoted)
+    convert_to_yaml(json, MultilineStyle::Quoted)
 }
 
 /// Like [`from_json`], but writes multi-line strings as block scalars, so that a diff of two files shows the changed
 /// line.
-pub fn with_block_scalars(json: &str) -> Option<String> {
-    write(json, Multiline::Block)
+pub fn from_json_with_block_scalars(json: &str) -> Option<String> {
+    convert_to_yaml(json, MultilineStyle::Block)
 }
 
 /// How text with line breaks is written.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Multiline {
+enum MultilineStyle {
     Quoted,
     Block,
 }
 
-fn write(json: &str, multiline: Multiline) -> Option<String> {
+fn convert_to_yaml(json: &str, multiline: MultilineStyle) -> Option<String> {
     let json = Json::parse(json)?;
     let mut out = String::with_capacity(json.text.len() + 64);
     if is_inline(&json) {
@@ -59,14 +59,14 @@ fn is_inline(json: &Json<'_>) -> bool {
 fn write_inline(json: &Json<'_>, out: &mut String) {
     match &json.node {
         JsonNode::Plain => write_plain(json.text, out),
-        JsonNode::Text(text) => write_text(text, out),
+        JsonNode::Text(text) => write_string(text, out),
         JsonNode::Array(_) => out.push_str("[]"),
         JsonNode::Object(_) => out.push_str("{}"),
     }
 }
 
 /// Writes a non-empty collection in block style: the first line at the current position, the others indented.
-fn write_block(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
+fn write_block(json: &Json<'_>, indent: usize, multiline: MultilineStyle, out: &mut String) {
     match &json.node {
         JsonNode::Array(items) => {
             for (position, item) in items.iter().enumerate() {
@@ -78,17 +78,17 @@ fn write_block(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut S
         JsonNode::Object(members) => {
             for (position, (name, value)) in members.iter().enumerate() {
                 begin_line(position, indent, out);
-                let mut written = String::new();
-                write_text(name, &mut written);
-                if written.len() > MAX_IMPLICIT_KEY_BYTES {
+                let mut key_text = String::new();
+                write_string(name, &mut key_text);
+                if key_text.len() > MAX_IMPLICIT_KEY_BYTES {
                     out.push_str("? ");
-                    out.push_str(&written);
+                    out.push_str(&key_text);
                     out.push('\n');
                     begin_line(1, indent, out);
                     out.push_str(": ");
                     write_child(value, indent, multiline, out);
                 } else {
-                    out.push_str(&written);
+                    out.push_str(&key_text);
                     write_member(value, indent, multiline, out);
                 }
             }
@@ -122,11 +122,11 @@ fn write_flow(json: &Json<'_>, out: &mut String) {
             out.push('{');
             for (position, (name, value)) in members.iter().enumerate() {
                 out.push_str(if position > 0 { ", " } else { "" });
-                let mut written = String::new();
-                write_text(name, &mut written);
-                let is_explicit = written.len() > MAX_IMPLICIT_KEY_BYTES;
+                let mut key_text = String::new();
+                write_string(name, &mut key_text);
+                let is_explicit = key_text.len() > MAX_IMPLICIT_KEY_BYTES;
                 let (before, after) = if is_explicit { ("? ", " : ") } else { ("", ": ") };
-                out.extend([before, &written, after]);
+                out.extend([before, &key_text, after]);
                 write_flow(value, out);
             }
             out.push('}');
@@ -136,8 +136,8 @@ fn write_flow(json: &Json<'_>, out: &mut String) {
 }
 
 /// Writes the value that follows `- ` or an explicit `: `, indented by two more columns.
-fn write_child(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
-    if let Some(text) = block_text(json, multiline) {
+fn write_child(json: &Json<'_>, indent: usize, multiline: MultilineStyle, out: &mut String) {
+    if let Some(text) = as_block_scalar(json, multiline) {
         write_block_scalar(text, indent + 2, out);
     } else if is_inline(json) || indent >= MAX_BLOCK_INDENT {
         write_flow(json, out);
@@ -148,8 +148,8 @@ fn write_child(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut S
 }
 
 /// Writes the colon and value that follow a key.
-fn write_member(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut String) {
-    if let Some(text) = block_text(json, multiline) {
+fn write_member(json: &Json<'_>, indent: usize, multiline: MultilineStyle, out: &mut String) {
+    if let Some(text) = as_block_scalar(json, multiline) {
         out.push_str(": ");
         write_block_scalar(text, indent + 2, out);
     } else if is_inline(json) || indent >= MAX_BLOCK_INDENT {
@@ -164,13 +164,13 @@ fn write_member(json: &Json<'_>, indent: usize, multiline: Multiline, out: &mut 
 }
 
 /// Returns the string if it should be a block scalar. Those have no escapes, so every character must be printable.
-fn block_text<'j>(json: &'j Json<'_>, multiline: Multiline) -> Option<&'j str> {
+fn as_block_scalar<'j>(json: &'j Json<'_>, multiline: MultilineStyle) -> Option<&'j str> {
     let JsonNode::Text(text) = &json.node else {
         return None;
     };
     let is_literal = |character| matches!(character, '\n' | '\t') || is_printable(character);
-    let fits = multiline == Multiline::Block && text.contains('\n') && !text.trim().is_empty();
-    (fits && text.chars().all(is_literal)).then_some(text)
+    let is_multiline = multiline == MultilineStyle::Block && text.contains('\n') && !text.trim().is_empty();
+    (is_multiline && text.chars().all(is_literal)).then_some(text)
 }
 
 fn write_block_scalar(text: &str, indent: usize, out: &mut String) {
@@ -203,7 +203,7 @@ fn write_plain(text: &str, out: &mut String) {
 }
 
 /// Words, in lower case, that some YAML version does not read as a string.
-const RESERVED: [&str; 10] = ["true", "false", "yes", "no", "on", "off", "y", "n", "null", "nan"];
+const RESERVED_WORDS: [&str; 10] = ["true", "false", "yes", "no", "on", "off", "y", "n", "null", "nan"];
 
 fn is_plain_word(text: &str) -> bool {
     let mut letters = text.bytes();
@@ -211,10 +211,10 @@ fn is_plain_word(text: &str) -> bool {
     first.is_some_and(|byte| byte.is_ascii_alphabetic() || matches!(byte, b'/' | b'_'))
         && letters.all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'/' | b'-'))
         && text.len() <= MAX_IMPLICIT_KEY_BYTES
-        && !RESERVED.iter().any(|word| text.eq_ignore_ascii_case(word))
+        && !RESERVED_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-fn write_text(text: &str, out: &mut String) {
+fn write_string(text: &str, out: &mut String) {
     if is_plain_word(text) {
         out.push_str(text);
         return;
@@ -230,12 +230,12 @@ fn write_text(text: &str, out: &mut String) {
             plain if is_printable(plain) => out.push(plain),
             other => {
                 let code = u32::from(other);
-                let written = if code <= 0xffff {
+                let result = if code <= 0xffff {
                     write!(out, "\\u{code:04x}")
                 } else {
                     write!(out, "\\U{code:08x}")
                 };
-                written.expect("writing to a string does not fail");
+                result.expect("writing to a string does not fail");
             }
         }
     }
@@ -246,8 +246,8 @@ fn write_text(text: &str, out: &mut String) {
 /// or noncharacter.
 fn is_printable(character: char) -> bool {
     let code = u32::from(character);
-    let breaks = matches!(code, 0x85 | 0x2028 | 0x2029 | 0xfeff);
-    !character.is_control() && !breaks && code & 0xfffe != 0xfffe
+    let is_line_break_or_bom = matches!(code, 0x85 | 0x2028 | 0x2029 | 0xfeff);
+    !character.is_control() && !is_line_break_or_bom && code & 0xfffe != 0xfffe
 }
 
 #[cfg(test)]

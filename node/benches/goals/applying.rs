@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::delegation::Delegations;
 use confman_core::identity::Identity;
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath};
@@ -89,7 +89,9 @@ impl Replica {
 
     /// Returns the live version number of `key`, or 0.
     pub(super) fn version(&self, namespace: &NamespacePath, key: &str) -> u64 {
-        let live = self.state.live(namespace, &ConfigKey::parse(key).expect("a key"));
+        let live = self
+            .state
+            .get_live_version(namespace, &ConfigKey::parse(key).expect("a key"));
         live.expect("the state can be read").map_or(0, |live| live.number)
     }
 
@@ -130,7 +132,7 @@ fn initialise() -> Command {
         stamp_key: None,
         identity: Identity::default().with_defaults(),
         delegations: Delegations::default(),
-        initial_version: Some(EFFECTIVE_VIEWS),
+        initial_version: Some(EFFECTIVE_VIEWS_VERSION),
     })
 }
 

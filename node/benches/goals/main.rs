@@ -17,7 +17,7 @@ use confman_core::principal::{Actor, Principal};
 use confman_core::value::ConfigValue;
 use confman_node::auth::access::{Namespaces, is_allowed};
 use confman_node::auth::caller::AuthenticatedCaller;
-use confman_schema::{NamespaceObject, SchemaCache, SchemaSet, SchemaValue};
+use confman_schema::{NamespaceDocument, SchemaCache, SchemaSet, SchemaValue};
 use confman_testing::builders::stored_namespace;
 use serde_json::{Map, Value, json};
 
@@ -48,7 +48,7 @@ fn bench_validation() {
     let digest = Digest::of(schema.as_bytes());
     let key = ConfigKey::parse("sites").expect("a key");
     let value = ConfigValue::from_json_text(&text).expect("a value");
-    let before = NamespaceObject::default();
+    let before = NamespaceDocument::default();
     let validate = || {
         let schema = cache.get(digest, &schema).expect("the schema is accepted");
         let after = before.with_change(&key, Some(SchemaValue::from_value(black_box(&value))));
@@ -109,7 +109,7 @@ fn bench_permission(what: &str, depth: usize, groups: usize) {
     namespaces.insert(path(0), Arc::new(namespace(path(0), group(groups - 1))));
     let mut actor = Actor::new(Principal::user("ada"));
     actor.groups = (0..groups).map(group).collect();
-    let (caller, path) = (AuthenticatedCaller::unlimited(actor), path(depth));
+    let (caller, path) = (AuthenticatedCaller::unrestricted(actor), path(depth));
     let decide = || {
         is_allowed(
             black_box(&namespaces),

@@ -49,7 +49,7 @@ pub enum Action {
 impl Action {
     pub const ALL: [Self; 9] = *Self::VARIANTS.as_array().expect("one per variant");
 
-    pub const fn least_role(self) -> Role {
+    pub const fn minimum_role(self) -> Role {
         match self {
             Self::ReadPublished => Role::Viewer,
             Self::ReadDrafts | Self::EditDraft | Self::Submit => Role::Editor,
@@ -85,5 +85,5 @@ impl fmt::Display for Action {
 }
 
 pub fn allows(role: Role, action: Action) -> bool {
-    role >= action.least_role()
+    role >= action.minimum_role()
 }

@@ -62,7 +62,7 @@ pub struct ApiKeyError {
 impl KeyScope {
     pub fn covers(&self, path: &NamespacePath) -> bool {
         match &self.namespace {
-            Some(top) => top == path || path.is_below(top),
+            Some(scope_root) => scope_root == path || path.is_below(scope_root),
             None => true,
         }
     }
@@ -73,7 +73,7 @@ impl KeyScope {
 }
 
 impl ApiKeyRecord {
-    pub fn check(&self, now: Timestamp) -> Result<(), InactiveKeyError> {
+    pub fn check_active(&self, now: Timestamp) -> Result<(), InactiveKeyError> {
         if let Some(time) = self.revoked_at {
             return Err(InactiveKeyError::Revoked(time));
         }
@@ -115,10 +115,10 @@ impl ApiKeyRecord {
 }
 
 fn is_valid_name(text: &str) -> bool {
-    let end = |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
+    let is_edge_byte = |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
     let bytes = text.as_bytes();
-    let inner = |byte: &u8| end(Some(byte)) || matches!(byte, b'.' | b'_' | b'-');
-    bytes.len() <= 63 && end(bytes.first()) && end(bytes.last()) && bytes.iter().all(inner)
+    let is_inner_byte = |byte: &u8| is_edge_byte(Some(byte)) || matches!(byte, b'.' | b'_' | b'-');
+    bytes.len() <= 63 && is_edge_byte(bytes.first()) && is_edge_byte(bytes.last()) && bytes.iter().all(is_inner_byte)
 }
 
 #[cfg(test)]
@@ -141,18 +141,18 @@ mod tests {
     #[test]
     fn key_is_rejected_after_expiry_or_revocation() {
         let mut key = record();
-        assert_eq!(key.check(Timestamp::from_millis(1_999)), Ok(()));
+        assert_eq!(key.check_active(Timestamp::from_millis(1_999)), Ok(()));
         let end = Timestamp::from_millis(2_000);
-        assert_eq!(key.check(end), Err(InactiveKeyError::Expired(end)));
+        assert_eq!(key.check_active(end), Err(InactiveKeyError::Expired(end)));
         key.revoked_at = Some(Timestamp::from_millis(1_500));
         let revoked = Err(InactiveKeyError::Revoked(Timestamp::from_millis(1_500)));
         assert_eq!(
-            key.check(Timestamp::from_millis(1_000)),
+            key.check_active(Timestamp::from_millis(1_000)),
             revoked,
             "whatever the clock says"
         );
         key.expires_at = None;
-        assert_eq!(key.check(Timestamp::from_millis(0)), revoked);
+        assert_eq!(key.check_active(Timestamp::from_millis(0)), revoked);
         assert_eq!(key.principal().to_string(), "key:reader");
     }
 

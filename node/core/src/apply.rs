@@ -22,7 +22,7 @@ mod validation;
 mod workflow;
 
 use context::{ApplyError, Context};
-pub use permission::decision_refusal;
+pub use permission::check_review_permission;
 
 pub use crate::compat::apply::*;
 use crate::ids::LogPosition;
@@ -63,7 +63,7 @@ impl StateUpdate {
 /// Only if `view` could not be read. The node must then stop.
 pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal) -> Result<Transition, V::Error> {
     let context = Context::new(view, position, proposal)?;
-    let result = match idempotency::replay(&context, proposal) {
+    let result = match idempotency::replay_stored_outcome(&context, proposal) {
         Ok(Some(replayed)) => Ok(replayed),
         Ok(None) => commands::dispatch(&context, &proposal.command)
             .and_then(|update| idempotency::record_outcome(&context, proposal, update)),

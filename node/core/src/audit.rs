@@ -12,7 +12,8 @@ use crate::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::principal::Principal;
 use crate::publish_request::{Operation, RequestState, Terms};
 
-pub use self::chain::{Chain, ChainError, verify};
+pub use self::chain::{ChainError, VerifiedChain, verify};
+pub use crate::compat::audit::*;
 
 /// The kind of an audit event. The serialized name is stable and part of the hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -261,7 +262,7 @@ impl Default for AuditHead {
 }
 
 impl AuditEvent {
-    pub fn id_of(index: u64, seq: u32) -> String {
+    pub fn format_id(index: u64, seq: u32) -> String {
         format!("evt_{index}_{seq}")
     }
 
@@ -269,7 +270,7 @@ impl AuditEvent {
     ///
     /// # Panics
     /// Never: an event serialises to a JSON object.
-    pub fn computed_hash(&self) -> Digest {
+    pub fn compute_hash(&self) -> Digest {
         let Self {
             id,
             position,
@@ -301,7 +302,7 @@ impl AuditEvent {
         })
     }
 
-    pub fn stub(&self) -> AuditStub {
+    pub fn to_stub(&self) -> AuditStub {
         AuditStub {
             id: self.id.clone(),
             position: self.position,

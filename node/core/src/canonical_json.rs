@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::json::{Json, JsonNode, Member, NotJson};
+use crate::json::{Json, JsonMember, JsonNode, JsonParseError};
 
 pub(crate) const MAX_DEPTH: usize = 64;
 
@@ -25,13 +25,13 @@ pub(crate) enum Error {
 /// # Panics
 /// If the type does not serialise to I-JSON. That is a bug in the type, which its first test catches.
 pub fn canonical_json(value: &impl Serialize) -> String {
-    if let Some(written) = one_pass::write(value) {
+    if let Some(written) = one_pass::try_serialize(value) {
         return written;
     }
     let text = serde_json::to_string(value).expect("our own types serialise");
     let json = Json::parse(&text).expect("serde_json writes JSON");
     let mut out = String::with_capacity(text.len());
-    write_canonical(&json, 0, write_own_number, &mut out).expect("our own types are I-JSON");
+    write_canonical(&json, 0, write_internal_number, &mut out).expect("our own types are I-JSON");
     out
 }
 
@@ -42,23 +42,23 @@ pub(crate) fn canonicalize(text: &str) -> Result<String, Error> {
 
 /// Canonicalizes a schema, whose numeric bounds may be numbers that are not allowed in values.
 pub(crate) fn canonicalize_schema(text: &str) -> Result<String, Error> {
-    canonicalize_with(text, write_bound)
+    canonicalize_with(text, write_schema_number)
 }
 
 /// Whether `text` has a canonical form in which no number is rounded.
-pub(crate) fn is_exact(text: &str) -> bool {
+pub(crate) fn has_exact_canonical_form(text: &str) -> bool {
     let check: NumberWriter = |raw, _| match nearest_double(raw)? {
-        nearest if decimal(&nearest) == decimal(raw) => Ok(()),
+        nearest if normalize_decimal(&nearest) == normalize_decimal(raw) => Ok(()),
         nearest => Err(Error::InexactNumber(nearest)),
     };
     canonicalize_with(text, check).is_ok()
 }
 
 /// A 64-bit integer keeps its digits; any other number becomes the nearest double.
-fn write_bound(raw: &str, out: &mut String) -> Result<(), Error> {
+fn write_schema_number(raw: &str, out: &mut String) -> Result<(), Error> {
     let nearest = nearest_double(raw)?;
     let is_integer = raw.parse::<u64>().is_ok() || raw.parse::<i64>().is_ok();
-    let keeps_digits = is_integer && decimal(raw) != decimal(&nearest);
+    let keeps_digits = is_integer && normalize_decimal(raw) != normalize_decimal(&nearest);
     out.push_str(if keeps_digits { raw } else { &nearest });
     Ok(())
 }
@@ -69,11 +69,11 @@ fn nearest_double(raw: &str) -> Result<String, Error> {
     Ok(ryu_js::Buffer::new().format_finite(double).to_owned())
 }
 
-fn canonicalize_with(text: &str, numbers: NumberWriter) -> Result<String, Error> {
-    let json = Json::read(text).map_err(|error| match error {
-        NotJson::TooDeep => Error::TooDeep,
+fn canonicalize_with(text: &str, number_writer: NumberWriter) -> Result<String, Error> {
+    let json = Json::try_parse(text).map_err(|error| match error {
+        JsonParseError::TooDeep => Error::TooDeep,
         // Reparse with `serde_json` to locate the error. `RawValue` does not decode the escapes in strings.
-        NotJson::Malformed => Error::Malformed(match serde_json::from_str::<&RawValue>(text) {
+        JsonParseError::Malformed => Error::Malformed(match serde_json::from_str::<&RawValue>(text) {
             // A full parse names more causes, such as a trailing comma.
             Err(error) => serde_json::from_str::<serde_json::Value>(text)
                 .err()
@@ -83,13 +83,13 @@ fn canonicalize_with(text: &str, numbers: NumberWriter) -> Result<String, Error>
         }),
     })?;
     let mut out = String::with_capacity(text.len());
-    write_canonical(&json, 0, numbers, &mut out)?;
+    write_canonical(&json, 0, number_writer, &mut out)?;
     Ok(out)
 }
 
 type NumberWriter = fn(&str, &mut String) -> Result<(), Error>;
 
-fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &mut String) -> Result<(), Error> {
+fn write_canonical(json: &Json<'_>, depth: usize, number_writer: NumberWriter, out: &mut String) -> Result<(), Error> {
     if depth > MAX_DEPTH {
         return Err(Error::TooDeep);
     }
@@ -99,7 +99,7 @@ fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &m
                 .text
                 .starts_with(|first: char| first == '-' || first.is_ascii_digit()) =>
         {
-            numbers(json.text, out)
+            number_writer(json.text, out)
         }
         JsonNode::Plain => {
             out.push_str(json.text);
@@ -115,7 +115,7 @@ fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &m
                 if position > 0 {
                     out.push(',');
                 }
-                write_canonical(item, depth + 1, numbers, out)?;
+                write_canonical(item, depth + 1, number_writer, out)?;
             }
             out.push(']');
             Ok(())
@@ -128,7 +128,7 @@ fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &m
                 }
                 write_string(name, out);
                 out.push(':');
-                write_canonical(value, depth + 1, numbers, out)?;
+                write_canonical(value, depth + 1, number_writer, out)?;
             }
             out.push('}');
             Ok(())
@@ -137,7 +137,7 @@ fn write_canonical(json: &Json<'_>, depth: usize, numbers: NumberWriter, out: &m
 }
 
 /// RFC 8785 section 3.2.3: members are sorted by the UTF-16 code units of their names.
-fn sorted_members<'m, 't>(members: &'m [Member<'t>]) -> Result<Vec<&'m Member<'t>>, Error> {
+fn sorted_members<'m, 't>(members: &'m [JsonMember<'t>]) -> Result<Vec<&'m JsonMember<'t>>, Error> {
     let mut sorted: Vec<_> = members.iter().collect();
     sorted.sort_by(|(one, _), (other, _)| one.encode_utf16().cmp(other.encode_utf16()));
     match sorted.array_windows().find(|[(one, _), (next, _)]| one == next) {
@@ -163,7 +163,7 @@ fn write_string(text: &Cow<'_, str>, out: &mut String) {
     }
 }
 
-fn write_own_number(raw: &str, out: &mut String) -> Result<(), Error> {
+fn write_internal_number(raw: &str, out: &mut String) -> Result<(), Error> {
     match raw.parse::<u64>() {
         Ok(_) => out.push_str(raw),
         Err(_) => write_number(raw, out)?,
@@ -179,7 +179,7 @@ fn write_number(raw: &str, out: &mut String) -> Result<(), Error> {
     }
     let mut buffer = ryu_js::Buffer::new();
     let canonical = buffer.format_finite(double);
-    if decimal(raw) != decimal(canonical) && !is_printed_double(raw, double) {
+    if normalize_decimal(raw) != normalize_decimal(canonical) && !is_printed_double(raw, double) {
         return Err(inexact());
     }
     out.push_str(canonical);
@@ -189,12 +189,13 @@ fn write_number(raw: &str, out: &mut String) -> Result<(), Error> {
 /// Returns whether `raw` is a fraction printed from a double, with up to 17 significant digits: `0.10000000000000001`
 /// is `0.1`. Rounding it changes no digit before the point.
 fn is_printed_double(raw: &str, double: f64) -> bool {
-    let is_short_fraction = decimal(raw).is_some_and(|(_, digits, exponent)| digits.len() <= 17 && exponent < 0);
+    let is_short_fraction =
+        normalize_decimal(raw).is_some_and(|(_, digits, exponent)| digits.len() <= 17 && exponent < 0);
     is_short_fraction && double.is_normal() && double.fract() != 0.0 && double.abs() < 1e15
 }
 
 /// Sign, significant digits and exponent of a JSON number, so that equal decimal values compare equal.
-fn decimal(text: &str) -> Option<(bool, String, i64)> {
+fn normalize_decimal(text: &str) -> Option<(bool, String, i64)> {
     let (negative, text) = text.strip_prefix('-').map_or((false, text), |rest| (true, rest));
     let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));

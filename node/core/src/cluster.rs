@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
-use crate::cluster_version::EFFECTIVE_VIEWS;
+use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use crate::delegation::Delegations;
 use crate::digest::Digest;
 use crate::identity::Identity;
@@ -91,7 +91,7 @@ const fn first_version() -> u16 {
 impl ClusterRecord {
     /// The default of `workflow.protectInherited` and of a webhook's `values`. An upgrade changes neither.
     pub fn has_version_3_defaults(&self) -> bool {
-        self.initial_version >= Some(EFFECTIVE_VIEWS)
+        self.initial_version >= Some(EFFECTIVE_VIEWS_VERSION)
     }
 
     /// `protectInherited` of an effective `workflow`, or its default.
@@ -102,12 +102,12 @@ impl ClusterRecord {
     }
 
     pub fn may_declare(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
-        self.kubernetes_namespace == kubernetes_namespace || self.delegations.allow(kubernetes_namespace, path)
+        self.kubernetes_namespace == kubernetes_namespace || self.delegations.allows(kubernetes_namespace, path)
     }
 
     /// Returns whether the log entry at `index` was lost in a recovery. A client that saw it saw state that this
     /// cluster never had.
-    pub fn has_lost(&self, index: u64) -> bool {
+    pub fn has_lost_entry(&self, index: u64) -> bool {
         self.recoveries
             .iter()
             .any(|recovery| recovery.kept_index < index && index < recovery.at_index)

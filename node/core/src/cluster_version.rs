@@ -1,4 +1,4 @@
 //! The cluster versions at which governance rules changed.
 
 /// From this cluster version on, rules apply to effective views rather than to a namespace's own keys.
-pub const EFFECTIVE_VIEWS: u16 = 3;
+pub const EFFECTIVE_VIEWS_VERSION: u16 = 3;

@@ -13,11 +13,11 @@ use crate::value::ConfigValue;
 /// Longest part of a request's name taken from the `ConfigSet`, leaving space for the nonce suffix.
 const MAX_PREFIX_CHARS: usize = 200;
 
-pub type Values = BTreeMap<ConfigKey, ConfigValue>;
+pub type KeyValues = BTreeMap<ConfigKey, ConfigValue>;
 
 /// A `ConfigSet` that is being written.
-pub struct NewSet<'a> {
-    pub values: Values,
+pub struct NewConfigSet<'a> {
+    pub values: KeyValues,
     pub terms: Terms,
     pub prune: bool,
     pub reason: Option<&'a str>,
@@ -27,14 +27,14 @@ pub struct NewSet<'a> {
 }
 
 /// The `ConfigSet` that a write replaces. Its values and terms are `None` if they are invalid.
-pub struct StoredSet<'a> {
+pub struct StoredConfigSet<'a> {
     pub name: &'a str,
-    pub values: Option<Values>,
+    pub values: Option<KeyValues>,
     pub terms: Option<Terms>,
     pub prune: bool,
     pub resubmit: Option<&'a str>,
     pub last_edit: Option<StoredEdit<'a>>,
-    pub status: Status<'a>,
+    pub status: ReportedStatus<'a>,
 }
 
 pub struct StoredEdit<'a> {
@@ -48,7 +48,7 @@ pub struct StoredEdit<'a> {
 
 /// What the operator last reported about a `ConfigSet`.
 #[derive(Default)]
-pub struct Status<'a> {
+pub struct ReportedStatus<'a> {
     /// Name of the request that `is_request_closed` describes.
     pub request: Option<&'a str>,
     pub is_request_closed: bool,
@@ -63,12 +63,12 @@ pub enum WriteKind {
     Unchanged,
     /// There is nothing to publish or delete.
     Empty,
-    Edit(Edit),
+    Edit(NewEdit),
 }
 
 /// What an edit's request has besides the set's values.
 #[derive(Default)]
-pub struct Edit {
+pub struct NewEdit {
     pub deletes: Vec<String>,
     pub reason: Option<String>,
     /// The other authors, who cannot approve either.
@@ -83,7 +83,7 @@ pub enum EditError {
     TooManyContributors(usize),
 }
 
-impl StoredSet<'_> {
+impl StoredConfigSet<'_> {
     fn unpublished_edit(&self) -> Option<&StoredEdit<'_>> {
         let edit = self.last_edit.as_ref();
         edit.filter(|edit| Some(edit.nonce) != self.status.published_edit)
@@ -104,7 +104,7 @@ impl StoredSet<'_> {
     }
 
     /// Returns whether `new` requests nothing that this set has not requested. `edit` is what `new` would request.
-    fn is_unchanged_by(&self, new: &NewSet<'_>, edit: &Edit) -> bool {
+    fn is_unchanged_by(&self, new: &NewConfigSet<'_>, edit: &NewEdit) -> bool {
         let deleted = self.last_edit.iter().flat_map(|last| last.deletes);
         let is_resubmitted = new.resubmit.is_some() && new.resubmit != self.resubmit;
         let replaces_open_request = self.open_edit().is_some_and(|open| {
@@ -123,18 +123,18 @@ impl StoredSet<'_> {
 
 /// Decides what it means that `username` writes `new` over `stored`.
 pub fn classify_write(
-    stored: Option<&StoredSet<'_>>,
-    new: &NewSet<'_>,
+    stored: Option<&StoredConfigSet<'_>>,
+    new: &NewConfigSet<'_>,
     username: &str,
     now: Timestamp,
 ) -> Result<WriteKind, EditError> {
     let published = stored.map(|stored| stored.status.published_keys).unwrap_or_default();
-    let authors = stored.into_iter().flat_map(StoredSet::unpublished_authors);
+    let authors = stored.into_iter().flat_map(StoredConfigSet::unpublished_authors);
     let others: BTreeSet<_> = authors
         .chain(new.on_behalf_of)
         .filter(|name| *name != username)
         .collect();
-    let edit = Edit {
+    let edit = NewEdit {
         terms: request_terms(stored.and_then(|stored| stored.terms), new.terms, now)?,
         deletes: keys_to_prune(new.prune, published, new.values.keys().map(ConfigKey::as_str)),
         reason: request_reason(stored, new),
@@ -189,7 +189,7 @@ pub fn request_terms(stored: Option<Terms>, mut new: Terms, now: Timestamp) -> R
 }
 
 /// Returns the drifted keys that an edit would reset although it does not touch their values.
-pub fn overwritten_keys<'a>(drifted: &'a [String], before: &Values, after: &Values) -> Vec<&'a str> {
+pub fn overwritten_keys<'a>(drifted: &'a [String], before: &KeyValues, after: &KeyValues) -> Vec<&'a str> {
     let is_unedited = |key: &&str| {
         ConfigKey::parse(key).is_ok_and(|key| after.contains_key(&key) && after.get(&key) == before.get(&key))
     };
@@ -197,7 +197,7 @@ pub fn overwritten_keys<'a>(drifted: &'a [String], before: &Values, after: &Valu
 }
 
 /// Builds the reason shown to reviewers. Overwritten keys come first, since the editor may not have intended that.
-fn request_reason(stored: Option<&StoredSet<'_>>, new: &NewSet<'_>) -> Option<String> {
+fn request_reason(stored: Option<&StoredConfigSet<'_>>, new: &NewConfigSet<'_>) -> Option<String> {
     let keys = stored.and_then(|set| {
         Some(overwritten_keys(
             set.status.drifted_keys,

@@ -27,12 +27,12 @@ impl Delegations {
 
     /// Returns whether objects in `kubernetes_namespace` may declare `path`. Delegating `/` covers only its
     /// descendants.
-    pub fn allow(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
+    pub fn allows(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
         !path.is_root() && self.covers(kubernetes_namespace, path)
     }
 
     /// Describes each delegation in `self` that `others` does not cover.
-    pub fn beyond<'a>(&'a self, others: &'a Self) -> impl Iterator<Item = String> + 'a {
+    pub fn describe_additions<'a>(&'a self, others: &'a Self) -> impl Iterator<Item = String> + 'a {
         let pairs = self
             .iter()
             .flat_map(|(namespace, paths)| paths.iter().map(move |path| (namespace, path)));
@@ -66,7 +66,7 @@ mod tests {
         ]
         .into_iter()
         .collect();
-        let allowed = |namespace: &str, text: &str| delegations.allow(namespace, &path(text));
+        let allowed = |namespace: &str, text: &str| delegations.allows(namespace, &path(text));
         assert!(allowed("payments", "/teams/payments") && allowed("payments", "/teams/payments/stripe"));
         assert!(!allowed("payments", "/teams") && !allowed("payments", "/teams/payments-2"));
         assert!(!allowed("orders", "/teams/payments"));

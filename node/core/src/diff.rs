@@ -97,13 +97,13 @@ pub fn diff(before: Option<&ConfigValue>, after: Option<&ConfigValue>, masked: b
     {
         return diff;
     }
-    let shown = |value: Option<&ConfigValue>| value.filter(|_| !masked).map(DiffContent::from_value);
+    let visible_content = |value: Option<&ConfigValue>| value.filter(|_| !masked).map(DiffContent::from_value);
     Diff {
         entries: vec![DiffEntry {
             pointer: String::new(),
             op,
-            before: shown(before),
-            after: shown(after),
+            before: visible_content(before),
+            after: visible_content(after),
         }],
         truncated: false,
     }
@@ -238,7 +238,7 @@ impl Differ {
         let comparisons = before.len().saturating_mul(after.len());
         if comparisons <= MAX_COMPARISONS - self.comparisons {
             self.comparisons += comparisons;
-            steps.extend(longest_common(before, after));
+            steps.extend(lcs_edit_script(before, after));
         } else {
             steps.extend(vec![ArrayEdit::Remove; before.len()]);
             steps.extend(vec![ArrayEdit::Insert; after.len()]);
@@ -249,14 +249,14 @@ impl Differ {
 }
 
 /// Computes the edit script along a longest common subsequence.
-fn longest_common(before: &[Json<'_>], after: &[Json<'_>]) -> Vec<ArrayEdit> {
+fn lcs_edit_script(before: &[Json<'_>], after: &[Json<'_>]) -> Vec<ArrayEdit> {
     let mut ids = BTreeMap::new();
     let mut ids_of = |items: &[Json<'_>]| -> Vec<usize> {
-        let number = |json: &Json<'_>| {
+        let intern = |json: &Json<'_>| {
             let next = ids.len();
             *ids.entry(json.text.to_owned()).or_insert(next)
         };
-        items.iter().map(number).collect()
+        items.iter().map(intern).collect()
     };
     let (before, after) = (ids_of(before), ids_of(after));
     // lengths[row][column]: longest common subsequence of before[row..] and after[column..].

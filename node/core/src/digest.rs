@@ -39,7 +39,7 @@ impl Digest {
 
     /// Formats without allocating, because every read puts a digest in its `ETag` and every write several in its audit
     /// event.
-    fn text(&self) -> DigestText {
+    fn format_text(&self) -> DigestText {
         let mut text = [0; TEXT_BYTES];
         let (prefix, digits) = text.split_at_mut(PREFIX.len());
         prefix.copy_from_slice(PREFIX.as_bytes());
@@ -62,13 +62,13 @@ impl DigestText {
 
 impl fmt::Display for Digest {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.text().as_str())
+        formatter.write_str(self.format_text().as_str())
     }
 }
 
 impl Serialize for Digest {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.text().as_str())
+        serializer.serialize_str(self.format_text().as_str())
     }
 }
 

@@ -27,7 +27,7 @@ pub use self::protection::is_protected;
 pub const MAX_DESCENDANTS: usize = 20_000;
 
 /// The message about a frozen descendant for a reader who may not see its path.
-pub const FROZEN_DESCENDANT: &str = "a namespace whose values it changes is frozen";
+pub const FROZEN_DESCENDANT_MESSAGE: &str = "a namespace whose values it changes is frozen";
 
 pub fn too_many_descendants(namespace: &NamespacePath) -> Rejection {
     Rejection::InvalidField {
@@ -40,7 +40,7 @@ pub fn too_many_descendants(namespace: &NamespacePath) -> Rejection {
 }
 
 /// True if Spring may merge this value with an override of the same key, instead of replacing it.
-pub fn may_merge(key: &ConfigKey, value: &ConfigValue) -> bool {
+pub fn spring_may_merge(key: &ConfigKey, value: &ConfigValue) -> bool {
     let extension = key.as_str().rsplit_once('.').map_or("", |(_, extension)| extension);
     let is_file = ["yaml", "yml", "properties"]
         .iter()
@@ -62,7 +62,7 @@ pub enum Edit<'a> {
 }
 
 impl<'a> Edit<'a> {
-    pub fn value(key: &'a ConfigKey, value: Option<&'a ConfigValue>) -> Self {
+    pub fn single_value(key: &'a ConfigKey, value: Option<&'a ConfigValue>) -> Self {
         Self::Values(vec![(key, value)])
     }
 
@@ -126,11 +126,11 @@ pub struct ViewEffect {
     /// The namespace and its ancestors, nearest first, with the settings in force.
     lineage: Vec<Arc<ConfigNamespace>>,
     /// How many namespaces of `lineage` provide values after the edit.
-    layers: usize,
+    layer_count: usize,
     /// The namespaces whose schemas apply after the edit, with their settings after the edit.
     schema_owners: Vec<Arc<ConfigNamespace>>,
     /// The keys as the edited namespace sees them, in key order. All views share them.
-    shared: Arc<[KeyEffect]>,
+    base_keys: Arc<[KeyEffect]>,
     /// By index into `shared`: the keys that a namespace between the edited one and this one owns.
     overrides: Arc<BTreeMap<usize, KeyEffect>>,
 }
@@ -147,7 +147,7 @@ impl ViewEffect {
 
     /// The namespaces that provide this view's values after the edit, nearest first.
     pub fn layers(&self) -> impl DoubleEndedIterator<Item = &ConfigNamespace> + ExactSizeIterator {
-        self.lineage.iter().take(self.layers).map(Arc::as_ref)
+        self.lineage.iter().take(self.layer_count).map(Arc::as_ref)
     }
 
     /// The namespaces whose schemas apply to this view after the edit, nearest first.
@@ -157,14 +157,14 @@ impl ViewEffect {
 
     /// Every key of the edit, in key order.
     pub fn keys(&self) -> impl Iterator<Item = &KeyEffect> {
-        let shared = self.shared.iter().enumerate();
+        let shared = self.base_keys.iter().enumerate();
         shared.map(|(index, shared)| self.overrides.get(&index).unwrap_or(shared))
     }
 
     /// The effect on `key`, or `None` if the edit does not touch it.
     pub fn key(&self, key: &ConfigKey) -> Option<&KeyEffect> {
-        let index = self.shared.binary_search_by(|other| other.key.cmp(key)).ok()?;
-        self.overrides.get(&index).or(self.shared.get(index))
+        let index = self.base_keys.binary_search_by(|other| other.key.cmp(key)).ok()?;
+        self.overrides.get(&index).or(self.base_keys.get(index))
     }
 
     /// The keys whose values change.
@@ -190,12 +190,12 @@ pub struct Effect {
     final_keys: Vec<ConfigKey>,
     /// The changed keys that a descendant overrides, and that Spring may merge.
     merged_keys: Vec<ConfigKey>,
-    reach: OverrideImpact,
+    override_impact: OverrideImpact,
     is_governance: bool,
 }
 
 impl Effect {
-    pub const fn own(&self) -> &ViewEffect {
+    pub const fn own_view(&self) -> &ViewEffect {
         &self.own
     }
 
@@ -216,8 +216,10 @@ impl Effect {
 
     fn affects(&self, view: &ViewEffect) -> bool {
         view.changes().next().is_some()
-            || self.reach.merged.contains(view.path())
-            || view.layers().any(|layer| self.reach.overridden.contains(&layer.path))
+            || self.override_impact.merged.contains(view.path())
+            || view
+                .layers()
+                .any(|layer| self.override_impact.overridden.contains(&layer.path))
     }
 
     /// The inherited value that each new override replaces, and that each deletion reveals.
@@ -236,8 +238,8 @@ impl Effect {
     }
 
     /// The descendants with a value of their own that a final key starts to override.
-    pub(crate) const fn overridden(&self) -> &BTreeSet<NamespacePath> {
-        &self.reach.overridden
+    pub(crate) const fn overridden_descendants(&self) -> &BTreeSet<NamespacePath> {
+        &self.override_impact.overridden
     }
 
     /// The keys whose old or new value Spring may merge into a descendant's override. Only the leader can tell whether it does.
@@ -246,8 +248,8 @@ impl Effect {
     }
 
     /// Adds the descendants that the leader found by parsing values.
-    pub fn add_reach(&mut self, reach: &OverrideImpact) {
-        self.reach.add(reach);
+    pub fn add_override_impact(&mut self, impact: &OverrideImpact) {
+        self.override_impact.merge(impact);
     }
 
     /// Returns whether the edit changes governance, such as `final` or `inherit`, rather than values.

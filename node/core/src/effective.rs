@@ -44,7 +44,7 @@ where
 {
     /// Merges `layers`, nearest first, each sorted by key. To get the next page, pass layers that start after the last
     /// key of the previous page.
-    pub fn over(layers: impl IntoIterator<Item = I>) -> Self {
+    pub fn new(layers: impl IntoIterator<Item = I>) -> Self {
         Self {
             layers: layers.into_iter().map(Iterator::peekable).collect(),
         }

@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::principal::Principal;
 
-pub use people::{NotAPerson, aws_session_user};
+pub use crate::compat::identity::*;
+pub use people::{NonPersonReason, aws_session_user};
 pub use validate::IdentityError;
 
 /// Realm of people who log in with a client certificate.
@@ -131,17 +132,17 @@ impl ConsoleClient {
 
 impl Issuer {
     /// True if the user name is the `email` claim, in either spelling.
-    pub fn names_by_email(&self) -> bool {
+    pub fn uses_email_as_username(&self) -> bool {
         matches!(self.username_claim.as_str(), "email" | "/email")
     }
 
     /// Before presets, the spelling `/email` accepted tokens without `email_verified`.
-    fn has_legacy_email(&self) -> bool {
+    fn uses_legacy_email_rule(&self) -> bool {
         self.username_claim == "/email" && self.require_email_verified.is_none()
     }
 
     pub fn requires_email_verified(&self) -> bool {
-        self.names_by_email() && self.require_email_verified.unwrap_or(!self.has_legacy_email())
+        self.uses_email_as_username() && self.require_email_verified.unwrap_or(!self.uses_legacy_email_rule())
     }
 }
 
@@ -258,13 +259,13 @@ impl Identity {
     }
 
     /// The cluster version that these settings need.
-    pub fn cluster_version(&self) -> u16 {
-        let is_new = |issuer: &Issuer| {
+    pub fn min_cluster_version(&self) -> u16 {
+        let needs_version_2 = |issuer: &Issuer| {
             issuer.subjects == IssuerSubjects::Machines
                 || issuer.require_email_verified.is_some()
                 || issuer.console.is_some()
         };
-        if self.preset.is_some() || self.needs_preset() || self.issuers.iter().any(is_new) {
+        if self.preset.is_some() || self.needs_preset() || self.issuers.iter().any(needs_version_2) {
             return 2;
         }
         1
@@ -279,7 +280,11 @@ impl Identity {
     pub fn with_defaults(&self) -> Self {
         let mut filled = self.clone();
         filled.preset.get_or_insert(Preset::Generic);
-        for issuer in filled.issuers.iter_mut().filter(|issuer| issuer.has_legacy_email()) {
+        for issuer in filled
+            .issuers
+            .iter_mut()
+            .filter(|issuer| issuer.uses_legacy_email_rule())
+        {
             issuer.require_email_verified = Some(true);
         }
         filled
@@ -288,7 +293,7 @@ impl Identity {
     /// These settings as they take effect in place of `current`. A cluster that has a preset never returns to the
     /// legacy rules.
     #[must_use]
-    pub fn replacing(&self, current: &Self) -> Self {
+    pub fn resolve_against(&self, current: &Self) -> Self {
         if current.preset.is_some() {
             return self.with_defaults();
         }
@@ -299,8 +304,8 @@ impl Identity {
     }
 
     /// Rejects adopting a preset if that would silently change which tokens are accepted.
-    pub fn check_adoption(&self) -> Result<(), IdentityError> {
-        match self.issuers.iter().position(Issuer::has_legacy_email) {
+    pub fn check_preset_adoption(&self) -> Result<(), IdentityError> {
+        match self.issuers.iter().position(Issuer::uses_legacy_email_rule) {
             Some(index) if self.preset.is_some() => Err(IdentityError {
                 field: format!("issuers[{index}].requireEmailVerified"),
                 limit: "set when you adopt a preset with usernameClaim /email: false if tokens lack email_verified"
@@ -319,7 +324,7 @@ impl Identity {
         let people: Vec<Principal> = logins
             .iter()
             .filter(|login| self.may_be_human(login))
-            .map(|login| self.canonical(login))
+            .map(|login| self.resolve_person(login))
             .collect();
         let one_realm = people.windows(2).all(|pair| pair[0].realm == pair[1].realm);
         if one_realm {

@@ -45,7 +45,7 @@ pub enum IdError {
 const SEGMENT_PATTERN: &str = "[a-z0-9]([a-z0-9._-]{0,61}[a-z0-9])?";
 const ID_PATTERN: &str = "[A-Za-z0-9_-]{1,64}";
 
-fn shape_error(what: &'static str, given: &str, shape: &'static str) -> IdError {
+fn format_error(what: &'static str, given: &str, shape: &'static str) -> IdError {
     IdError::Shape {
         what,
         given: given.chars().take(64).collect(),
@@ -94,7 +94,7 @@ impl NamespacePath {
             });
         }
         match rest.split('/').find(|segment| !is_segment(segment)) {
-            Some(bad) => Err(shape_error("path segment", bad, SEGMENT_PATTERN)),
+            Some(bad) => Err(format_error("path segment", bad, SEGMENT_PATTERN)),
             None => Ok(Self(text.to_owned())),
         }
     }
@@ -133,7 +133,7 @@ impl NamespacePath {
     }
 
     /// Like `self_and_ancestors`, but yields string slices without allocating.
-    pub fn lineage(&self) -> impl Iterator<Item = &str> {
+    pub fn self_and_ancestor_strs(&self) -> impl Iterator<Item = &str> {
         std::iter::successors(Some(self.as_str()), |path| match path.rfind('/')? {
             0 => (path.len() > 1).then_some("/"),
             cut => Some(&path[..cut]),
@@ -171,7 +171,7 @@ pub struct ConfigKey(String);
 
 impl ConfigKey {
     pub const MAX_BYTES: usize = 253;
-    pub const RULE: &str = "1 to 253 bytes of visible characters and inner spaces, without /";
+    pub const FORMAT_DESCRIPTION: &str = "1 to 253 bytes of visible characters and inner spaces, without /";
 
     pub fn parse(text: &str) -> Result<Self, IdError> {
         if text.len() > Self::MAX_BYTES {
@@ -191,7 +191,7 @@ impl ConfigKey {
     }
 
     /// The cluster version that can store this key. Version 1 allows `[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?`.
-    pub fn cluster_version(&self) -> u16 {
+    pub fn min_cluster_version(&self) -> u16 {
         let edge = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
         let inner = |byte: u8| edge(byte) || matches!(byte, b'.' | b'-');
         if matches_label_format(&self.0, edge, inner) {
@@ -219,7 +219,7 @@ impl ClusterId {
         if is_id(text) {
             Ok(Self(text.to_owned()))
         } else {
-            Err(shape_error("cluster id", text, ID_PATTERN))
+            Err(format_error("cluster id", text, ID_PATTERN))
         }
     }
 
@@ -245,7 +245,7 @@ impl RequestId {
         if is_id(text) {
             Ok(Self(text.to_owned()))
         } else {
-            Err(shape_error("publish request id", text, ID_PATTERN))
+            Err(format_error("publish request id", text, ID_PATTERN))
         }
     }
 
@@ -351,7 +351,7 @@ impl Timestamp {
     pub fn parse(text: &str) -> Result<Self, IdError> {
         text.parse::<jiff::Timestamp>()
             .map(|time| Self::from_millis(time.as_millisecond()))
-            .map_err(|_| shape_error("time", text, "RFC 3339, like 2026-01-31T12:00:00.000Z"))
+            .map_err(|_| format_error("time", text, "RFC 3339, like 2026-01-31T12:00:00.000Z"))
     }
 }
 

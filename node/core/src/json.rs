@@ -1,5 +1,6 @@
 //! A JSON parser that keeps numbers and member order exactly as written, for comparing and rendering values.
 
+pub use crate::compat::json::*;
 use std::borrow::Cow;
 
 /// One node of a document: its text and, for objects and arrays, its children in order.
@@ -18,14 +19,14 @@ pub enum JsonNode<'t> {
     Text(Cow<'t, str>),
     Array(Vec<Json<'t>>),
     /// An object; names are decoded and in the order of the text.
-    Object(Vec<Member<'t>>),
+    Object(Vec<JsonMember<'t>>),
 }
 
 /// Name and value of a member of an object.
-pub type Member<'t> = (Cow<'t, str>, Json<'t>);
+pub type JsonMember<'t> = (Cow<'t, str>, Json<'t>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NotJson {
+pub enum JsonParseError {
     Malformed,
     TooDeep,
 }
@@ -37,22 +38,22 @@ pub const MAX_DEPTH: usize = 96;
 impl<'t> Json<'t> {
     /// Parses `text`, or returns `None` if it is invalid or nested deeper than [`MAX_DEPTH`].
     pub fn parse(text: &'t str) -> Option<Self> {
-        Self::read(text).ok()
+        Self::try_parse(text).ok()
     }
 
-    pub fn read(text: &'t str) -> Result<Self, NotJson> {
-        let mut reader = Parser {
+    pub fn try_parse(text: &'t str) -> Result<Self, JsonParseError> {
+        let mut parser = Parser {
             text,
             offset: 0,
             is_too_deep: false,
         };
-        reader.skip_space();
-        let json = reader.parse_node(0);
-        reader.skip_space();
-        match json.filter(|_| reader.offset == text.len()) {
+        parser.skip_space();
+        let json = parser.parse_node(0);
+        parser.skip_space();
+        match json.filter(|_| parser.offset == text.len()) {
             Some(json) => Ok(json),
-            None if reader.is_too_deep => Err(NotJson::TooDeep),
-            None => Err(NotJson::Malformed),
+            None if parser.is_too_deep => Err(JsonParseError::TooDeep),
+            None => Err(JsonParseError::Malformed),
         }
     }
 }
@@ -101,7 +102,7 @@ impl<'t> Parser<'t> {
         Some(Json { text, node })
     }
 
-    fn parse_members(&mut self, depth: usize) -> Option<Vec<Member<'t>>> {
+    fn parse_members(&mut self, depth: usize) -> Option<Vec<JsonMember<'t>>> {
         let mut members = Vec::new();
         self.consume(b'{');
         if self.consume_closing(b'}') {

@@ -14,13 +14,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::canonical_json::canonical_json;
 use crate::cluster::StampKey;
+pub use crate::compat::login::*;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::proposal::Command;
 use crate::stamp::{Signed, StampedUser, Statement, stamp_digest};
 
-const PREFIX: &str = "confman-login.";
+const TOKEN_PREFIX: &str = "confman-login.";
 /// Key id of a proof; the key itself is in the stamp.
 const PROOF_KEY_ID: &str = "login";
 /// Maximum difference between the time of a proof or stamp and a node's clock.
@@ -63,13 +64,13 @@ pub struct RequestHead {
     pub method: String,
     /// Path and query, as sent.
     pub target: String,
-    /// The headers from [`Self::HEADERS`] that are present, as sent.
+    /// The headers from [`Self::SIGNED_HEADERS`] that are present, as sent.
     pub headers: BTreeMap<String, String>,
 }
 
 impl RequestHead {
     /// The headers that affect what a request does. Covering `idempotency-key` makes a replayed write a no-op.
-    pub const HEADERS: [&str; 5] = [
+    pub const SIGNED_HEADERS: [&str; 5] = [
         "content-type",
         "idempotency-key",
         "if-match",
@@ -79,7 +80,7 @@ impl RequestHead {
 
     /// Builds the head, calling `header` to look up each covered header by its lower-case name.
     pub fn new(method: &str, target: String, header: impl Fn(&str) -> Option<String>) -> Self {
-        let headers = Self::HEADERS
+        let headers = Self::SIGNED_HEADERS
             .into_iter()
             .filter_map(|name| Some((name.to_owned(), header(name)?)));
         Self {
@@ -164,19 +165,19 @@ impl LoginToken {
     pub fn encode(&self) -> String {
         let stamp = URL_SAFE_NO_PAD.encode(canonical_json(&self.stamp));
         let proof = URL_SAFE_NO_PAD.encode(canonical_json(&self.proof));
-        format!("{PREFIX}{stamp}.{proof}")
+        format!("{TOKEN_PREFIX}{stamp}.{proof}")
     }
 
     pub fn is_login_token(bearer: &str) -> bool {
-        bearer.starts_with(PREFIX)
+        bearer.starts_with(TOKEN_PREFIX)
     }
 
     pub fn parse(bearer: &str) -> Result<Self, LoginTokenError> {
-        let parts = bearer.strip_prefix(PREFIX).and_then(|rest| rest.split_once('.'));
+        let parts = bearer.strip_prefix(TOKEN_PREFIX).and_then(|rest| rest.split_once('.'));
         let (stamp, proof) = parts.ok_or(LoginTokenError::Malformed)?;
         Ok(Self {
-            stamp: decode(stamp)?,
-            proof: decode(proof)?,
+            stamp: decode_part(stamp)?,
+            proof: decode_part(proof)?,
         })
     }
 
@@ -231,19 +232,19 @@ impl LoginToken {
     }
 }
 
-fn decode<T: DeserializeOwned>(part: &str) -> Result<T, LoginTokenError> {
+fn decode_part<T: DeserializeOwned>(part: &str) -> Result<T, LoginTokenError> {
     let json = URL_SAFE_NO_PAD.decode(part).map_err(|_| LoginTokenError::Malformed)?;
     serde_json::from_slice(&json).map_err(|_| LoginTokenError::Malformed)
 }
 
-pub fn public_key(private_key: &[u8; 32]) -> [u8; 32] {
+pub fn derive_public_key(private_key: &[u8; 32]) -> [u8; 32] {
     SigningKey::from_bytes(private_key).verifying_key().to_bytes()
 }
 
 /// Returns whether a Kubernetes login may issue `command`: only drafts and administration. Submitting, reviewing and
 /// publishing must use Kubernetes objects, where RBAC and the admission policies apply. This is an allowlist, so new
 /// commands are denied.
-pub const fn permits(command: &Command) -> bool {
+pub const fn allows_command(command: &Command) -> bool {
     matches!(
         command,
         Command::PutDraft(_)
@@ -285,7 +286,7 @@ mod tests {
                 uid: None,
                 groups: vec!["devs".to_owned()],
             },
-            public_key: public_key(&CLIENT).to_vec(),
+            public_key: derive_public_key(&CLIENT).to_vec(),
             time: at(0),
         };
         Signed::sign(statement, "k1", &SigningKey::from_bytes(signer))
@@ -304,7 +305,7 @@ mod tests {
     fn stamp_key(not_after: i64) -> StampKey {
         StampKey {
             key_id: "k1".to_owned(),
-            public_key: public_key(&ADMISSION).to_vec(),
+            public_key: derive_public_key(&ADMISSION).to_vec(),
             not_after: at(not_after),
         }
     }

@@ -24,7 +24,7 @@ pub struct Loosening {
 impl Loosening {
     const MAX_IN_SUMMARY: usize = 8;
     /// The end of a summary that omits some loosenings.
-    pub const MORE: &str = "see the publish request";
+    pub const TRUNCATION_SUFFIX: &str = "see the publish request";
 
     pub(crate) const fn new(what: String) -> Self {
         Self {
@@ -43,7 +43,7 @@ impl Loosening {
     }
 
     /// Joins the descriptions into one line, which is empty if there are none.
-    pub(crate) fn summary(loosened: &[Self]) -> String {
+    pub(crate) fn summarize(loosened: &[Self]) -> String {
         let named = loosened
             .iter()
             .take(Self::MAX_IN_SUMMARY)
@@ -51,7 +51,7 @@ impl Loosening {
         let named = named.collect::<Vec<_>>().join("; ");
         match loosened.len().saturating_sub(Self::MAX_IN_SUMMARY) {
             0 => named,
-            more => format!("{named}; and {more} more, {}", Self::MORE),
+            more => format!("{named}; and {more} more, {}", Self::TRUNCATION_SUFFIX),
         }
     }
 
@@ -61,7 +61,7 @@ impl Loosening {
     /// others. A loosening that is in `earlier` keeps its authors, who still may not approve it. If its content has
     /// changed, the parts cannot be separated, so `author` is added. Otherwise `author` is not added, or two admins
     /// could never approve it.
-    pub(crate) fn attribute(loosened: Vec<Self>, earlier: &[Self], author: &BTreeSet<Principal>) -> Vec<Self> {
+    pub(crate) fn assign_authors(loosened: Vec<Self>, earlier: &[Self], author: &BTreeSet<Principal>) -> Vec<Self> {
         let written_by = |loosening: &Self| match earlier.iter().find(|before| before.what == loosening.what) {
             None => author.clone(),
             Some(before) if before.text == loosening.text => before.written_by.clone(),
@@ -90,31 +90,31 @@ mod tests {
     #[test]
     fn loosening_keeps_author_when_others_resubmit_it() {
         let loosening = |what: &str| Loosening::new(what.to_owned());
-        let first = Loosening::attribute(vec![loosening("zoe")], &[], &people(&["ann"]));
-        let second = Loosening::attribute(vec![loosening("yan"), loosening("zoe")], &first, &people(&["amy"]));
+        let first = Loosening::assign_authors(vec![loosening("zoe")], &[], &people(&["ann"]));
+        let second = Loosening::assign_authors(vec![loosening("yan"), loosening("zoe")], &first, &people(&["amy"]));
         assert_eq!(authors(&second), [people(&["amy"]), people(&["ann"])]);
-        let third = Loosening::attribute(vec![loosening("yan")], &second, &people(&["bob"]));
+        let third = Loosening::assign_authors(vec![loosening("yan")], &second, &people(&["bob"]));
         assert_eq!(authors(&third), [people(&["amy"])]);
-        let anew = Loosening::attribute(vec![loosening("zoe")], &third, &people(&["bob"]));
+        let anew = Loosening::assign_authors(vec![loosening("zoe")], &third, &people(&["bob"]));
         assert_eq!(authors(&anew), [people(&["bob"])]);
     }
 
     #[test]
     fn edited_content_is_attributed_to_every_editor() {
         let schema = |text: &str| vec![Loosening::with_content("schema", &text)];
-        let first = Loosening::attribute(schema("one"), &[], &people(&["ann"]));
-        let same = Loosening::attribute(schema("one"), &first, &people(&["amy"]));
+        let first = Loosening::assign_authors(schema("one"), &[], &people(&["ann"]));
+        let same = Loosening::assign_authors(schema("one"), &first, &people(&["amy"]));
         assert_eq!(authors(&same), [people(&["ann"])]);
-        let edited = Loosening::attribute(schema("two"), &same, &people(&["amy"]));
+        let edited = Loosening::assign_authors(schema("two"), &same, &people(&["amy"]));
         assert_eq!(authors(&edited), [people(&["amy", "ann"])]);
     }
 
     #[test]
     fn summary_lists_first_eight_and_counts_rest() {
         let all: Vec<_> = (1..=10).map(|number| Loosening::new(number.to_string())).collect();
-        assert_eq!(Loosening::summary(&[]), "");
-        assert_eq!(Loosening::summary(&all[..2]), "1; 2");
-        let all = Loosening::summary(&all);
+        assert_eq!(Loosening::summarize(&[]), "");
+        assert_eq!(Loosening::summarize(&all[..2]), "1; 2");
+        let all = Loosening::summarize(&all);
         assert_eq!(all, "1; 2; 3; 4; 5; 6; 7; 8; and 2 more, see the publish request");
     }
 }

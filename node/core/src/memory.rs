@@ -43,11 +43,11 @@ pub struct MemoryState {
 impl MemoryState {
     pub fn commit(&mut self, changes: Vec<Change>) {
         for change in changes {
-            self.write(change);
+            self.apply_change(change);
         }
     }
 
-    fn write(&mut self, change: Change) {
+    fn apply_change(&mut self, change: Change) {
         match change {
             Change::PutCluster(record) => self.cluster = Some(Arc::new(record)),
             Change::PutStampKey(key) => {

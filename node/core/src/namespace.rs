@@ -10,7 +10,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
-use crate::cluster_version::EFFECTIVE_VIEWS;
+use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
@@ -182,7 +182,7 @@ impl Workflow {
     /// Combines two workflows, taking the stricter value of each rule. `default_undo_window` is not a rule, so that of
     /// `self` wins.
     #[must_use]
-    pub fn stricter(self, other: Self) -> Self {
+    pub fn merge_strictest(self, other: Self) -> Self {
         Self {
             require_approval: self.require_approval || other.require_approval,
             min_approvers: self.min_approvers.max(other.min_approvers),
@@ -208,10 +208,10 @@ impl Workflow {
     }
 
     /// The minimum cluster version that supports the fields in use.
-    pub const fn cluster_version(self) -> u16 {
+    pub const fn min_cluster_version(self) -> u16 {
         let has_undo = self.default_undo_window.is_some() || self.max_undo_window.is_some();
         if self.protect_inherited.is_some() {
-            EFFECTIVE_VIEWS
+            EFFECTIVE_VIEWS_VERSION
         } else if self.max_keys_per_request.is_some() || self.warnings.is_some() || has_undo {
             2
         } else {
@@ -220,7 +220,7 @@ impl Workflow {
     }
 
     /// `max_undo_window` with the default applied.
-    pub fn longest_undo_window(self) -> Period {
+    pub fn effective_max_undo_window(self) -> Period {
         self.max_undo_window.unwrap_or(Self::MAX_UNDO_WINDOW)
     }
 
@@ -314,14 +314,16 @@ impl Governance {
     }
 
     /// The minimum cluster version that supports the fields in use.
-    pub fn cluster_version(&self) -> u16 {
-        let of_freeze = 1 + u16::from(self.freeze.is_some());
-        self.workflow.map_or(1, Workflow::cluster_version).max(of_freeze)
+    pub fn min_cluster_version(&self) -> u16 {
+        let freeze_version = 1 + u16::from(self.freeze.is_some());
+        self.workflow
+            .map_or(1, Workflow::min_cluster_version)
+            .max(freeze_version)
     }
 
     /// The stored schema that `self` binds and `before` did not. The caller must be allowed to read it, because
     /// violations quote it. An existing binding is not checked again.
-    pub fn newly_bound(&self, before: Option<&Self>) -> Option<&SchemaReference> {
+    pub fn newly_bound_schema(&self, before: Option<&Self>) -> Option<&SchemaReference> {
         match &self.schema {
             Some(SchemaBinding::Stored(reference)) => {
                 let was_bound = before.is_some_and(|before| before.schema == self.schema);
@@ -333,7 +335,7 @@ impl Governance {
 
     /// The inline schema that `self` binds and `before` did not. The caller must be allowed to read the stored schemas
     /// that it refers to.
-    pub fn newly_inlined(&self, before: Option<&Self>) -> Option<&str> {
+    pub fn new_inline_schema(&self, before: Option<&Self>) -> Option<&str> {
         match &self.schema {
             Some(SchemaBinding::Inline(text)) if before.is_none_or(|before| before.schema != self.schema) => Some(text),
             Some(_) | None => None,
@@ -349,11 +351,11 @@ impl NamespaceSettings {
     pub const MAX_LABEL_VALUE_BYTES: usize = 256;
 
     /// The minimum cluster version that supports the fields in use.
-    pub fn cluster_version(&self) -> u16 {
+    pub fn min_cluster_version(&self) -> u16 {
         if self.webhooks.iter().any(|target| target.values.is_some()) {
-            return EFFECTIVE_VIEWS;
+            return EFFECTIVE_VIEWS_VERSION;
         }
-        self.governance.cluster_version()
+        self.governance.min_cluster_version()
     }
 
     /// Empty if the safeguards label is missing or invalid.

@@ -209,8 +209,8 @@ impl Actor {
     /// Returns whether any of [`Self::subjects`] is in `subjects`. Iterates over the smaller set.
     pub fn is_among(&self, subjects: &BTreeSet<Principal>) -> bool {
         if subjects.len() <= self.groups.len() {
-            let means_actor = |subject: &Principal| *subject == self.principal || self.groups.contains(subject);
-            return subjects.iter().any(means_actor);
+            let matches_actor = |subject: &Principal| *subject == self.principal || self.groups.contains(subject);
+            return subjects.iter().any(matches_actor);
         }
         self.subjects().any(|subject| subjects.contains(subject))
     }

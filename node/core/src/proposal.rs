@@ -18,9 +18,10 @@ mod entry;
 mod maintenance;
 mod request;
 
+pub use crate::compat::proposal::*;
 pub use cluster::{AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKey, RetireStampKey, SetIdentity};
 pub use entry::{
-    DeleteDraft, DeleteEntry, DescribeEntry, NoteRotation, Precondition, PutDraft, PutEntry, RollBackEntry,
+    DeleteDraft, DeleteEntry, MarkRotationDue, Precondition, PutDraft, PutEntry, RollBackEntry, UpdateEntryMetadata,
 };
 pub use maintenance::{Checkpoint, CompareReplicas, RaiseClusterVersion, RecoverCluster};
 pub use request::{
@@ -71,7 +72,7 @@ pub enum Command {
     RollBackEntry(RollBackEntry),
     PutNamespace(PutNamespace),
     DeleteNamespace(DeleteNamespace),
-    DescribeEntry(DescribeEntry),
+    DescribeEntry(UpdateEntryMetadata),
     PutSchema(PutSchema),
     SetIdentity(SetIdentity),
     GovernCluster(GovernCluster),
@@ -81,7 +82,7 @@ pub enum Command {
     RevokeApiKey(RevokeApiKey),
     /// Records one webhook delivery attempt. Not audited.
     RecordDelivery(RecordDelivery),
-    NoteRotation(NoteRotation),
+    NoteRotation(MarkRotationDue),
     /// Turns the state of a lost cluster into a new cluster. Never proposed to a running cluster.
     RecoverCluster(RecoverCluster),
     /// Makes the replicas check for divergence. Not audited.
@@ -103,30 +104,30 @@ impl Command {
     /// The cluster version that this command and its fields need. Older members could not apply it, so it is rejected
     /// until the cluster has that version.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few commands have newer fields")]
-    pub fn needed_version(&self) -> u16 {
+    pub fn min_cluster_version(&self) -> u16 {
         let fields_version = match self {
-            Self::InitialiseCluster(command) => command.cluster_version(),
+            Self::InitialiseCluster(command) => command.starting_cluster_version(),
             Self::SubmitRequest(SubmitRequest { spec, .. }) | Self::OpenRequest(OpenRequest { spec, .. }) => {
-                spec.cluster_version()
+                spec.min_cluster_version()
             }
             Self::PutEntry(PutEntry { key, .. })
             | Self::DeleteEntry(DeleteEntry { key, .. })
             | Self::PutDraft(PutDraft { key, .. })
             | Self::DeleteDraft(DeleteDraft { key, .. })
             | Self::RollBackEntry(RollBackEntry { key, .. })
-            | Self::DescribeEntry(DescribeEntry { key, .. })
-            | Self::NoteRotation(NoteRotation { key, .. }) => key.cluster_version(),
+            | Self::DescribeEntry(UpdateEntryMetadata { key, .. })
+            | Self::NoteRotation(MarkRotationDue { key, .. }) => key.min_cluster_version(),
             Self::DeclareNamespace(DeclareNamespace { settings, .. })
-            | Self::PutNamespace(PutNamespace { settings, .. }) => settings.cluster_version(),
-            Self::SetIdentity(command) => command.identity.cluster_version(),
-            Self::GovernCluster(command) => command.governance.identity.cluster_version(),
+            | Self::PutNamespace(PutNamespace { settings, .. }) => settings.min_cluster_version(),
+            Self::SetIdentity(command) => command.identity.min_cluster_version(),
+            Self::GovernCluster(command) => command.governance.identity.min_cluster_version(),
             _ => 1,
         };
-        fields_version.max(self.cluster_version())
+        fields_version.max(self.introduced_in_version())
     }
 
     /// The cluster version that introduced this kind of command.
-    pub const fn cluster_version(&self) -> u16 {
+    pub const fn introduced_in_version(&self) -> u16 {
         match self {
             Self::InitialiseCluster(_)
             | Self::SetIdentity(_)
@@ -157,7 +158,7 @@ impl Command {
             | Self::RecoverCluster(_)
             | Self::CompareReplicas(_)
             | Self::RaiseClusterVersion(_) => 1,
-            Self::RetireStampKey(_) => RetireStampKey::CLUSTER_VERSION,
+            Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => 4,

@@ -146,7 +146,7 @@ pub struct Step {
 
 impl Step {
     /// The actor and, if different, the login.
-    pub fn names(&self) -> impl Iterator<Item = &Principal> {
+    pub fn actor_and_login(&self) -> impl Iterator<Item = &Principal> {
         [&self.actor].into_iter().chain(&self.login)
     }
 }
@@ -275,7 +275,7 @@ impl PublishRequest {
     /// The changed key, if the request changes exactly one.
     pub fn key(&self) -> Option<&ConfigKey> {
         match &self.subject {
-            Subject::Key(spec) => (!spec.is_set()).then_some(&spec.key),
+            Subject::Key(spec) => (!spec.is_change_set()).then_some(&spec.key),
             Subject::Governance(change) => match change.as_ref() {
                 GovernanceChange::Entry { key, meta: _ } => Some(key),
                 GovernanceChange::Settings(_)
@@ -304,12 +304,12 @@ impl PublishRequest {
 
     /// The value to publish; `None` for a deletion, a change set or a governance request.
     pub fn new_value(&self) -> Option<&ConfigValue> {
-        self.changes().next().filter(|_| !self.is_set())?.value
+        self.changes().next().filter(|_| !self.is_change_set())?.value
     }
 
     /// Returns whether any value must be masked, because the schema marks it as secret or it is stored as one.
-    pub fn is_hidden(&self) -> bool {
-        self.changes().any(|change| change.is_hidden())
+    pub fn has_masked_values(&self) -> bool {
+        self.changes().any(|change| change.is_masked())
     }
 
     /// The requester's reason, or for a governance request the summary of its loosenings.
@@ -333,7 +333,7 @@ pub fn spec_digest(spec: &RequestSpec) -> Digest {
 /// The content that an approval of one key binds to. Two requests with equal digests have the same effect.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Content<'a> {
+pub struct KeyChangeContent<'a> {
     pub cluster_id: &'a ClusterId,
     pub namespace: &'a NamespacePath,
     pub key: &'a ConfigKey,
@@ -363,6 +363,6 @@ pub struct GovernanceContent<'a> {
     pub base_digest: Option<Digest>,
 }
 
-pub fn content_digest(content: &Content<'_>) -> Digest {
+pub fn content_digest(content: &KeyChangeContent<'_>) -> Digest {
     Digest::of_canonical(content)
 }

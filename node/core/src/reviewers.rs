@@ -60,19 +60,19 @@ pub(crate) fn is_submitted_by_machine(request: &PublishRequest, identity: &Ident
 ///
 /// A governance change needs an admin of the namespace and one of its parent, who may be the same person. On `/` it
 /// needs a second root admin.
-pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
-    let counted = |has_right: &dyn Fn(&Actor) -> bool| valid_approvers(request, identity, has_right);
-    let (approvers, persons) = counted(&|actor| may_review(request, lineage, actor));
+pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
+    let approvers_with = |has_right: &dyn Fn(&Actor) -> bool| valid_approvers(request, identity, has_right);
+    let (approvers, persons) = approvers_with(&|actor| can_review(request, lineage, actor));
     let has_admins = || {
         let has_admin_of = |lineage| {
-            !counted(&|actor| is_authorized(iter_lineage(lineage), actor, Action::Govern))
+            !approvers_with(&|actor| is_authorized(iter_lineage(lineage), actor, Action::Govern))
                 .0
                 .is_empty()
         };
         has_admin_of(lineage) && has_admin_of(parent_lineage(lineage).unwrap_or(lineage))
     };
     // Publishers give only the approvals beyond those that every governance change needs.
-    let has_usual_admins = || {
+    let has_enough_admins = || {
         let is_admin = |actor: &Actor| {
             is_authorized(iter_lineage(lineage), actor, Action::Govern)
                 || is_authorized(
@@ -81,12 +81,12 @@ pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], ide
                     Action::Govern,
                 )
         };
-        counted(&is_admin).0.len() > usize::from(is_submitted_by_machine(request, identity))
+        approvers_with(&is_admin).0.len() > usize::from(is_submitted_by_machine(request, identity))
     };
     match request.subject {
         Subject::Key(_) => {
-            let now = required_approval_count(lineage, !is_submitted_by_machine(request, identity));
-            let required = request.required_approvals.max(now);
+            let current_required = required_approval_count(lineage, !is_submitted_by_machine(request, identity));
+            let required = request.required_approvals.max(current_required);
             Approvals {
                 approvers,
                 persons,
@@ -98,7 +98,7 @@ pub fn approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], ide
             approvers,
             persons,
             required: request.required_approvals,
-            has_all_sides: has_admins() && (!request.needs_admin() || has_usual_admins()),
+            has_all_sides: has_admins() && (!request.needs_admin() || has_enough_admins()),
         },
     }
 }
@@ -111,7 +111,9 @@ pub fn eligible_subjects(
     identity: &Identity,
 ) -> BTreeSet<Principal> {
     let is_possible = |subject: &Principal| match subject.kind {
-        PrincipalKind::User => identity.may_be_human(subject) && contributed_as(request, identity, subject).is_none(),
+        PrincipalKind::User => {
+            identity.may_be_human(subject) && find_contributor_name(request, identity, subject).is_none()
+        }
         PrincipalKind::Group => true,
         PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => false,
     };
@@ -122,26 +124,26 @@ pub fn eligible_subjects(
     subjects
         .into_iter()
         .filter(|subject| is_possible(subject))
-        .filter(|subject| may_review(request, lineage, &Actor::new((*subject).clone())))
+        .filter(|subject| can_review(request, lineage, &Actor::new((*subject).clone())))
         .cloned()
         .collect()
 }
 
 /// Returns whether `request` is waiting for `login` to approve it, or to publish it once approved.
-pub fn waits_for(
+pub fn is_waiting_for(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
     login: &Actor,
 ) -> bool {
-    let actor = identity.canonical_actor(login);
+    let actor = identity.resolve_actor(login);
     match request.state {
         RequestState::PendingReview => {
             identity.check_person(&login.principal, &login.groups).is_ok()
-                && contributed_as(request, identity, &login.principal).is_none()
+                && find_contributor_name(request, identity, &login.principal).is_none()
                 && !has_approved(request, lineage, identity, &actor.principal)
                 && check_distinguishable(request, identity, &login.principal).is_ok()
-                && may_review(request, lineage, &actor)
+                && can_review(request, lineage, &actor)
         }
         RequestState::Approved => is_authorized(iter_lineage(lineage), &actor, Action::Publish),
         RequestState::Published | RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => false,
@@ -158,13 +160,13 @@ pub(crate) fn has_approved(
     identity: &Identity,
     person: &Principal,
 ) -> bool {
-    let approvals = approvals(request, lineage, identity);
+    let approvals = count_approvals(request, lineage, identity);
     let is_undecided = request.state == RequestState::PendingReview && approvals.are_enough();
     approvals.persons.contains(person) && !is_undecided
 }
 
 /// Returns whether `actor` has the role to review `request`. The parent's admins may also review a governance change.
-pub(crate) fn may_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], actor: &Actor) -> bool {
+pub(crate) fn can_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], actor: &Actor) -> bool {
     let own = is_authorized(iter_lineage(lineage), actor, review_action(request));
     match &request.subject {
         Subject::Key(_) => own,
@@ -182,14 +184,20 @@ fn contributors(request: &PublishRequest) -> impl Iterator<Item = &Principal> {
 
 /// The contributors, resolved under the current aliases.
 fn resolved_contributors(request: &PublishRequest, identity: &Identity) -> BTreeSet<Principal> {
-    contributors(request).map(|login| identity.canonical(login)).collect()
+    contributors(request)
+        .map(|login| identity.resolve_person(login))
+        .collect()
 }
 
 /// The name under which `login` contributed to `request`, if it did. Both the login and its person are compared, so
 /// that removing an alias does not allow self-approval.
-pub(crate) fn contributed_as(request: &PublishRequest, identity: &Identity, login: &Principal) -> Option<Principal> {
+pub(crate) fn find_contributor_name(
+    request: &PublishRequest,
+    identity: &Identity,
+    login: &Principal,
+) -> Option<Principal> {
     let persons = resolved_contributors(request, identity);
-    let names = [identity.canonical(login), login.clone()];
+    let names = [identity.resolve_person(login), login.clone()];
     names
         .into_iter()
         .find(|name| persons.contains(name) || contributors(request).any(|other| other == name))
@@ -202,7 +210,7 @@ pub(crate) fn check_distinguishable(
     identity: &Identity,
     login: &Principal,
 ) -> Result<(), Principal> {
-    let approvers = request.approvals().flat_map(Step::names);
+    let approvers = request.approvals().flat_map(Step::actor_and_login);
     let others = request.contributors.iter().chain(approvers);
     let everyone: Vec<_> = others.chain([login]).collect();
     identity.check_comparable(&everyone)
@@ -210,8 +218,10 @@ pub(crate) fn check_distinguishable(
 
 /// Resolves the step's recorded actor and login under the current aliases. If they now differ, both count as its
 /// author.
-pub(crate) fn step_persons(identity: &Identity, step: &Step) -> BTreeSet<Principal> {
-    step.names().map(|name| identity.canonical(name)).collect()
+pub(crate) fn resolve_step_authors(identity: &Identity, step: &Step) -> BTreeSet<Principal> {
+    step.actor_and_login()
+        .map(|name| identity.resolve_person(name))
+        .collect()
 }
 
 /// Returns the approvers who currently count, in order, and all their names.
@@ -233,12 +243,12 @@ fn valid_approvers(
     let mut seen = BTreeSet::new();
     let mut approvers = Vec::new();
     for approval in request.approvals() {
-        let persons = step_persons(identity, approval);
+        let persons = resolve_step_authors(identity, approval);
         if !persons.iter().all(|person| counts(approval, person, &seen)) {
             continue;
         }
         if seen.is_disjoint(&persons) {
-            approvers.push(identity.canonical(&approval.actor));
+            approvers.push(identity.resolve_person(&approval.actor));
         }
         seen.extend(persons);
     }

@@ -12,7 +12,7 @@ use crate::ids::Period;
 use crate::loosening::Loosening;
 
 /// The cluster version from which the nodes record and govern safeguards.
-pub const GOVERNED_SAFEGUARDS: u16 = 3;
+pub const SAFEGUARDS_MIN_CLUSTER_VERSION: u16 = 3;
 pub const SAFEGUARDS_LABEL: &str = "confman.io/safeguards";
 pub const MAX_SAFEGUARDS_BYTES: usize = 128 * 1024;
 /// The shortest default soak. Slow liveness probes lengthen it.
@@ -20,7 +20,7 @@ pub const DEFAULT_SOAK: Period = Period::from_secs(120);
 /// The assumed upper bound of the default soak, since the nodes do not know the probes.
 const MAX_DEFAULT_SOAK: Period = Period::from_secs(600);
 /// How long a pod may stay unready by default.
-pub const DEFAULT_DEADLINE: Period = Period::from_secs(600);
+pub const DEFAULT_HEALTH_DEADLINE: Period = Period::from_secs(600);
 /// How long a change is watched by default once every pod has it.
 pub const DEFAULT_BAKE: Period = Period::from_secs(600);
 
@@ -77,7 +77,7 @@ pub struct HealthRules {
     /// Keyed by check name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub checks: BTreeMap<String, CheckRule>,
-    /// Default: [`DEFAULT_DEADLINE`].
+    /// Default: [`DEFAULT_HEALTH_DEADLINE`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Period>,
 }
@@ -141,12 +141,12 @@ impl Safeguards {
 
     /// Returns whether `next` may replace these safeguards without a new stamp from an admin: it is equal, or only
     /// records the stages of an object from before cluster version 3.
-    pub fn admits_unstamped(&self, next: &Self) -> bool {
+    pub fn allows_unstamped_change(&self, next: &Self) -> bool {
         self == next || (self.is_empty() && !next.is_bound_by_stamp())
     }
 
     /// The longest time from a publish to the end of a bake, without restarts.
-    pub fn longest_watch(&self) -> Period {
+    pub fn longest_monitoring_period(&self) -> Period {
         let rollouts = self.rollouts.values().map(|rollout| {
             let soaks = rollout.stages.iter().map(|stage| stage.soak.unwrap_or(DEFAULT_SOAK));
             let periods = soaks.chain([rollout.bake.unwrap_or(DEFAULT_BAKE)]);
@@ -156,23 +156,23 @@ impl Safeguards {
         rollouts.chain(watch).max().unwrap_or(Period::ZERO)
     }
 
-    pub(crate) fn weakened_by(&self, next: &Self) -> Vec<Loosening> {
+    pub(crate) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
         let mut found = Vec::new();
         for (name, before) in &self.rollouts {
             match next.rollouts.get(name) {
-                Some(after) => found.extend(before.weakened_by(after, name)),
+                Some(after) => found.extend(before.find_loosenings(after, name)),
                 None => found.push(Loosening::new(format!("the rollout of {name} is removed"))),
             }
         }
         match (&self.watch, &next.watch) {
             (Some(before), Some(after)) => {
-                found.extend(shortened_period(
+                found.extend(period_loosening(
                     "bake of the watch",
                     before.bake,
                     after.bake,
                     DEFAULT_BAKE,
                 ));
-                found.extend(before.health.weakened_by(&after.health, "the watch"));
+                found.extend(before.health.find_loosenings(&after.health, "the watch"));
             }
             (Some(_), None) => found.push(Loosening::new("the watch is removed".to_owned())),
             (None, _) => {}
@@ -182,8 +182,8 @@ impl Safeguards {
 }
 
 impl RolloutRules {
-    fn weakened_by(&self, next: &Self, name: &str) -> Vec<Loosening> {
-        let mut found = Vec::from_iter(shortened_period(
+    fn find_loosenings(&self, next: &Self, name: &str) -> Vec<Loosening> {
+        let mut found = Vec::from_iter(period_loosening(
             &format!("bake of {name}"),
             self.bake,
             next.bake,
@@ -208,9 +208,9 @@ impl RolloutRules {
                 (None, Some(to)) if to < MAX_DEFAULT_SOAK => {
                     Some(Loosening::new(format!("{soak} goes from its default to {to}")))
                 }
-                (before, after) => shortened_period(&soak, before, after, DEFAULT_SOAK),
+                (before, after) => period_loosening(&soak, before, after, DEFAULT_SOAK),
             });
-            found.extend(before.health.weakened_by(&after.health, &stage));
+            found.extend(before.health.find_loosenings(&after.health, &stage));
         }
         if !positions.is_sorted() {
             let order: Vec<_> = next.stages.iter().map(|stage| stage.name.as_str()).collect();
@@ -222,12 +222,12 @@ impl RolloutRules {
 }
 
 impl HealthRules {
-    fn weakened_by(&self, next: &Self, owner: &str) -> Vec<Loosening> {
+    fn find_loosenings(&self, next: &Self, owner: &str) -> Vec<Loosening> {
         let removed = self.workloads.difference(&next.workloads);
         let mut found: Vec<_> = removed
             .map(|workload| Loosening::new(format!("{workload} is removed from {owner}")))
             .collect();
-        let [from, to] = [self.deadline, next.deadline].map(|deadline| deadline.unwrap_or(DEFAULT_DEADLINE));
+        let [from, to] = [self.deadline, next.deadline].map(|deadline| deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE));
         if to > from {
             found.push(Loosening::new(format!("deadline of {owner} goes from {from} to {to}")));
         }
@@ -249,7 +249,7 @@ impl HealthRules {
     }
 }
 
-fn shortened_period(what: &str, before: Option<Period>, after: Option<Period>, default: Period) -> Option<Loosening> {
+fn period_loosening(what: &str, before: Option<Period>, after: Option<Period>, default: Period) -> Option<Loosening> {
     let (from, to) = (before.unwrap_or(default), after.unwrap_or(default));
     (to < from).then(|| Loosening::new(format!("{what} goes from {from} to {to}")))
 }
@@ -272,7 +272,7 @@ mod tests {
         let mut after = example();
         edit(&mut after);
         let [before, after] = [example(), after].map(|json| Safeguards::parse(&json.to_string()).expect("safeguards"));
-        Loosening::summary(&before.weakened_by(&after))
+        Loosening::summarize(&before.find_loosenings(&after))
     }
 
     #[test]
@@ -363,7 +363,7 @@ mod tests {
             json["rollouts"]["shop"]["stages"][0]["soak"] = soak;
             Safeguards::parse(&json.to_string()).expect("safeguards")
         };
-        let weakened = |soak: &str| Loosening::summary(&with(Value::Null).weakened_by(&with(json!(soak))));
+        let weakened = |soak: &str| Loosening::summarize(&with(Value::Null).find_loosenings(&with(json!(soak))));
         assert_eq!(
             weakened("2m"),
             "soak of stage canary of shop goes from its default to 2m"

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::compat::schema::*;
 use crate::value::{ConfigValue, ValueType};
 
-/// Maximum violations in one response. An extra one with the keyword [`TOO_MANY`] indicates that there are more.
+/// Maximum violations in one response. An extra one with the keyword [`TOO_MANY_VIOLATIONS_KEYWORD`] indicates that there are more.
 pub const MAX_VIOLATIONS: usize = 50;
 /// Maximum size of a schema's text at cluster version 1.
 pub const MAX_SCHEMA_BYTES: usize = 256 * 1024;
@@ -33,7 +34,7 @@ pub const MAX_ROTATION_DAYS: u32 = 36_500;
 /// Longest message and longest pointer of a violation, in bytes; longer ones are cut and end in `…`.
 pub const MAX_VIOLATION_TEXT_BYTES: usize = 512;
 /// Keyword of the violation that stands for all those over [`MAX_VIOLATIONS`].
-pub const TOO_MANY: &str = "too-many-violations";
+pub const TOO_MANY_VIOLATIONS_KEYWORD: &str = "too-many-violations";
 
 pub const fn max_schema_bytes(version: u16) -> usize {
     if version < 2 {
@@ -80,7 +81,7 @@ pub struct KeyRules {
 impl KeyRules {
     /// Combines two sets of rules: every flag of either, the shorter rotation period, and both deprecation notices.
     #[must_use]
-    pub fn and(self, other: Self) -> Self {
+    pub fn merge(self, other: Self) -> Self {
         Self {
             encrypted: self.encrypted || other.encrypted,
             sensitive: self.sensitive || other.sensitive,
@@ -92,7 +93,7 @@ impl KeyRules {
     }
 
     /// Returns whether the value must be masked, because it is encrypted or sensitive.
-    pub fn is_hidden(&self) -> bool {
+    pub fn is_masked(&self) -> bool {
         self.encrypted || self.sensitive
     }
 
@@ -100,7 +101,7 @@ impl KeyRules {
     pub fn is_protected(&self, value: &ConfigValue) -> bool {
         let is_reference = value.value_type() == ValueType::SecretRef;
         if self.encrypted {
-            is_reference || value.is_sealed()
+            is_reference || value.is_encrypted()
         } else {
             !self.sensitive || is_reference || value.protection().is_some()
         }
@@ -139,19 +140,19 @@ mod tests {
             ..KeyRules::default()
         };
         assert_eq!(
-            marks(true, false, true, false).and(marks(false, true, true, false)),
+            marks(true, false, true, false).merge(marks(false, true, true, false)),
             marks(true, true, true, false)
         );
         assert_eq!(
-            marks(false, false, false, false).and(marks(false, false, false, true)),
+            marks(false, false, false, false).merge(marks(false, false, false, true)),
             marks(false, false, false, true)
         );
-        assert_eq!(KeyRules::default().and(KeyRules::default()), KeyRules::default());
+        assert_eq!(KeyRules::default().merge(KeyRules::default()), KeyRules::default());
     }
 
     #[test]
     fn shorter_rotation_period_wins() {
-        let both = |first, second| rules(None, first).and(rules(None, second)).rotation_days;
+        let both = |first, second| rules(None, first).merge(rules(None, second)).rotation_days;
         assert_eq!(both(Some(90), Some(30)), Some(30));
         assert_eq!(both(None, Some(30)), Some(30));
         assert_eq!(both(None, None), None);
@@ -159,7 +160,7 @@ mod tests {
 
     #[test]
     fn deprecation_advice_merges_without_duplicates() {
-        let both = |first, second| rules(first, None).and(rules(second, None)).deprecated;
+        let both = |first, second| rules(first, None).merge(rules(second, None)).deprecated;
         assert_eq!(both(Some("use a"), Some("use b")).as_deref(), Some("use a; use b"));
         assert_eq!(both(Some("use a"), Some("use a")).as_deref(), Some("use a"));
         assert_eq!(

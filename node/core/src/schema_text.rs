@@ -11,7 +11,7 @@ use crate::outcome::Rejection;
 use crate::schema::{MAX_REFERENCED_SCHEMAS, MAX_SCHEMA_BYTES_V2};
 use crate::value::ValueError;
 
-pub type StoredTexts = BTreeMap<SchemaReference, String>;
+pub type StoredSchemaTexts = BTreeMap<SchemaReference, String>;
 
 /// Canonical JSON of a schema. Unlike a value it may start with a byte-order mark and have any number: 64-bit integers keep
 /// their digits, and other numbers become the nearest double.
@@ -21,7 +21,7 @@ pub fn canonical_text(text: &str) -> Result<String, ValueError> {
 
 /// Whether release 0.1.0 reads `text` as JSON: no byte-order mark, and no number that a double would round.
 pub fn is_exact_json(text: &str) -> bool {
-    canonical_json::is_exact(text)
+    canonical_json::has_exact_canonical_form(text)
 }
 
 fn without_bom(text: &str) -> &str {
@@ -54,9 +54,9 @@ impl SchemaReference {
 pub fn load_referenced<E>(
     text: &str,
     mut read: impl FnMut(&SchemaReference) -> Result<Option<String>, E>,
-) -> Result<Result<StoredTexts, Rejection>, E> {
-    let (mut found, mut bytes) = (StoredTexts::new(), 0);
-    let mut pending = references(text);
+) -> Result<Result<StoredSchemaTexts, Rejection>, E> {
+    let (mut found, mut bytes) = (StoredSchemaTexts::new(), 0);
+    let mut pending = find_references(text);
     while let Some(reference) = pending.pop() {
         if found.contains_key(&reference) {
             continue;
@@ -74,14 +74,14 @@ pub fn load_referenced<E>(
                 ),
             }));
         }
-        pending.extend(references(&text));
+        pending.extend(find_references(&text));
         found.insert(reference, text);
     }
     Ok(Ok(found))
 }
 
 /// Every stored schema that a `$ref` or `$dynamicRef` anywhere in `text` names.
-pub fn references(text: &str) -> Vec<SchemaReference> {
+pub fn find_references(text: &str) -> Vec<SchemaReference> {
     let document = Json::parse(without_bom(text));
     let mut found = Vec::new();
     let mut pending: Vec<&Json<'_>> = document.iter().collect();

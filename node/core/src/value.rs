@@ -178,7 +178,7 @@ impl ConfigValue {
         self.protection.as_deref()
     }
 
-    pub fn is_sealed(&self) -> bool {
+    pub fn is_encrypted(&self) -> bool {
         self.protection.as_ref().is_some_and(|protection| protection.is_sealed)
     }
 
@@ -243,7 +243,7 @@ impl ConfigValue {
 
     /// The string content, for values that appear in JSON as a string: text, references and base64.
     pub fn json_string(&self) -> Option<Cow<'_, str>> {
-        if self.is_sealed() {
+        if self.is_encrypted() {
             return Some(STANDARD.encode(&self.canonical).into());
         }
         match self.value_type {
@@ -286,7 +286,7 @@ struct WireValue {
 
 impl From<ConfigValue> for WireValue {
     fn from(value: ConfigValue) -> Self {
-        let in_base64 = value.is_sealed() || value.value_type == ValueType::Binary;
+        let in_base64 = value.is_encrypted() || value.value_type == ValueType::Binary;
         let canonical = if in_base64 {
             STANDARD.encode(&value.canonical)
         } else {

@@ -87,7 +87,7 @@ impl OverrideImpact {
         self.overridden.is_empty() && self.merged.is_empty()
     }
 
-    pub(crate) fn add(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         self.overridden.extend(other.overridden.iter().cloned());
         self.merged.extend(other.merged.iter().cloned());
     }

@@ -52,7 +52,7 @@ impl Warning {
         }
     }
 
-    pub fn summary(warnings: &[Self]) -> String {
+    pub fn summarize(warnings: &[Self]) -> String {
         let first = warnings.iter().take(Self::MAX_IN_SUMMARY);
         let first: Vec<_> = first.map(|it| format!("{}: {}", it.key, it.message)).collect();
         let more = if warnings.len() > first.len() { "; and more" } else { "" };

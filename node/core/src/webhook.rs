@@ -15,7 +15,7 @@ use strum::VariantArray;
 use crate::ids::{NamespacePath, Timestamp, text_conversions};
 
 pub use crate::compat::webhook::*;
-pub use address_class::{AddressClass, Network, NotANetwork, classify};
+pub use address_class::{AddressClass, Network, ParseNetworkError, classify_address};
 pub use delivery::{Delivery, DeliveryResult, DeliveryState, FailureCause};
 pub use headers::WebhookHeaders;
 pub use health::{TargetHealth, TargetState};
@@ -79,7 +79,7 @@ impl WebhookTarget {
     ///
     /// # Errors
     /// [`WebhookError::TooMany`] and [`WebhookError::DuplicateName`].
-    pub fn check_all(targets: &[Self]) -> Result<(), WebhookError> {
+    pub fn validate_targets(targets: &[Self]) -> Result<(), WebhookError> {
         if targets.len() > Self::MAX_PER_NAMESPACE {
             return Err(WebhookError::TooMany {
                 actual: targets.len(),
@@ -96,11 +96,11 @@ impl WebhookTarget {
     }
 
     /// True if a message needs the token in the secret file.
-    pub fn has_secret(&self) -> bool {
-        self.url.has_secret() || self.headers.has_secret()
+    pub fn has_secret_placeholder(&self) -> bool {
+        self.url.has_secret_placeholder() || self.headers.has_secret_placeholder()
     }
 
-    pub fn wants(&self, event: WebhookEvent) -> bool {
+    pub fn subscribes_to(&self, event: WebhookEvent) -> bool {
         self.events.is_empty() || self.events.contains(&event)
     }
 }
@@ -157,7 +157,7 @@ impl TargetName {
         if (1..=63).contains(&text.len()) && text.bytes().all(inner) {
             Ok(Self(text.to_owned()))
         } else {
-            Err(shape_error("webhook target name", text, "[a-z0-9-]{1,63}"))
+            Err(name_format_error("webhook target name", text, "[a-z0-9-]{1,63}"))
         }
     }
 
@@ -184,7 +184,7 @@ impl SecretSource {
             Ok(Self(text.to_owned()))
         } else {
             let shape = "[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?";
-            Err(shape_error("webhook secret name", text, shape))
+            Err(name_format_error("webhook secret name", text, shape))
         }
     }
 
@@ -195,7 +195,7 @@ impl SecretSource {
 
 text_conversions!(WebhookError: TargetName, SecretSource);
 
-fn shape_error(what: &'static str, given: &str, shape: &'static str) -> WebhookError {
+fn name_format_error(what: &'static str, given: &str, shape: &'static str) -> WebhookError {
     WebhookError::Shape {
         what,
         given: given.chars().take(64).collect(),
@@ -218,7 +218,7 @@ pub fn deliveries_for<'a>(
     for (distance, (namespace, targets)) in lineage.into_iter().enumerate() {
         let subscribed = targets
             .iter()
-            .filter(|target| (distance == 0 || target.recursive) && target.wants(event));
+            .filter(|target| (distance == 0 || target.recursive) && target.subscribes_to(event));
         deliveries.extend(subscribed.map(|target| Delivery::new(namespace, &target.name, event, event_id, at)));
     }
     deliveries

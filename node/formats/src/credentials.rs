@@ -60,8 +60,8 @@ pub fn find_credential(name: &str, text: &str) -> Option<usize> {
     let has_credential = |line: &str| {
         let is_word = |character: char| character.is_ascii_alphanumeric() || "_-.".contains(character);
         line.contains("PRIVATE KEY-----")
-            || line.split(|character| !is_word(character)).any(is_token)
-            || line.split("://").skip(1).any(has_password)
+            || line.split(|character| !is_word(character)).any(is_known_token)
+            || line.split("://").skip(1).any(url_has_password)
             || line.split([';', '&', ',', '?']).any(is_credential_setting)
     };
     text.lines().position(has_credential).map(|index| index + 1)
@@ -151,12 +151,12 @@ fn is_placeholder(value: &str) -> bool {
         || value.starts_with("https://")
 }
 
-fn is_token(word: &str) -> bool {
+fn is_known_token(word: &str) -> bool {
     let matches = |(prefix, length): &(&str, usize)| word.starts_with(prefix) && word.len() >= *length;
     TOKEN_PREFIXES.iter().any(matches) && word.contains(|character: char| character.is_ascii_digit())
 }
 
-fn has_password(rest: &str) -> bool {
+fn url_has_password(rest: &str) -> bool {
     let authority = rest.split(['/', ' ', '"', ',']).next().unwrap_or_default();
     let password = authority.rsplit_once('@').and_then(|(user, _)| user.split_once(':'));
     password.is_some_and(|(_, password)| !is_placeholder(password))

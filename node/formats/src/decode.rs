@@ -7,7 +7,7 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use crate::lines::LineIndex;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Decoded<'b> {
+pub struct DecodedText<'b> {
     /// Without a byte-order mark.
     pub text: Cow<'b, str>,
     pub encoding: &'static str,
@@ -28,7 +28,7 @@ pub enum DecodeError {
 /// Decodes `bytes` by their byte-order mark, else by the `charset` label, else as UTF-8.
 ///
 /// Labels are those of the WHATWG Encoding Standard, so `iso-8859-1` is its superset windows-1252.
-pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Decoded<'b>, DecodeError> {
+pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<DecodedText<'b>, DecodeError> {
     let labelled = charset.map(|label| encoding_for_label(label, bytes)).transpose();
     // The mark of UTF-32LE starts with that of UTF-16LE.
     if let Some(rest) = bytes.strip_prefix(b"\xff\xfe\0\0") {
@@ -37,14 +37,14 @@ pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Decoded<'b>,
     if let Some(rest) = bytes.strip_prefix(b"\0\0\xfe\xff") {
         return decode_utf32(rest, "UTF-32BE", u32::from_be_bytes);
     }
-    let (encoding, mark) = match Encoding::for_bom(bytes) {
+    let (encoding, bom_length) = match Encoding::for_bom(bytes) {
         Some(marked) => marked,
         None => (labelled?.unwrap_or(UTF_8), 0),
     };
-    let bytes = &bytes[mark..];
+    let bytes = &bytes[bom_length..];
     let name = encoding.name();
     let text = encoding.decode_without_bom_handling_and_without_replacement(bytes);
-    text.map(|text| Decoded { text, encoding: name }).ok_or_else(|| {
+    text.map(|text| DecodedText { text, encoding: name }).ok_or_else(|| {
         let (lossy, _) = encoding.decode_without_bom_handling(bytes);
         let line = LineIndex::new(&lossy).line_at(lossy.find('\u{fffd}').unwrap_or_default());
         DecodeError::Malformed { encoding: name, line }
@@ -86,18 +86,18 @@ fn encoding_for_label(label: &str, bytes: &[u8]) -> Result<&'static Encoding, De
 fn decode_utf32(
     bytes: &[u8],
     encoding: &'static str,
-    unit: fn([u8; 4]) -> u32,
-) -> Result<Decoded<'static>, DecodeError> {
+    to_code_point: fn([u8; 4]) -> u32,
+) -> Result<DecodedText<'static>, DecodeError> {
     let mut text = String::new();
     for chunk in bytes.chunks(4) {
-        let Some(character) = chunk.try_into().ok().map(unit).and_then(char::from_u32) else {
+        let Some(character) = chunk.try_into().ok().map(to_code_point).and_then(char::from_u32) else {
             let line = LineIndex::new(&text).line_at(text.len());
             return Err(DecodeError::Malformed { encoding, line });
         };
         text.push(character);
     }
     let text = text.into();
-    Ok(Decoded { text, encoding })
+    Ok(DecodedText { text, encoding })
 }
 
 #[cfg(test)]

@@ -5,14 +5,14 @@ use serde_json::{Map, Value as Json};
 
 use crate::limits;
 use crate::message::{Message, Report, excerpt};
-use crate::options::Arrays;
+use crate::options::ArrayStyle;
 use crate::tree::{Members, Node, Value};
 
 /// How nested names are joined into keys.
 #[derive(Clone, Copy, Debug)]
 pub struct Flattening<'a> {
     pub separator: &'a str,
-    pub arrays: Arrays,
+    pub arrays: ArrayStyle,
 }
 
 impl Flattening<'_> {
@@ -59,7 +59,7 @@ impl Flattening<'_> {
         report: &mut Report,
     ) {
         // Past a limit the import is rejected anyway, so stop flattening.
-        let is_within_limits = name.len() <= ConfigKey::MAX_BYTES && flat.len() <= limits::KEYS;
+        let is_within_limits = name.len() <= ConfigKey::MAX_BYTES && flat.len() <= limits::MAX_KEYS;
         let (separator, Node { line, value }) = (self.separator, node);
         match value {
             Value::Map(members)
@@ -70,11 +70,11 @@ impl Flattening<'_> {
                     self.flatten_node(format!("{name}{separator}{inner}"), member, flat, message, report);
                 }
             }
-            Value::List(items) if is_within_limits && !items.is_empty() && self.arrays != Arrays::Keep => {
+            Value::List(items) if is_within_limits && !items.is_empty() && self.arrays != ArrayStyle::Keep => {
                 for (index, item) in items.into_iter().enumerate() {
                     let joined = match self.arrays {
-                        Arrays::Brackets => format!("{name}[{index}]"),
-                        Arrays::Index | Arrays::Keep => format!("{name}{separator}{index}"),
+                        ArrayStyle::Brackets => format!("{name}[{index}]"),
+                        ArrayStyle::Index | ArrayStyle::Keep => format!("{name}{separator}{index}"),
                     };
                     self.flatten_node(joined, item, flat, message, report);
                 }
@@ -96,7 +96,7 @@ impl Flattening<'_> {
         let paths = flat
             .iter()
             .map(|(key, value)| (key.as_str(), self.split_key(key), value));
-        self.group(paths.collect(), 0)
+        self.nest_leaves(paths.collect(), 0)
     }
 
     fn split_key(self, key: &str) -> Vec<&str> {
@@ -105,7 +105,7 @@ impl Flattening<'_> {
             let at = path.len();
             while let Some(open) = name
                 .rfind('[')
-                .filter(|open| self.arrays == Arrays::Brackets && *open > 0)
+                .filter(|open| self.arrays == ArrayStyle::Brackets && *open > 0)
                 && self.parse_index(&name[open..]).is_some()
             {
                 path.insert(at, &name[open..]);
@@ -118,14 +118,14 @@ impl Flattening<'_> {
 
     fn parse_index(self, name: &str) -> Option<usize> {
         let digits = match self.arrays {
-            Arrays::Keep => return None,
-            Arrays::Brackets => name.strip_prefix('[')?.strip_suffix(']')?,
-            Arrays::Index => name,
+            ArrayStyle::Keep => return None,
+            ArrayStyle::Brackets => name.strip_prefix('[')?.strip_suffix(']')?,
+            ArrayStyle::Index => name,
         };
         digits.parse().ok().filter(|index: &usize| index.to_string() == digits)
     }
 
-    fn group(self, mut leaves: Vec<Leaf<'_>>, depth: usize) -> Result<Map<String, Json>, String> {
+    fn nest_leaves(self, mut leaves: Vec<Leaf<'_>>, depth: usize) -> Result<Map<String, Json>, String> {
         leaves.sort_by(|one, other| one.1[depth..].cmp(&other.1[depth..]));
         let mut members = Map::new();
         for group in leaves.chunk_by(|one, other| one.1[depth] == other.1[depth]) {
@@ -133,14 +133,14 @@ impl Flattening<'_> {
             let value = match (path.len() == depth + 1, group.len()) {
                 (true, 1) => (*value).clone(),
                 (true, _) => return Err((*key).to_owned()),
-                (false, _) => self.array_or_object(self.group(group.to_vec(), depth + 1)?),
+                (false, _) => self.build_array_or_object(self.nest_leaves(group.to_vec(), depth + 1)?),
             };
             members.insert(path[depth].to_owned(), value);
         }
         Ok(members)
     }
 
-    fn array_or_object(self, members: Map<String, Json>) -> Json {
+    fn build_array_or_object(self, members: Map<String, Json>) -> Json {
         let is_item = |name: &String| self.parse_index(name).is_some_and(|index| index < members.len());
         if !members.keys().all(is_item) {
             return Json::Object(members);

@@ -41,7 +41,7 @@ impl Format {
         matches!(self, Self::Json | Self::Yaml | Self::Toml)
     }
 
-    pub fn is_nested(self) -> bool {
+    pub fn supports_nesting(self) -> bool {
         self.is_typed() || self == Self::Ini
     }
 

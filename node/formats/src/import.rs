@@ -10,9 +10,9 @@ use crate::credentials;
 use crate::format::Format;
 use crate::limits;
 use crate::message::{Message, Report, Severity};
-use crate::options::{Credentials, Options};
-use crate::parse::{Source, parse};
-use crate::resolve::{Resolver, should_replace_duplicate};
+use crate::options::{CredentialPolicy, Options};
+use crate::parse::{SourceFile, parse};
+use crate::resolve::{ValueResolver, should_replace_duplicate};
 use crate::tree::{Node, Value};
 
 /// The value of an imported key.
@@ -42,7 +42,7 @@ impl ImportResult {
 }
 
 /// Time and memory are bounded by [`limits`].
-pub fn import(sources: &[Source<'_>], options: &Options) -> ImportResult {
+pub fn import(sources: &[SourceFile<'_>], options: &Options) -> ImportResult {
     let mut importer = Importer {
         options,
         report: Report::default(),
@@ -73,24 +73,27 @@ struct Importer<'a> {
 }
 
 impl Importer<'_> {
-    fn add_source(&mut self, source: &Source<'_>) -> Result<(), Message> {
+    fn add_source(&mut self, source: &SourceFile<'_>) -> Result<(), Message> {
         let (format, members) = parse(source, self.options, &mut self.report)?;
         self.imported.format = Some(format);
         if members.is_empty() {
             self.report.add(Message::warning("the file has no keys"));
         }
         let too_many = || {
-            let text = format!("there are more than {} keys, the limit of one request", limits::KEYS);
+            let text = format!(
+                "there are more than {} keys, the limit of one request",
+                limits::MAX_KEYS
+            );
             Message::error(text).suggest_raw()
         };
-        if members.len() > limits::KEYS {
+        if members.len() > limits::MAX_KEYS {
             return Err(too_many());
         }
         for (name, node) in members {
             if let Err(message) = self.add_entry(&name, &node, format) {
                 self.report.add(message.at_line(node.line).for_key(&name));
             }
-            if self.imported.entries.len() + self.imported.skipped.len() > limits::KEYS {
+            if self.imported.entries.len() + self.imported.skipped.len() > limits::MAX_KEYS {
                 return Err(too_many());
             }
         }
@@ -111,8 +114,8 @@ impl Importer<'_> {
         })?;
         let credential = credentials::find_in_node(name, node);
         match (credential, self.options.credentials) {
-            (None, _) | (_, Some(Credentials::Allow)) => {}
-            (Some(line), Some(Credentials::Skip)) => {
+            (None, _) | (_, Some(CredentialPolicy::Allow)) => {}
+            (Some(line), Some(CredentialPolicy::Skip)) => {
                 let message = Message::warning("left out, because it seems to hold a credential");
                 self.report.add(message.at_line(line).for_key(name));
                 self.imported.skipped.insert(key);
@@ -132,7 +135,7 @@ impl Importer<'_> {
             }
         }
         let is_credential = credential.is_some();
-        let mut resolver = Resolver {
+        let mut resolver = ValueResolver {
             key: name,
             is_secret: is_credential,
             options: self.options,

@@ -29,11 +29,11 @@ pub mod write;
 
 pub use self::compat::root::*;
 pub use credentials::find_credential;
-pub use decode::{DecodeError, Decoded, decode, guess_charset};
+pub use decode::{DecodeError, DecodedText, decode, guess_charset};
 pub use flatten::Flattening;
 pub use format::Format;
 pub use import::{Entry, ImportResult, import};
 pub use message::{Fix, Message, Severity};
-pub use parse::Source;
+pub use parse::SourceFile;
 pub use syntax::{SyntaxError, check_syntax};
-pub use value::{JsonError, json_value};
+pub use value::{JsonError, parse_json_value};

@@ -117,7 +117,7 @@ impl Report {
     pub(crate) fn add(&mut self, mut message: Message) {
         let count = &mut self.counts[message.severity as usize];
         *count += 1;
-        if *count <= limits::MESSAGES {
+        if *count <= limits::MAX_MESSAGES {
             message.file.clone_from(&self.file);
             self.messages.push(message);
         }
@@ -136,7 +136,7 @@ impl Report {
     /// Returns the messages sorted by severity, errors last, with a count of those that were dropped.
     pub(crate) fn finish(mut self) -> Vec<Message> {
         for severity in [Severity::Note, Severity::Warning, Severity::Error] {
-            let more = self.counts[severity as usize].saturating_sub(limits::MESSAGES);
+            let more = self.counts[severity as usize].saturating_sub(limits::MAX_MESSAGES);
             if more > 0 {
                 self.messages.push(Message::new(severity, format!("and {more} more")));
             }

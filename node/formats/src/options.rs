@@ -6,6 +6,7 @@ use std::str::FromStr;
 use confman_core::ids::ConfigKey;
 use strum::{EnumString, VariantNames};
 
+pub use crate::compat::options::*;
 use crate::format::Format;
 
 /// The options of an import. If an unset option matters for a file, a message suggests setting it.
@@ -21,24 +22,24 @@ pub struct Options {
     pub key: Option<ConfigKey>,
     /// Joins nested names, and Consul folders, with this separator.
     pub flatten: Option<String>,
-    pub arrays: Arrays,
+    pub arrays: ArrayStyle,
     /// The Consul folder to read; by default the one that holds all keys.
     pub prefix: Option<String>,
     /// Which value to keep when a name is repeated.
-    pub duplicates: Option<Duplicates>,
+    pub duplicates: Option<DuplicatePolicy>,
     /// How to read ambiguous numbers such as `1.10`.
-    pub numbers: Option<Numbers>,
+    pub numbers: Option<NumberMode>,
     /// How to read `yes`, `no`, `on` and `off` in YAML.
-    pub booleans: Option<Booleans>,
+    pub booleans: Option<BooleanMode>,
     /// Whether quotes and trailing comments are part of an INI, dotenv or properties value.
-    pub quotes: Option<Quotes>,
+    pub quotes: Option<QuoteMode>,
     /// Whether to import or skip values that look like credentials.
-    pub credentials: Option<Credentials>,
+    pub credentials: Option<CredentialPolicy>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
-pub enum Arrays {
+pub enum ArrayStyle {
     /// Keep each array as one value.
     #[default]
     Keep,
@@ -50,7 +51,7 @@ pub enum Arrays {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
-pub enum Duplicates {
+pub enum DuplicatePolicy {
     First,
     Last,
 }
@@ -58,7 +59,7 @@ pub enum Duplicates {
 /// How to read a number whose canonical form differs from its spelling, such as `1.10`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
-pub enum Numbers {
+pub enum NumberMode {
     /// As text, exactly as written.
     Text,
     /// As a number, unless that would round it.
@@ -68,7 +69,7 @@ pub enum Numbers {
 /// How to read `yes`, `no`, `on` and `off` in YAML.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
-pub enum Booleans {
+pub enum BooleanMode {
     /// As text, as in YAML 1.2.
     Text,
     /// As booleans, as in YAML 1.1.
@@ -78,7 +79,7 @@ pub enum Booleans {
 /// Whether quotes and trailing comments are part of an INI, dotenv or properties value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
-pub enum Quotes {
+pub enum QuoteMode {
     /// Keep them in the value, as Python's INI parser and Docker do.
     Keep,
     /// Remove them, as PHP's INI parser and dotenv libraries do.
@@ -87,7 +88,7 @@ pub enum Quotes {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
-pub enum Credentials {
+pub enum CredentialPolicy {
     Allow,
     Skip,
 }
@@ -103,7 +104,7 @@ impl Options {
                 self.documents = numbers.map_err(|_| "must be numbers from 1, separated by commas")?;
             }
             "key" => self.key = Some(ConfigKey::parse(value).map_err(|error| error.to_string())?),
-            "flatten" => self.flatten = Some(separator(value)?),
+            "flatten" => self.flatten = Some(parse_separator(value)?),
             "arrays" => self.arrays = parse_choice(value)?,
             "prefix" => self.prefix = Some(value.to_owned()),
             "duplicates" => self.duplicates = Some(parse_choice(value)?),
@@ -118,11 +119,11 @@ impl Options {
 }
 
 fn parse_choice<T: FromStr + VariantNames>(value: &str) -> Result<T, String> {
-    let wrong = |_| format!("must be one of {}", T::VARIANTS.join(", "));
-    value.parse().map_err(wrong)
+    let to_error = |_| format!("must be one of {}", T::VARIANTS.join(", "));
+    value.parse().map_err(to_error)
 }
 
-pub fn separator(text: &str) -> Result<String, String> {
+pub fn parse_separator(text: &str) -> Result<String, String> {
     if !(1..=8).contains(&text.len()) || text.contains('/') {
         return Err("must have 1 to 8 bytes and no /; try . or : or __".to_owned());
     }

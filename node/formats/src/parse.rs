@@ -12,12 +12,12 @@ use crate::limits;
 use crate::message::{Message, Report};
 use crate::options::Options;
 use crate::read::{config_map, consul, dotenv, ini, json, properties, toml, yaml};
-use crate::resolve::{check_order, deduplicate, merge};
+use crate::resolve::{check_order, deduplicate, merge_documents};
 use crate::syntax::{self, check_syntax};
 use crate::tree::{Members, Node, Value};
 
 #[derive(Clone, Copy, Debug)]
-pub struct Source<'a> {
+pub struct SourceFile<'a> {
     /// The file's name or path, used to detect the format and in messages.
     pub name: &'a str,
     pub bytes: &'a [u8],
@@ -27,9 +27,13 @@ pub struct Source<'a> {
 }
 
 /// Returns the format that `source` was parsed as, and the members that become its keys.
-pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<(Format, Members), Message> {
-    if source.bytes.len() > limits::FILE_BYTES {
-        let text = format!("the file has more than {} bytes", limits::FILE_BYTES);
+pub(crate) fn parse(
+    source: &SourceFile<'_>,
+    options: &Options,
+    report: &mut Report,
+) -> Result<(Format, Members), Message> {
+    if source.bytes.len() > limits::MAX_FILE_BYTES {
+        let text = format!("the file has more than {} bytes", limits::MAX_FILE_BYTES);
         return Err(Message::error(text));
     }
     let format = options.format.or(source.key.map(|_| Format::Raw));
@@ -45,10 +49,10 @@ pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report)
     };
     let format = refine_format(format, &document, options);
     if format == Format::Consul {
-        return Ok((format, consul::members(&document, options, report)?));
+        return Ok((format, consul::read_members(&document, options, report)?));
     }
     if format == Format::ConfigMap {
-        return Ok((format, config_map::members(&document)?));
+        return Ok((format, config_map::read_members(&document)?));
     }
     if format.is_typed() {
         report.add_if_some(check_order(&document));
@@ -62,14 +66,14 @@ pub(crate) fn parse(source: &Source<'_>, options: &Options, report: &mut Report)
             .suggest_option("key", "makes it the value of one key")
             .suggest_raw());
     };
-    let Some(separator) = options.flatten.as_deref().filter(|_| format.is_nested()) else {
+    let Some(separator) = options.flatten.as_deref().filter(|_| format.supports_nesting()) else {
         return Ok((format, members));
     };
     let arrays = options.arrays;
     Ok((format, Flattening { separator, arrays }.flatten(members, report)))
 }
 
-fn read_raw(source: &Source<'_>, options: &Options, report: &mut Report) -> Result<Members, Message> {
+fn read_raw(source: &SourceFile<'_>, options: &Options, report: &mut Report) -> Result<Members, Message> {
     let name = options.key.as_ref().map(ConfigKey::as_str).or(source.key);
     let name = name.or_else(|| Some(base_name(source.name)).filter(|name| !matches!(*name, "" | "-")));
     let name = name.ok_or_else(|| Message::error("the file has no name").suggest_option("key", "names the key"))?;
@@ -77,11 +81,11 @@ fn read_raw(source: &Source<'_>, options: &Options, report: &mut Report) -> Resu
         .or_else(|| Format::from_file_name(name))
         .is_some();
     let value = if options.charset.is_some() {
-        Value::Text(decode_or_report(source.bytes, options.charset.as_deref())?.into_owned())
+        Value::Text(decode_text(source.bytes, options.charset.as_deref())?.into_owned())
     } else {
         // Other files, such as CSV for Excel, may need their byte-order mark.
-        let unmarked = source.bytes.strip_prefix(b"\xef\xbb\xbf").filter(|_| is_config);
-        Value::from_bytes(unmarked.unwrap_or(source.bytes).to_vec())
+        let without_bom = source.bytes.strip_prefix(b"\xef\xbb\xbf").filter(|_| is_config);
+        Value::from_bytes(without_bom.unwrap_or(source.bytes).to_vec())
     };
     if let Value::Text(text) = &value {
         if let Err(error) = check_syntax(name, text) {
@@ -95,7 +99,7 @@ fn read_raw(source: &Source<'_>, options: &Options, report: &mut Report) -> Resu
     Ok(vec![(name.to_owned(), Node::new(0, value))])
 }
 
-fn decode_or_report<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b, str>, Message> {
+fn decode_text<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b, str>, Message> {
     decode(bytes, charset).map(|decoded| decoded.text).map_err(|error| {
         let message = Message::error(error.to_string()).suggest_option("charset", "names the encoding");
         match error {
@@ -108,7 +112,7 @@ fn decode_or_report<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b
 /// Decodes a file and normalizes its line endings to LF.
 fn read_text(bytes: &[u8], format: Option<Format>, options: &Options, report: &mut Report) -> Result<String, Message> {
     let guessed = guess_charset(bytes).filter(|_| options.charset.is_none());
-    let text = decode_or_report(bytes, options.charset.as_deref().or(guessed))?;
+    let text = decode_text(bytes, options.charset.as_deref().or(guessed))?;
     if text.contains('\0') {
         return Err(Message::error("the file is not text").suggest_raw());
     }
@@ -170,8 +174,8 @@ fn select_documents(documents: Vec<Node>, options: &Options, report: &mut Report
             .suggest("document", "1", "imports the first")
             .suggest("document", "1,2", "merges these in order, as Spring does for a profile"));
     }
-    if numbers.len() > limits::DOCUMENTS {
-        let text = format!("at most {} documents are merged", limits::DOCUMENTS);
+    if numbers.len() > limits::MAX_DOCUMENTS {
+        let text = format!("at most {} documents are merged", limits::MAX_DOCUMENTS);
         return Err(Message::error(text));
     }
     if numbers.is_empty() {
@@ -186,7 +190,7 @@ fn select_documents(documents: Vec<Node>, options: &Options, report: &mut Report
         };
         deduplicate(&mut document, options, report);
         match &mut merged {
-            Some(base) => merge(base, document),
+            Some(base) => merge_documents(base, document),
             None => merged = Some(document),
         }
     }
@@ -199,7 +203,7 @@ fn refine_format(format: Format, document: &Node, options: &Options) -> Format {
         format
     } else if consul::is_export(document) {
         Format::Consul
-    } else if matches!(config_map::kind(document), Some("ConfigMap" | "Secret")) {
+    } else if matches!(config_map::manifest_kind(document), Some("ConfigMap" | "Secret")) {
         Format::ConfigMap
     } else {
         format

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use confman_core::value::{ConfigValue, ValueError, canonical_json_text};
 
 use crate::message::{Message, Report, excerpt};
-use crate::options::{Booleans, Duplicates, Numbers, Options};
-use crate::tree::{Members, Node, Number, Spelling, Value};
+use crate::options::{BooleanMode, DuplicatePolicy, NumberMode, Options};
+use crate::tree::{Members, Node, Number, NumberSpelling, Value};
 
 /// Keeps one member of each name, at every level.
 pub(crate) fn deduplicate(node: &mut Node, options: &Options, report: &mut Report) {
@@ -48,18 +48,18 @@ pub(crate) fn should_replace_duplicate(
             .suggest("duplicates", "first", "takes the first value");
         report.add(message.at_line(line).for_key(name));
     }
-    options.duplicates == Some(Duplicates::Last)
+    options.duplicates == Some(DuplicatePolicy::Last)
 }
 
 /// Merges a later document into `base`. Objects merge by member; any other value is replaced.
-pub(crate) fn merge(base: &mut Node, later: Node) {
+pub(crate) fn merge_documents(base: &mut Node, later: Node) {
     match (&mut base.value, later.value) {
         (Value::Map(members), Value::Map(overrides)) => {
             let names = members.iter().map(|(name, _)| name.clone());
             let positions: BTreeMap<_, usize> = names.zip(0..).collect();
             for (name, node) in overrides {
                 match positions.get(&name) {
-                    Some(position) => merge(&mut members[*position].1, node),
+                    Some(position) => merge_documents(&mut members[*position].1, node),
                     None => members.push((name, node)),
                 }
             }
@@ -73,19 +73,19 @@ pub(crate) fn merge(base: &mut Node, later: Node) {
 pub(crate) fn check_order(document: &Node) -> Option<Message> {
     let is_pattern = |name: &str| name.contains('*') || name.starts_with(['/', '^']);
     let text = "member order is not kept: members are sorted by name";
-    let message = match first_unsorted(document, &is_pattern) {
+    let message = match find_unsorted_line(document, &is_pattern) {
         Some(line) => {
             Message::warning(format!("{text}, which matters if these patterns are matched in order")).at_line(line)
         }
-        None => Message::note(text).at_line(first_unsorted(document, &|_| true)?),
+        None => Message::note(text).at_line(find_unsorted_line(document, &|_| true)?),
     };
     Some(message.suggest_raw())
 }
 
 /// Returns the line of the first out-of-order member in an object that has a name for which `matters` is true.
-fn first_unsorted(node: &Node, matters: &dyn Fn(&str) -> bool) -> Option<usize> {
+fn find_unsorted_line(node: &Node, matters: &dyn Fn(&str) -> bool) -> Option<usize> {
     if let Value::List(items) = &node.value {
-        return items.iter().find_map(|item| first_unsorted(item, matters));
+        return items.iter().find_map(|item| find_unsorted_line(item, matters));
     }
     let Value::Map(members) = &node.value else {
         return None;
@@ -93,11 +93,14 @@ fn first_unsorted(node: &Node, matters: &dyn Fn(&str) -> bool) -> Option<usize> 
     let mut pairs = members.array_windows();
     let unsorted = pairs.find(|[(one, _), (next, _)]| one.encode_utf16().gt(next.encode_utf16()));
     let here = unsorted.filter(|_| members.iter().any(|(name, _)| matters(name)));
-    here.map(|[_, (_, node)]| node.line)
-        .or_else(|| members.iter().find_map(|(_, member)| first_unsorted(member, matters)))
+    here.map(|[_, (_, node)]| node.line).or_else(|| {
+        members
+            .iter()
+            .find_map(|(_, member)| find_unsorted_line(member, matters))
+    })
 }
 
-pub(crate) struct Resolver<'a> {
+pub(crate) struct ValueResolver<'a> {
     pub(crate) key: &'a str,
     /// If true, messages must not quote the value.
     pub(crate) is_secret: bool,
@@ -105,7 +108,7 @@ pub(crate) struct Resolver<'a> {
     pub(crate) report: &'a mut Report,
 }
 
-impl Resolver<'_> {
+impl ValueResolver<'_> {
     pub(crate) fn resolve(&mut self, node: &Node) -> Result<ConfigValue, ValueError> {
         if let Value::Bytes(bytes) = &node.value {
             return ConfigValue::from_bytes(bytes.clone());
@@ -120,12 +123,12 @@ impl Resolver<'_> {
             // Bytes are only ever a whole value.
             Value::Null | Value::Bytes(_) => out.push_str("null"),
             Value::Bool(value) => out.push_str(&value.to_string()),
-            Value::Text(text) => out.push_str(&json_string(text)),
+            Value::Text(text) => out.push_str(&to_json_string(text)),
             Value::Number(number) => out.push_str(&self.resolve_number(number, node.line)),
             Value::YamlBool(text, value) => out.push_str(&self.resolve_yaml_bool(text, *value, node.line)),
             Value::Date(text) => {
                 self.report_at(Message::warning("the date or time is kept as text"), node.line);
-                out.push_str(&json_string(text));
+                out.push_str(&to_json_string(text));
             }
             Value::List(items) => {
                 out.push('[');
@@ -138,7 +141,7 @@ impl Resolver<'_> {
             Value::Map(members) => {
                 out.push('{');
                 for (position, (name, member)) in members.iter().enumerate() {
-                    out.extend([if position > 0 { "," } else { "" }, &json_string(name), ":"]);
+                    out.extend([if position > 0 { "," } else { "" }, &to_json_string(name), ":"]);
                     self.write_json(member, out);
                 }
                 out.push('}');
@@ -152,49 +155,50 @@ impl Resolver<'_> {
 
     fn resolve_yaml_bool(&mut self, text: &str, value: bool, line: usize) -> String {
         match self.options.booleans {
-            Some(Booleans::Boolean) => return value.to_string(),
-            Some(Booleans::Text) => {}
+            Some(BooleanMode::Boolean) => return value.to_string(),
+            Some(BooleanMode::Text) => {}
             None => {
-                let found =
+                let description =
                     format!("{text} is read as text, as in YAML 1.2; Spring, Helm and PyYAML read it as {value}");
-                let message = Message::warning(found)
+                let message = Message::warning(description)
                     .suggest("booleans", "boolean", "reads yes, no, on and off as booleans")
                     .suggest("booleans", "text", "keeps them as text");
                 self.report_at(message, line);
             }
         }
-        json_string(text)
+        to_json_string(text)
     }
 
     fn resolve_number(&mut self, number: &Number, line: usize) -> String {
-        let (text, chosen) = (json_string(&number.written), self.options.numbers);
+        let (text, mode) = (to_json_string(&number.source_text), self.options.numbers);
         let is_secret = self.is_secret;
-        let shown = |digits: &str| if is_secret { "***".to_owned() } else { excerpt(digits) };
-        let written = shown(&number.written);
+        let mask = |digits: &str| if is_secret { "***".to_owned() } else { excerpt(digits) };
+        let written = mask(&number.source_text);
         let as_text = |message: Message| message.suggest("numbers", "text", "keeps such numbers as text, as written");
         let Some(canonical) = number.json.as_deref().and_then(|json| canonical_json_text(json).ok()) else {
-            if chosen != Some(Numbers::Text) {
-                let found = format!("{written} is kept as text, because a JSON number cannot hold it exactly");
-                self.report_at(as_text(Message::warning(found)), line);
+            if mode != Some(NumberMode::Text) {
+                let description = format!("{written} is kept as text, because a JSON number cannot hold it exactly");
+                self.report_at(as_text(Message::warning(description)), line);
             }
             return text;
         };
-        let stored = shown(&canonical);
-        let (message, value) = match (chosen, number.spelling) {
-            _ if canonical == number.written => return canonical,
-            (Some(Numbers::Number), _) | (_, Spelling::Irrelevant) => return canonical,
-            (Some(Numbers::Text), _) => return text,
-            (None, Spelling::Number) => (
+        let stored = mask(&canonical);
+        let (message, value) = match (mode, number.spelling) {
+            _ if canonical == number.source_text => return canonical,
+            (Some(NumberMode::Number), _) | (_, NumberSpelling::Irrelevant) => return canonical,
+            (Some(NumberMode::Text), _) => return text,
+            (None, NumberSpelling::Number) => (
                 Message::warning(format!("{written} is read as the number {stored}")),
                 canonical,
             ),
-            (None, Spelling::Ambiguous) => (
+            (None, NumberSpelling::Ambiguous) => (
                 Message::error(format!("{written} could be text or the number {stored}")),
                 text,
             ),
-            (None, Spelling::Text) => {
-                let found = format!("{written} is read as text, as in YAML 1.2; in YAML 1.1 it is the number {stored}");
-                (Message::warning(found), text)
+            (None, NumberSpelling::Text) => {
+                let description =
+                    format!("{written} is read as text, as in YAML 1.2; in YAML 1.1 it is the number {stored}");
+                (Message::warning(description), text)
             }
         };
         let message = as_text(message).suggest("numbers", "number", "reads them as decimal numbers");
@@ -203,6 +207,6 @@ impl Resolver<'_> {
     }
 }
 
-pub(crate) fn json_string(text: &str) -> String {
+pub(crate) fn to_json_string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }

@@ -26,6 +26,7 @@ use self::flatten::{FlattenError, Flattener, Properties};
 pub use self::locks::FinalLocks;
 pub use self::merge::ChangedProperties;
 use self::name::PropertyName;
+pub use crate::compat::spring::*;
 
 /// A namespace and its own keys.
 #[derive(Clone, Debug)]
@@ -34,11 +35,11 @@ pub struct Layer {
     /// The profile that the namespace represents, as the client spells it.
     pub profile: Option<String>,
     /// The namespace's own keys, in order.
-    pub keys: Vec<Key>,
+    pub keys: Vec<LayerKey>,
 }
 
 #[derive(Clone, Debug)]
-pub struct Key {
+pub struct LayerKey {
     pub name: ConfigKey,
     /// Already decrypted.
     pub value: ConfigValue,
@@ -74,13 +75,17 @@ pub enum SpringError {
 }
 
 impl SpringError {
-    pub fn problem(&self) -> Problem {
+    pub fn to_problem(&self) -> Problem {
         let problem = |kind| Problem::new(kind, self.to_string());
         match self {
             Self::Hidden { key, .. } => problem(ProblemType::Forbidden).field(key.as_str()),
             Self::Malformed { path, .. } => problem(ProblemType::NotAcceptable).field(path),
             Self::TooLarge => {
-                let limit = format!("{} and {}", limits::VIEW.text(), limits::VIEW_BYTES.text());
+                let limit = format!(
+                    "{} and {}",
+                    limits::VIEW_KEYS.format_value(),
+                    limits::VIEW_BYTES.format_value()
+                );
                 problem(ProblemType::NotAcceptable).limit(limit)
             }
         }
@@ -90,7 +95,7 @@ impl SpringError {
 /// The properties of one key, or of one document of a file.
 struct PropertyGroup<'l> {
     layer: &'l Layer,
-    key: &'l Key,
+    key: &'l LayerKey,
     /// The number of the document, if the key is a file.
     document: Option<usize>,
     is_profile_specific: bool,
@@ -98,11 +103,14 @@ struct PropertyGroup<'l> {
 }
 
 /// Builds the property sources for `target`. Both `layers` and the result have the highest precedence first.
-pub fn property_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<SpringPropertySource>, SpringError> {
+pub fn build_property_sources(
+    target: &SpringTarget,
+    layers: &[Layer],
+) -> Result<Vec<SpringPropertySource>, SpringError> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
     let mut groups = Vec::<PropertyGroup<'_>>::new();
     for layer in layers {
-        for group in layer_groups(layer, target, &mut flattener)? {
+        for group in build_layer_groups(layer, target, &mut flattener)? {
             // As in Spring, a shared application-prod.yml beats an application's own files. It never beats a nearer key.
             let ranks_higher = |other: &PropertyGroup<'_>| {
                 let is_nearer_key = other.document.is_none() && other.layer.namespace != layer.namespace;
@@ -131,7 +139,7 @@ pub fn property_sources(target: &SpringTarget, layers: &[Layer]) -> Result<Vec<S
 
 /// Returns a layer's property groups, highest precedence first. Keys come before files, and in reverse order, so that
 /// `server.port` overrides the `port` in `server`.
-fn layer_groups<'l>(
+fn build_layer_groups<'l>(
     layer: &'l Layer,
     target: &SpringTarget,
     flattener: &mut Flattener,
@@ -151,8 +159,8 @@ fn layer_groups<'l>(
         let to_error = |error| match error {
             FlattenError::TooLarge => SpringError::TooLarge,
             // Do not reveal even a line number of a value that the caller may not read.
-            FlattenError::Line(_) if !key.is_visible => hidden_error(layer, key),
-            FlattenError::Line(line) => SpringError::Malformed {
+            FlattenError::MalformedLine(_) if !key.is_visible => hidden_error(layer, key),
+            FlattenError::MalformedLine(line) => SpringError::Malformed {
                 path: layer.namespace.join(&key.name),
                 line,
             },
@@ -183,7 +191,7 @@ fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
         let mut locks = FinalLocks::default();
         let own = groups.iter().filter(|group| group.layer.namespace == *namespace);
         for group in own.filter(|group| group.key.is_final) {
-            locks.add(&group.key.name, &group.key.value, &group.properties);
+            locks.add_flattened(&group.key.name, &group.key.value, &group.properties);
         }
         if locks.is_empty() {
             continue;
@@ -191,7 +199,7 @@ fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
         for group in groups.iter_mut() {
             let (group_namespace, key) = (&group.layer.namespace, group.key);
             if group_namespace.is_below(namespace) {
-                let is_locked = |name: &str| locks.has_key(&key.name) || locks.covers(&PropertyName::parse(name));
+                let is_locked = |name: &str| locks.has_key(&key.name) || locks.is_locked(&PropertyName::parse(name));
                 group.properties.retain(|name, _| !is_locked(name));
             } else if group_namespace == namespace && !key.is_final {
                 group
@@ -222,7 +230,7 @@ fn drop_hidden(groups: &mut Vec<PropertyGroup<'_>>) -> Result<(), SpringError> {
     Ok(())
 }
 
-fn hidden_error(layer: &Layer, key: &Key) -> SpringError {
+fn hidden_error(layer: &Layer, key: &LayerKey) -> SpringError {
     SpringError::Hidden {
         namespace: layer.namespace.clone(),
         key: key.name.clone(),

@@ -49,16 +49,16 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
 /// Also rejects duplicate mapping keys, as YAML requires.
 fn check_yaml(text: &str) -> Result<(), SyntaxError> {
     // One entry per open collection. For a mapping: its keys so far, and whether a key comes next.
-    let mut open: Vec<Option<(BTreeSet<String>, bool)>> = Vec::new();
+    let mut open_collections: Vec<Option<(BTreeSet<String>, bool)>> = Vec::new();
     for event in yaml_events(text) {
         let (event, span) = event?;
         if !event.is_node() {
             if matches!(event, Event::MappingEnd | Event::SequenceEnd) {
-                open.pop();
+                open_collections.pop();
             }
             continue;
         }
-        if let Some(Some((keys, is_key))) = open.last_mut() {
+        if let Some(Some((keys, is_key))) = open_collections.last_mut() {
             let key = event.scalar().filter(|(key, _)| *is_key && *key != "<<");
             if key.is_some_and(|(key, _)| !keys.insert(key.to_owned())) {
                 return Err(SyntaxError::new(span.start.line(), "a mapping has this key twice"));
@@ -66,9 +66,9 @@ fn check_yaml(text: &str) -> Result<(), SyntaxError> {
             *is_key = !*is_key;
         }
         if matches!(event, Event::MappingStart(..)) {
-            open.push(Some((BTreeSet::new(), true)));
+            open_collections.push(Some((BTreeSet::new(), true)));
         } else if matches!(event, Event::SequenceStart(..)) {
-            open.push(None);
+            open_collections.push(None);
         }
     }
     Ok(())
@@ -120,9 +120,12 @@ fn check_json_size(text: &str) -> Result<(), SyntaxError> {
             | Token::Number(_)
             | Token::Null => values += 1,
         }
-        if values > limits::VALUES {
+        if values > limits::MAX_VALUES {
             let line = LineIndex::new(text).line_at(scanner.token_start());
-            return Err(SyntaxError::new(line, format!("more than {} values", limits::VALUES)));
+            return Err(SyntaxError::new(
+                line,
+                format!("more than {} values", limits::MAX_VALUES),
+            ));
         }
     }
     Ok(())
@@ -152,10 +155,10 @@ fn check_toml_size(text: &str) -> Result<(), SyntaxError> {
             token.kind(),
             TokenKind::Dot | TokenKind::LeftCurlyBracket | TokenKind::LeftSquareBracket
         ));
-        let message = if tables > limits::TOML_TABLES {
-            format!("more than {} tables, arrays and dots", limits::TOML_TABLES)
-        } else if count > limits::TOML_TOKENS {
-            format!("more than {} tokens", limits::TOML_TOKENS)
+        let message = if tables > limits::MAX_TOML_TABLES {
+            format!("more than {} tables, arrays and dots", limits::MAX_TOML_TABLES)
+        } else if count > limits::MAX_TOML_TOKENS {
+            format!("more than {} tokens", limits::MAX_TOML_TOKENS)
         } else {
             continue;
         };
@@ -202,14 +205,20 @@ mod tests {
     fn oversized_text_is_rejected_before_parsing() {
         // None of these is closed, which only the parser would find.
         for (name, start, item, count, expected) in [
-            ("a.toml", "a = [", "{a.b=1},", limits::TOML_TABLES / 2, "25000 tables"),
-            ("a.toml", "a = [", "1,", limits::TOML_TOKENS / 2, "500000 tokens"),
-            ("a.json", "[", "[[]],", limits::VALUES / 2, "200000 values"),
+            (
+                "a.toml",
+                "a = [",
+                "{a.b=1},",
+                limits::MAX_TOML_TABLES / 2,
+                "25000 tables",
+            ),
+            ("a.toml", "a = [", "1,", limits::MAX_TOML_TOKENS / 2, "500000 tokens"),
+            ("a.json", "[", "[[]],", limits::MAX_VALUES / 2, "200000 values"),
         ] {
             let error = check_syntax(name, &(start.to_owned() + &item.repeat(count))).expect_err("too large");
             assert!(error.message.contains(expected), "{error}");
         }
-        let text = format!("a = '{0}' # {0}", ".".repeat(limits::TOML_TABLES + 1));
+        let text = format!("a = '{0}' # {0}", ".".repeat(limits::MAX_TOML_TABLES + 1));
         assert_eq!(check_syntax("a.toml", &text), Ok(()));
     }
 

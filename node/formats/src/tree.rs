@@ -30,15 +30,15 @@ pub(crate) enum Value {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Number {
-    pub(crate) written: String,
+    pub(crate) source_text: String,
     /// The number as JSON text; `None` for infinity, NaN and other numbers that cannot be converted.
     pub(crate) json: Option<String>,
-    pub(crate) spelling: Spelling,
+    pub(crate) spelling: NumberSpelling,
 }
 
 /// How to interpret a number that is not written in canonical form.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Spelling {
+pub(crate) enum NumberSpelling {
     /// The spelling carries no meaning: `1_000` in TOML.
     Irrelevant,
     /// Most likely meant as a number: `1.0`.
@@ -69,9 +69,9 @@ impl Node {
 }
 
 impl Value {
-    pub(crate) fn number(written: &str, json: Option<String>, spelling: Spelling) -> Self {
+    pub(crate) fn from_number(written: &str, json: Option<String>, spelling: NumberSpelling) -> Self {
         Self::Number(Box::new(Number {
-            written: written.to_owned(),
+            source_text: written.to_owned(),
             json,
             spelling,
         }))
@@ -90,7 +90,7 @@ impl Value {
         match self {
             Self::Null => Some(""),
             Self::Bool(value) => Some(if *value { "true" } else { "false" }),
-            Self::Number(number) => Some(&number.written),
+            Self::Number(number) => Some(&number.source_text),
             Self::Text(text) | Self::YamlBool(text, _) | Self::Date(text) => Some(text),
             Self::Bytes(_) | Self::List(_) | Self::Map(_) => None,
         }
@@ -99,16 +99,16 @@ impl Value {
 
 /// Enforces the limits on a file's nesting depth and number of values.
 #[derive(Default)]
-pub(crate) struct Budget(usize);
+pub(crate) struct ParseBudget(usize);
 
-impl Budget {
+impl ParseBudget {
     /// Counts one more value at `depth`, and fails if that exceeds a limit.
     pub(crate) fn count_value(&mut self, line: usize, depth: usize) -> Result<(), SyntaxError> {
         self.0 += 1;
-        let message = if depth > limits::DEPTH {
-            format!("nested deeper than {} levels", limits::DEPTH)
-        } else if self.0 > limits::VALUES {
-            format!("more than {} values", limits::VALUES)
+        let message = if depth > limits::MAX_DEPTH {
+            format!("nested deeper than {} levels", limits::MAX_DEPTH)
+        } else if self.0 > limits::MAX_VALUES {
+            format!("more than {} values", limits::MAX_VALUES)
         } else {
             return Ok(());
         };

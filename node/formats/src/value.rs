@@ -5,7 +5,7 @@ use confman_core::value::{ConfigValue, canonical_json_text};
 use crate::message::{Message, Report, Severity};
 use crate::options::Options;
 use crate::read::json;
-use crate::resolve::{Resolver, check_order, deduplicate};
+use crate::resolve::{ValueResolver, check_order, deduplicate};
 use crate::syntax::SyntaxError;
 use crate::tree::{Node, Value};
 
@@ -17,7 +17,7 @@ pub enum JsonError {
 }
 
 /// Parses JSON with comments and trailing commas. Returns the value, and warnings about anything that is not kept.
-pub fn json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonError> {
+pub fn parse_json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonError> {
     let document = json::read(text).and_then(|it| it.ok_or_else(|| SyntaxError::new(1, "there is no JSON value")));
     let mut document = document.map_err(JsonError::Syntax)?;
     let (options, mut report) = (Options::default(), Report::default());
@@ -27,7 +27,7 @@ pub fn json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonError> 
         report.add(Message::warning("comments and trailing commas are dropped"));
     }
     report.add_if_some(check_order(&document));
-    let mut resolver = Resolver {
+    let mut resolver = ValueResolver {
         key: "",
         is_secret: false,
         options: &options,
@@ -46,7 +46,7 @@ pub fn json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonError> 
 /// type.
 fn check_numbers(node: &Node) -> Result<(), JsonError> {
     if let Value::Number(number) = &node.value {
-        canonical_json_text(&number.written).map_err(|error| JsonError::Lossy(error.to_string()))?;
+        canonical_json_text(&number.source_text).map_err(|error| JsonError::Lossy(error.to_string()))?;
     } else if let Value::List(items) = &node.value {
         items.iter().try_for_each(check_numbers)?;
     } else if let Value::Map(members) = &node.value {

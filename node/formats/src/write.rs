@@ -62,7 +62,7 @@ impl RenderError {
     }
 
     /// Converts the error to the response for a read of the whole view: 406, with the key in `field`.
-    pub fn problem(&self) -> Problem {
+    pub fn to_problem(&self) -> Problem {
         let detail = format!("{self}; add partial=true to get the other keys");
         Problem::new(ProblemType::NotAcceptable, detail)
             .field(self.key().to_string())
@@ -79,7 +79,7 @@ pub struct RenderOutput<T> {
 
 impl<T> RenderOutput<T> {
     /// Returns the output, or the first error if any entry was omitted.
-    pub fn complete(self) -> Result<T, RenderError> {
+    pub fn into_complete(self) -> Result<T, RenderError> {
         self.omitted.into_iter().next().map_or(Ok(self.output), Err)
     }
 }
@@ -97,10 +97,10 @@ pub enum Layout {
 }
 
 impl Layout {
-    pub fn name(self, key: &ConfigKey) -> Result<String, RenderError> {
+    pub fn name_for_key(self, key: &ConfigKey) -> Result<String, RenderError> {
         match self {
-            Self::Files => files::name(key),
-            Self::Dotenv(dialect) => dialect.name(key),
+            Self::Files => files::file_name(key),
+            Self::Dotenv(dialect) => dialect.checked_variable_name(key),
         }
     }
 
@@ -108,7 +108,7 @@ impl Layout {
         match self {
             Self::Files => Ok(()),
             Self::Dotenv(dialect) => dialect
-                .render_line(&dotenv::name_of(key.as_str()), (key, value))
+                .render_line(&dotenv::variable_name(key.as_str()), (key, value))
                 .map(drop),
         }
     }
@@ -121,7 +121,7 @@ impl Layout {
         let mut owners = BTreeMap::<String, &'e ConfigKey>::new();
         let mut named = Vec::new();
         for entry in entries {
-            named.push(self.name(entry.0).and_then(|name| {
+            named.push(self.name_for_key(entry.0).and_then(|name| {
                 let owner = *owners.entry(name.clone()).or_insert(entry.0);
                 if owner == entry.0 {
                     return Ok((name, entry));
@@ -172,7 +172,7 @@ mod tests {
                 let start = text.split(|it: char| !it.is_ascii_alphanumeric()).next();
                 start.filter(|start| start.starts_with(char::is_alphabetic)).map(str::to_owned)
             };
-            for name in [Layout::Files, Layout::Dotenv(Dialect::Sh)].iter().flat_map(|layout| layout.name(&key)) {
+            for name in [Layout::Files, Layout::Dotenv(Dialect::Sh)].iter().flat_map(|layout| layout.name_for_key(&key)) {
                 prop_assert_eq!((letters(&name), start(&name)), (letters(key.as_str()), start(key.as_str())));
             }
         }

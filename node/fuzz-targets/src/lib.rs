@@ -14,9 +14,9 @@ use confman_core::proposal::Command;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, MAX_VIOLATIONS, Violation};
 use confman_core::value::{ConfigValue, canonical_json_text};
 use confman_core::webhook::WebhookUrl;
-use confman_formats::options::{Credentials, Duplicates, Numbers, Options};
-use confman_formats::{Format, Source, import};
-use confman_schema::{CompiledSchema, NamespaceObject, SchemaSet, SchemaValue};
+use confman_formats::options::{CredentialPolicy, DuplicatePolicy, NumberMode, Options};
+use confman_formats::{Format, SourceFile, import};
+use confman_schema::{CompiledSchema, NamespaceDocument, SchemaSet, SchemaValue};
 
 pub type Target = (&'static str, fn(&[u8]));
 
@@ -51,12 +51,12 @@ pub fn path(bytes: &[u8]) {
         assert_eq!(key.as_str(), text);
         assert!(!text.contains('/') && text.len() <= ConfigKey::MAX_BYTES);
     }
-    if let Ok(parsed) = target::key(text) {
+    if let Ok(parsed) = target::parse_key(text) {
         let path = target::key_path(&parsed.namespace, &parsed.key);
-        assert_eq!(target::key(&path), Ok(parsed));
+        assert_eq!(target::parse_key(&path), Ok(parsed));
     }
-    let namespace = target::namespace(target::strip_route_prefix(text, "/api/v1/config"));
-    let error = namespace.err().or(target::request_id(text).err());
+    let namespace = target::parse_namespace(target::strip_route_prefix(text, "/api/v1/config"));
+    let error = namespace.err().or(target::parse_request_id(text).err());
     assert!(error.is_none_or(|problem| problem.field.is_some() && problem.limit.is_some()));
 }
 
@@ -91,14 +91,14 @@ pub fn file(bytes: &[u8]) {
         let options = Options {
             format: Some(format),
             flatten: Some(".".to_owned()),
-            duplicates: Some(Duplicates::Last),
-            numbers: Some(Numbers::Text),
-            credentials: Some(Credentials::Allow),
+            duplicates: Some(DuplicatePolicy::Last),
+            numbers: Some(NumberMode::Text),
+            credentials: Some(CredentialPolicy::Allow),
             ..Options::default()
         };
         let read = |bytes, options: &Options| {
             let (name, key) = ("file", None);
-            import(&[Source { name, bytes, key }], options)
+            import(&[SourceFile { name, bytes, key }], options)
         };
         let imported = read(bytes, &options);
         assert!(!imported.entries.is_empty() || !imported.messages.is_empty());
@@ -178,7 +178,7 @@ pub fn audit_line(bytes: &[u8]) {
     if let Ok(event) = serde_json::from_slice::<AuditEvent>(bytes) {
         let line = serde_json::to_string(&event).expect("an event serialises");
         assert_eq!(serde_json::from_str::<AuditEvent>(&line).ok().as_ref(), Some(&event));
-        assert_eq!(event.computed_hash(), event.computed_hash());
+        assert_eq!(event.compute_hash(), event.compute_hash());
     }
 }
 
@@ -217,7 +217,7 @@ pub fn schema(bytes: &[u8]) {
         let value = ConfigValue::from_json_text(parts.next()?).ok()?;
         Some(SchemaValue::from_value(&value))
     };
-    let alone = NamespaceObject::default().with_change(&key, value());
+    let alone = NamespaceDocument::default().with_change(&key, value());
     let (new_value, other_value) = (value(), value());
     let with_other = alone.with_change(&other, other_value);
     let schemas = SchemaSet::new(vec![Arc::new(compiled)]);
@@ -229,8 +229,8 @@ pub fn schema(bytes: &[u8]) {
 fn check_violations(
     schemas: &SchemaSet,
     key: &ConfigKey,
-    alone: &NamespaceObject,
-    with_other: &NamespaceObject,
+    alone: &NamespaceDocument,
+    with_other: &NamespaceDocument,
     new_value: Option<SchemaValue>,
 ) {
     let after = with_other.with_change(key, new_value.clone());
@@ -243,7 +243,7 @@ fn check_violations(
         let is_bounded = |violation: &Violation| is_short(&violation.pointer) && is_short(&violation.message);
         assert!(list.iter().all(is_bounded));
         let inside = |violation: &Violation| violation.pointer.starts_with("/a/");
-        assert!(!rules.is_hidden() || !list.iter().any(inside));
+        assert!(!rules.is_masked() || !list.iter().any(inside));
     }
     // The immutable and deprecated rules apply to a change, not to the resulting state.
     let has_only_state_rules = !rules.immutable && rules.deprecated.is_none();

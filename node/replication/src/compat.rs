@@ -4,11 +4,14 @@
 
 pub(crate) mod membership { pub use crate::membership::{JoinDecision as Admission, MemberProgress as Seen, MembershipAction as Step, ObservedMembership as View, QUORUM_TIMEOUT as QUORUM_WAIT, RECONCILE_INTERVAL as INTERVAL, RemovalPlan as Removal, ReplacementAction as Replacement, VolumeInfo as Found, observe as view, unchanged_precondition as unchanged}; }
 pub(crate) mod progress { pub use crate::progress::time_since_last_response as heard_ago; }
-pub(crate) mod settings { pub use crate::settings::RaftTiming as Pace; }
-pub(crate) mod write { pub use crate::write::{ForwardWait as Forwarding, RetryAction as Next, RetryPolicy as Retries, WriteAttempt as Attempt, WriteResult as Answered}; }
+pub(crate) mod settings { pub use crate::settings::raft_config as config; pub use crate::settings::RaftTiming as Pace; }
+pub(crate) mod write { pub use crate::write::WriteTimeouts as Timeouts; pub use crate::write::{ForwardWait as Forwarding, RetryAction as Next, RetryPolicy as Retries, WriteAttempt as Attempt, WriteResult as Answered}; }
+pub(crate) mod leader { pub use crate::leader::{leader_retry_delay as retry_after, wait_for_metrics_change as await_change}; }
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
+    use confman_core::ids::LogPosition;
+    use confman_core::outcome::{Outcome, Rejection};
     use crate::NodeId;
     use crate::membership::{JoinDecision, MembershipAction, ObservedMembership, RemovalPlan, ReplacementAction};
     use crate::write::{ProposeError, RetryAction, RetryPolicy, WriteAttempt};
@@ -21,6 +24,7 @@ mod methods {
         pub fn after(&mut self, attempt: &WriteAttempt, elapsed: Duration) -> RetryAction { self.next_action(attempt, elapsed) }
     }
     impl WriteAttempt {
+        pub fn applied(position: LogPosition, verdict: Option<Result<Outcome, Rejection>>) -> Self { Self::from_applied_entry(position, verdict) }
         pub fn of<C: RaftTypeConfig>(result: Result<WriteResult<C>, Fatal<C>>, applied: impl FnOnce(C::R) -> Self) -> Self { Self::from_raft_result(result, applied) }
         pub fn answer(self) -> Result<crate::write::WriteResult, ProposeError> { self.into_result() }
     }

@@ -9,6 +9,7 @@ use openraft::type_config::TypeConfigExt as _;
 use openraft::{Node, RaftTypeConfig};
 
 use crate::NodeId;
+pub use crate::compat::leader::*;
 
 /// Longest delay between two lookups of the leader.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -44,12 +45,15 @@ impl<Member: Node> Leader<Member> {
 }
 
 /// Returns the delay before a request looks for a leader again, or `None` once `waited` has reached `limit`.
-pub fn retry_after(waited: Duration, limit: Duration) -> Option<Duration> {
+pub fn leader_retry_delay(waited: Duration, limit: Duration) -> Option<Duration> {
     (waited < limit).then_some(LEADER_POLL_INTERVAL)
 }
 
 /// Returns when `metrics` next change, or after `limit` on the clock of `C`.
-pub async fn await_change<C: RaftTypeConfig>(mut metrics: WatchReceiverOf<C, RaftServerMetrics<C>>, limit: Duration) {
+pub async fn wait_for_metrics_change<C: RaftTypeConfig>(
+    mut metrics: WatchReceiverOf<C, RaftServerMetrics<C>>,
+    limit: Duration,
+) {
     // A new receiver reports earlier changes immediately, and so does one whose Raft has stopped. Either would make the
     // caller's retry loop spin.
     drop(metrics.borrow_and_update());

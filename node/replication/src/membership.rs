@@ -164,12 +164,14 @@ impl<LogId> ObservedMembership<LogId> {
         if self.members.contains_key(&id) {
             return JoinDecision::Learner;
         }
-        let holder = self.members.iter().find(|(_, progress)| progress.address == address);
+        let address_owner = self.members.iter().find(|(_, progress)| progress.address == address);
         let reason = if !is_empty {
             format!("{address} cannot join: its volume belongs to a former member; empty its data directory")
-        } else if let Some((holder, _)) = holder.filter(|(holder, _)| self.is_responsive(**holder)) {
-            format!("{address} cannot join: node {holder} has this address, and it answers")
-        } else if holder.is_none() && self.members.len() >= max_members {
+        } else if let Some((address_owner, _)) =
+            address_owner.filter(|(address_owner, _)| self.is_responsive(**address_owner))
+        {
+            format!("{address} cannot join: node {address_owner} has this address, and it answers")
+        } else if address_owner.is_none() && self.members.len() >= max_members {
             format!("a cluster has at most {max_members} members")
         } else if let Some((joining, _)) = self.learners().next() {
             if self.is_responsive(joining) {

@@ -40,7 +40,7 @@ pub enum SettingsError {
 
 /// Builds the openraft configuration. `keep_entries` log entries are retained behind a snapshot, so that followers with
 /// little lag can catch up without it.
-pub fn config(cluster_name: &str, keep_entries: u64, timing: RaftTiming) -> Result<Arc<Config>, SettingsError> {
+pub fn raft_config(cluster_name: &str, keep_entries: u64, timing: RaftTiming) -> Result<Arc<Config>, SettingsError> {
     let RaftTiming {
         heartbeat,
         election_timeout,
@@ -84,7 +84,7 @@ mod tests {
                 heartbeat,
                 election_timeout,
             };
-            config("test", 0, timing)
+            raft_config("test", 0, timing)
         };
         for (heartbeat, election_timeout) in [(150, 400), (50, 100), (1000, 2000), (1000, 10_000)] {
             let result = with(heartbeat, election_timeout);

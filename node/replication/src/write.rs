@@ -23,7 +23,7 @@ const FORWARD_MARGIN: Duration = Duration::from_secs(2);
 pub const FORWARD_GRACE: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Copy, Debug)]
-pub struct Timeouts {
+pub struct WriteTimeouts {
     pub leader_wait: Duration,
     pub commit: Duration,
 }
@@ -31,7 +31,7 @@ pub struct Timeouts {
 /// Why a write produced no verdict from the state machine.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// Nothing was written: no leader within [`Timeouts::leader_wait`].
+    /// Nothing was written: no leader within [`WriteTimeouts::leader_wait`].
     #[error("the cluster has no leader; nothing was written")]
     NoLeader,
     /// Nothing was written: the number or total size of pending writes is at its limit.
@@ -72,7 +72,7 @@ pub enum WriteAttempt {
 }
 
 impl WriteAttempt {
-    pub fn applied(position: LogPosition, verdict: Option<Result<Outcome, Rejection>>) -> Self {
+    pub fn from_applied_entry(position: LogPosition, verdict: Option<Result<Outcome, Rejection>>) -> Self {
         match verdict {
             Some(verdict) => Self::Answered(WriteResult { position, verdict }),
             // Entries without a proposal have no verdict, and this one had a proposal.
@@ -116,14 +116,14 @@ pub enum RetryAction {
 
 #[derive(Debug)]
 pub struct RetryPolicy {
-    timeouts: Timeouts,
+    timeouts: WriteTimeouts,
     /// When the current wait for a leader started, relative to the start of the write.
     leader_wait_start: Duration,
     backoff_ms: u64,
 }
 
 impl RetryPolicy {
-    pub fn new(timeouts: Timeouts) -> Self {
+    pub fn new(timeouts: WriteTimeouts) -> Self {
         Self {
             timeouts,
             leader_wait_start: Duration::ZERO,
@@ -149,7 +149,8 @@ impl RetryPolicy {
             return RetryAction::Finish;
         }
         let waited = elapsed.saturating_sub(self.leader_wait_start);
-        leader::retry_after(waited, self.timeouts.leader_wait).map_or(RetryAction::Finish, RetryAction::AwaitLeader)
+        leader::leader_retry_delay(waited, self.timeouts.leader_wait)
+            .map_or(RetryAction::Finish, RetryAction::AwaitLeader)
     }
 }
 
@@ -163,7 +164,7 @@ pub struct ForwardWait {
 }
 
 impl ForwardWait {
-    pub fn new(timeouts: Timeouts) -> Self {
+    pub fn new(timeouts: WriteTimeouts) -> Self {
         Self {
             limit: timeouts.commit + FORWARD_MARGIN,
             waited: Duration::ZERO,
@@ -193,14 +194,15 @@ impl ForwardWait {
 mod tests {
     use super::*;
 
-    const TIMEOUTS: Timeouts = Timeouts {
+    const TIMEOUTS: WriteTimeouts = WriteTimeouts {
         leader_wait: Duration::from_secs(3),
         commit: Duration::from_secs(10),
     };
 
     #[test]
     fn only_ineffective_writes_are_retried_until_timeout() {
-        let outdated = WriteAttempt::applied(LogPosition { term: 1, index: 7 }, Some(Err(Rejection::VerdictOutdated)));
+        let outdated =
+            WriteAttempt::from_applied_entry(LogPosition { term: 1, index: 7 }, Some(Err(Rejection::VerdictOutdated)));
         let mut retries = RetryPolicy::new(TIMEOUTS);
         let mut after = |attempt: &WriteAttempt, seconds| retries.next_action(attempt, Duration::from_secs(seconds));
         assert_eq!(after(&WriteAttempt::Unknown(String::new()), 0), RetryAction::Finish);

@@ -7,69 +7,69 @@ use confman_core::schema::KeyRules;
 use super::confman;
 use super::error::{SchemaError, SchemaErrorKind};
 use super::subschemas::{Edge, SchemaGraph};
-use super::vocabulary::Applies;
+use super::vocabulary::AppliesTo;
 
 /// Maximum length of a chain of subschemas that validate the same value. Bounds stack use.
 const MAX_CHAIN_LENGTH: usize = 64;
 
 /// A topological order of the subschemas, over the edges that apply to the same value.
-pub(super) struct Order {
+pub(super) struct TopologicalOrder {
     /// Subschema indexes, each before all subschemas that apply it.
     pub(super) leaves_first: Vec<usize>,
     pub(super) longest_chain: usize,
 }
 
 /// Sorts the subschemas topologically. Rejects references that loop without descending into the value.
-pub(super) fn topological_order(graph: &SchemaGraph<'_>) -> Result<Order, SchemaError> {
+pub(super) fn topological_order(graph: &SchemaGraph<'_>) -> Result<TopologicalOrder, SchemaError> {
     let count = graph.subschemas.len();
-    let mut waits_for = vec![0_usize; count];
-    let mut appliers = vec![Vec::new(); count];
+    let mut unsorted_targets = vec![0_usize; count];
+    let mut parents = vec![Vec::new(); count];
     for (index, subschema) in graph.subschemas.iter().enumerate() {
         for target in subschema.in_place_targets() {
-            waits_for[index] += 1;
-            appliers[target].push(index);
+            unsorted_targets[index] += 1;
+            parents[target].push(index);
         }
     }
-    let mut order: Vec<usize> = (0..count).filter(|index| waits_for[*index] == 0).collect();
-    let mut chain = vec![1_usize; count];
+    let mut order: Vec<usize> = (0..count).filter(|index| unsorted_targets[*index] == 0).collect();
+    let mut chain_lengths = vec![1_usize; count];
     let mut position = 0;
-    while let Some(&done) = order.get(position) {
+    while let Some(&sorted) = order.get(position) {
         position += 1;
-        for &applier in &appliers[done] {
-            chain[applier] = chain[applier].max(chain[done] + 1);
-            if chain[applier] > MAX_CHAIN_LENGTH {
+        for &parent in &parents[sorted] {
+            chain_lengths[parent] = chain_lengths[parent].max(chain_lengths[sorted] + 1);
+            if chain_lengths[parent] > MAX_CHAIN_LENGTH {
                 let what = "subschemas in a chain that validates the same value";
-                let pointer = graph.subschemas[applier].pointer.as_str();
+                let pointer = graph.subschemas[parent].pointer.as_str();
                 return Err(SchemaError::too_many(pointer, what, MAX_CHAIN_LENGTH));
             }
-            waits_for[applier] -= 1;
-            if waits_for[applier] == 0 {
-                order.push(applier);
+            unsorted_targets[parent] -= 1;
+            if unsorted_targets[parent] == 0 {
+                order.push(parent);
             }
         }
     }
-    match (0..count).find(|index| waits_for[*index] > 0) {
-        Some(stuck) => Err(cycle_error(graph, &waits_for, stuck)),
-        None => Ok(Order {
+    match (0..count).find(|index| unsorted_targets[*index] > 0) {
+        Some(stuck) => Err(cycle_error(graph, &unsorted_targets, stuck)),
+        None => Ok(TopologicalOrder {
             leaves_first: order,
-            longest_chain: chain.into_iter().max().unwrap_or(0),
+            longest_chain: chain_lengths.into_iter().max().unwrap_or(0),
         }),
     }
 }
 
 /// Builds the error for a cycle, by following unsorted edges from `stuck` until a subschema repeats.
-fn cycle_error(graph: &SchemaGraph<'_>, waits_for: &[usize], stuck: usize) -> SchemaError {
+fn cycle_error(graph: &SchemaGraph<'_>, unsorted_targets: &[usize], stuck: usize) -> SchemaError {
     let mut seen = BTreeSet::new();
     let mut current = stuck;
     while seen.insert(current) {
         let mut applied = graph.subschemas[current].in_place_targets();
-        current = applied.find(|target| waits_for[*target] > 0).unwrap_or(current);
+        current = applied.find(|target| unsorted_targets[*target] > 0).unwrap_or(current);
     }
     SchemaError::new(graph.subschemas[current].pointer.as_str(), SchemaErrorKind::Endless)
 }
 
 /// A predicate that selects forbidden `x-confman-*` keywords, and the reason to report.
-type Restriction = (fn(&str) -> bool, &'static str);
+type KeywordRestriction = (fn(&str) -> bool, &'static str);
 
 /// What a subschema validates when it is reached from the root.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -89,7 +89,7 @@ enum Scope {
 }
 
 impl Scope {
-    fn follow(self, edge: &Edge<'_>) -> Self {
+    fn follow_edge(self, edge: &Edge<'_>) -> Self {
         if edge.is_ignored || self == Self::Ignored {
             return Self::Ignored;
         }
@@ -99,22 +99,22 @@ impl Scope {
             Self::Key | Self::ConditionalKey | Self::Nested | Self::Ignored => Self::Nested,
         };
         match edge.applies {
-            Applies::Always => self,
-            Applies::Sometimes => match self {
+            AppliesTo::SameValue => self,
+            AppliesTo::SameValueConditionally => match self {
                 Self::Namespace | Self::ConditionalNamespace => Self::ConditionalNamespace,
                 Self::Key | Self::ConditionalKey => Self::ConditionalKey,
                 Self::Nested | Self::Ignored => self,
             },
-            Applies::Property(_) | Applies::Matching(_) | Applies::Additional => {
+            AppliesTo::Property(_) | AppliesTo::MatchingProperties(_) | AppliesTo::AdditionalProperties => {
                 at_key(Self::Key, Self::ConditionalKey)
             }
-            Applies::Unevaluated => at_key(Self::ConditionalKey, Self::ConditionalKey),
-            Applies::Names | Applies::Item(_) | Applies::Items => Self::Nested,
+            AppliesTo::Unevaluated => at_key(Self::ConditionalKey, Self::ConditionalKey),
+            AppliesTo::PropertyNames | AppliesTo::Item(_) | AppliesTo::Items => Self::Nested,
         }
     }
 
     /// Returns which `x-confman-*` keywords are forbidden in this scope, and why.
-    fn restriction(self) -> Option<Restriction> {
+    fn restriction(self) -> Option<KeywordRestriction> {
         let all_but_allowed_values: fn(&str) -> bool = |name| name != confman::ALLOWED_VALUES;
         match self {
             Self::Key => None,
@@ -144,24 +144,24 @@ pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError
     let mut pending = vec![(0, Scope::Namespace)];
     while let Some((index, scope)) = pending.pop() {
         let subschema = &graph.subschemas[index];
-        if let Some(error) = subschema.unresolved.as_ref().filter(|_| scope != Scope::Ignored) {
+        if let Some(error) = subschema.reference_error.as_ref().filter(|_| scope != Scope::Ignored) {
             return Err(error.clone());
         }
         // Our other keywords are not evaluated by the validator, so they apply next to `$ref` in every draft.
-        let beside_reference: Option<Restriction> = subschema.is_bare_reference().then_some((
+        let beside_reference: Option<KeywordRestriction> = subschema.ref_overrides_siblings().then_some((
             |name| name == confman::ALLOWED_VALUES,
             "would be ignored next to $ref in this draft: put the $ref in allOf",
         ));
         for (is_forbidden, why) in scope.restriction().into_iter().chain(beside_reference) {
             let members = subschema.json.as_object();
-            if let Some(keyword) = members.and_then(|members| confman::find(members, is_forbidden)) {
+            if let Some(keyword) = members.and_then(|members| confman::find_keyword(members, is_forbidden)) {
                 let keyword = keyword.to_owned();
                 let pointer = format!("{}/{keyword}", subschema.pointer);
                 return Err(SchemaError::new(pointer, SchemaErrorKind::Misplaced { keyword, why }));
             }
         }
         for edge in &subschema.edges {
-            let next = (edge.target, scope.follow(edge));
+            let next = (edge.target, scope.follow_edge(edge));
             if seen.insert(next) {
                 pending.push(next);
             }
@@ -171,9 +171,9 @@ pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError
 }
 
 /// Returns the subschemas that the one at `index` applies unconditionally to the same value.
-fn always_applied(graph: &SchemaGraph<'_>, index: usize) -> impl Iterator<Item = usize> {
+fn unconditional_targets(graph: &SchemaGraph<'_>, index: usize) -> impl Iterator<Item = usize> {
     let edges = graph.subschemas[index].edges.iter();
-    let always = edges.filter(|edge| edge.applies == Applies::Always && !edge.is_ignored);
+    let always = edges.filter(|edge| edge.applies == AppliesTo::SameValue && !edge.is_ignored);
     always.map(|edge| edge.target)
 }
 
@@ -181,8 +181,8 @@ fn always_applied(graph: &SchemaGraph<'_>, index: usize) -> impl Iterator<Item =
 pub(super) fn effective_rules(graph: &SchemaGraph<'_>, leaves_first: &[usize]) -> Vec<KeyRules> {
     let mut rules = vec![KeyRules::default(); graph.subschemas.len()];
     for &index in leaves_first {
-        let applied = always_applied(graph, index).map(|target| rules[target].clone());
-        rules[index] = applied.fold(graph.subschemas[index].rules.clone(), KeyRules::and);
+        let applied = unconditional_targets(graph, index).map(|target| rules[target].clone());
+        rules[index] = applied.fold(graph.subschemas[index].rules.clone(), KeyRules::merge);
     }
     rules
 }
@@ -192,7 +192,7 @@ pub(super) fn root_subschemas(graph: &SchemaGraph<'_>) -> BTreeSet<usize> {
     let mut seen = BTreeSet::from([0]);
     let mut pending = vec![0];
     while let Some(index) = pending.pop() {
-        pending.extend(always_applied(graph, index).filter(|target| seen.insert(*target)));
+        pending.extend(unconditional_targets(graph, index).filter(|target| seen.insert(*target)));
     }
     seen
 }

@@ -29,11 +29,11 @@ pub(super) enum Budget {
     Full,
 }
 
-pub(super) struct Exhausted;
+pub(super) struct BudgetExhausted;
 
 impl Budget {
     /// Runs `work` within this budget. `work` must not hold a lock while it calls [`charge`], which may unwind.
-    pub(super) fn run<T>(self, work: impl FnOnce() -> T) -> Result<T, Exhausted> {
+    pub(super) fn run<T>(self, work: impl FnOnce() -> T) -> Result<T, BudgetExhausted> {
         STEPS_LEFT.set(match self {
             Self::Quick => 200_000,
             Self::Full => 100_000_000,
@@ -45,7 +45,7 @@ impl Budget {
         };
         STEPS_LEFT.set(u64::MAX);
         COLLECTING_ERRORS.set(false);
-        result.map_err(|cause| match cause.downcast::<Exhausted>() {
+        result.map_err(|cause| match cause.downcast::<BudgetExhausted>() {
             Ok(exhausted) => *exhausted,
             Err(panic) => resume_unwind(panic),
         })
@@ -85,5 +85,5 @@ pub(super) fn check_stack() {
 }
 
 fn abort_run() -> ! {
-    resume_unwind(Box::new(Exhausted))
+    resume_unwind(Box::new(BudgetExhausted))
 }

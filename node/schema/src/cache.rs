@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use confman_core::digest::Digest;
-use confman_core::schema_text::StoredTexts;
+use confman_core::schema_text::StoredSchemaTexts;
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 
@@ -12,7 +12,7 @@ use super::compile::CompiledSchema;
 use super::error::SchemaError;
 
 /// Each this many bytes of schema text add one unit of cache weight, because the compiled size grows with the text.
-const BYTES_PER_UNIT: usize = 8 * 1024;
+const BYTES_PER_WEIGHT_UNIT: usize = 8 * 1024;
 
 /// Cache of compiled schemas, shared by all requests on a node.
 pub struct SchemaCache(Cache<Digest, CacheEntry, SizeWeighter>);
@@ -21,7 +21,7 @@ pub struct SchemaCache(Cache<Digest, CacheEntry, SizeWeighter>);
 struct CacheEntry {
     compiled: Result<Arc<CompiledSchema>, SchemaError>,
     /// Size of the schema's text plus that of the stored schemas that it references.
-    bytes: usize,
+    text_bytes: usize,
 }
 
 /// Weighs entries by size, capped at `max_weight`: a schema too heavy for the cache would be recompiled on every use.
@@ -32,12 +32,12 @@ struct SizeWeighter {
 
 impl Weighter<Digest, CacheEntry> for SizeWeighter {
     fn weight(&self, _: &Digest, entry: &CacheEntry) -> u64 {
-        (1 + entry.bytes / BYTES_PER_UNIT).min(self.max_weight) as u64
+        (1 + entry.text_bytes / BYTES_PER_WEIGHT_UNIT).min(self.max_weight) as u64
     }
 }
 
 impl SchemaCache {
-    pub const CAPACITY: usize = 256;
+    pub const DEFAULT_CAPACITY: usize = 256;
 
     /// Keeps up to `capacity` small schemas, or fewer large ones, preferring those in use.
     pub fn new(capacity: usize) -> Self {
@@ -68,22 +68,22 @@ impl SchemaCache {
     /// # Errors
     /// Those of [`CompiledSchema::compile`]. Errors are cached too.
     pub fn get(&self, digest: Digest, text: &str) -> Result<Arc<CompiledSchema>, SchemaError> {
-        self.get_with(digest, text, &StoredTexts::new())
+        self.get_with_stored(digest, text, &StoredSchemaTexts::new())
     }
 
     /// Like [`Self::get`], with the stored schemas that `text` references. They are immutable, so `digest` covers them
     /// too.
-    pub fn get_with(
+    pub fn get_with_stored(
         &self,
         digest: Digest,
         text: &str,
-        stored: &StoredTexts,
+        stored: &StoredSchemaTexts,
     ) -> Result<Arc<CompiledSchema>, SchemaError> {
         debug_assert_eq!(digest, Digest::of(text.as_bytes()), "the digest is of the text");
         let compile = || {
             Ok::<_, Infallible>(CacheEntry {
-                compiled: CompiledSchema::compile_with(text, stored).map(Arc::new),
-                bytes: text.len() + stored.values().map(String::len).sum::<usize>(),
+                compiled: CompiledSchema::compile_with_stored(text, stored).map(Arc::new),
+                text_bytes: text.len() + stored.values().map(String::len).sum::<usize>(),
             })
         };
         let Ok(entry) = self.0.get_or_insert_with(&digest, compile);
@@ -106,6 +106,6 @@ impl SchemaCache {
 
 impl Default for SchemaCache {
     fn default() -> Self {
-        Self::new(Self::CAPACITY)
+        Self::new(Self::DEFAULT_CAPACITY)
     }
 }

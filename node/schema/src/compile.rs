@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use confman_core::digest::Digest;
 use confman_core::schema::{KeyRules, MAX_COMPILED_PATTERN_BYTES, MAX_PATTERNS, MAX_SUBSCHEMAS};
-use confman_core::schema_text::StoredTexts;
+use confman_core::schema_text::StoredSchemaTexts;
 use jsonschema::error::ValidationErrorKind;
 use jsonschema::{PatternOptions, Retrieve, ValidationError, ValidationOptions, Validator};
 use serde_json::{Value, json};
 
-use super::budget::{self, Budget, Exhausted, charge};
-use super::documents::{self, Document, OfflineRetriever, ROOT_URI};
+use super::budget::{self, Budget, BudgetExhausted, charge};
+use super::documents::{self, OfflineRetriever, ROOT_URI, SchemaDocument};
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
-use super::instrument::{Annotation, COMPILE_COST_KEYWORD, CompileCounter, Costs};
-use super::metered::{Metered, MeteredNode};
-use super::subschemas::{SchemaGraph, shape_error};
-use super::vocabulary::{self, Applies};
+use super::instrument::{COMPILE_COST_KEYWORD, CompileCounter, NoOpKeyword, SubschemaCosts};
+use super::metered::{MeteredJson, MeteredNode};
+use super::subschemas::{SchemaGraph, keyword_type_error};
+use super::vocabulary::{self, AppliesTo};
 use super::{analysis, confman, version_one};
 
 const MAX_DISTINCT_PATTERNS: usize = 500;
@@ -31,7 +31,7 @@ const MAX_PATTERN_BYTES_V2: usize = 64 * 1024;
 const MAX_UNICODE_CLASSES: usize = 512;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Syntax {
+enum CompileMode {
     /// The behaviour of release 0.1.0. Nearly every schema compiles in this mode.
     Strict,
     /// Also accepts large regular expressions, and references that are not percent-encoded.
@@ -42,11 +42,11 @@ enum Syntax {
 pub struct CompiledSchema {
     digest: Digest,
     document: Value,
-    engine: Engine,
+    parts: CompiledParts,
 }
 
-struct Engine {
-    validator: Validator<Metered>,
+struct CompiledParts {
+    validator: Validator<MeteredJson>,
     rule_tables: Vec<KeyRuleTable>,
     is_property_only: bool,
     cluster_version: u16,
@@ -55,8 +55,8 @@ struct Engine {
 /// The per-key rules from one subschema's `properties`, `patternProperties` and `additionalProperties`.
 #[derive(Default)]
 struct KeyRuleTable {
-    named: BTreeMap<String, KeyRules>,
-    matching: Vec<(Validator<Metered>, KeyRules)>,
+    by_name: BTreeMap<String, KeyRules>,
+    by_pattern: Vec<(Validator<MeteredJson>, KeyRules)>,
     additional: KeyRules,
 }
 
@@ -66,26 +66,28 @@ impl CompiledSchema {
     /// # Errors
     /// If the schema is unsafe to run, or part of it would be silently ignored; see [`SchemaErrorKind`].
     pub fn compile(text: &str) -> Result<Self, SchemaError> {
-        Self::compile_with(text, &StoredTexts::new())
+        Self::compile_with_stored(text, &StoredSchemaTexts::new())
     }
 
     /// Like [`Self::compile`], with the `stored` schemas that `text` references.
-    pub fn compile_with(text: &str, stored: &StoredTexts) -> Result<Self, SchemaError> {
-        let (root, canonical) = Document::parse(ROOT_URI.to_owned(), text)?;
-        let mut named = vec![root];
+    pub fn compile_with_stored(text: &str, stored: &StoredSchemaTexts) -> Result<Self, SchemaError> {
+        let (root, canonical) = SchemaDocument::parse(ROOT_URI.to_owned(), text)?;
+        let mut with_ids = vec![root];
         for (reference, text) in stored {
-            named.push(Document::parse(reference.uri(), text)?.0);
+            with_ids.push(SchemaDocument::parse(reference.uri(), text)?.0);
         }
         // A top-level `$id` is often an invalid URI, or the same in several revisions. Use it only if a reference needs
         // it.
-        let anonymous: Vec<_> = named.iter().map(Document::without_id).collect();
-        let engine = budget::with_large_stack(|| match Engine::new(text, &anonymous) {
-            Err(error) if matches!(error.defect, SchemaErrorKind::Reference { .. }) => Engine::new(text, &named),
+        let without_ids: Vec<_> = with_ids.iter().map(SchemaDocument::without_id).collect();
+        let parts = budget::with_large_stack(|| match CompiledParts::new(text, &without_ids) {
+            Err(error) if matches!(error.defect, SchemaErrorKind::Reference { .. }) => {
+                CompiledParts::new(text, &with_ids)
+            }
             compiled => compiled,
         });
-        let document = named.swap_remove(0).json;
+        let document = with_ids.swap_remove(0).json;
         Ok(Self {
-            engine: engine.map_err(|error| clamp_error_pointer(error, &document))?,
+            parts: parts.map_err(|error| clamp_error_pointer(error, &document))?,
             digest: Digest::of(canonical.as_bytes()),
             document,
         })
@@ -93,7 +95,7 @@ impl CompiledSchema {
 
     /// The lowest cluster version at which every member can compile this schema.
     pub fn cluster_version(&self) -> u16 {
-        self.engine.cluster_version
+        self.parts.cluster_version
     }
 
     /// Digest of the canonical text.
@@ -107,23 +109,23 @@ impl CompiledSchema {
 
     /// Returns the combined `x-confman-*` rules of all subschemas that apply to `key` unconditionally.
     pub fn key_rules(&self, key: &str) -> KeyRules {
-        let rules = self.engine.rule_tables.iter().map(|table| table.rules_for(key));
-        rules.fold(KeyRules::default(), KeyRules::and)
+        let rules = self.parts.rule_tables.iter().map(|table| table.rules_for(key));
+        rules.fold(KeyRules::default(), KeyRules::merge)
     }
 
     /// Returns true if each key can be validated on its own, because no keyword relates several keys.
     pub fn is_property_only(&self) -> bool {
-        self.engine.is_property_only
+        self.parts.is_property_only
     }
 
-    pub(super) fn validator(&self) -> &Validator<Metered> {
-        &self.engine.validator
+    pub(super) fn validator(&self) -> &Validator<MeteredJson> {
+        &self.parts.validator
     }
 
-    pub(super) fn any_rule(&self, predicate: fn(&KeyRules) -> bool) -> bool {
-        self.engine.rule_tables.iter().any(|table| {
-            let matching = table.matching.iter().map(|(_, rules)| rules);
-            let mut rules = table.named.values().chain(matching).chain([&table.additional]);
+    pub(super) fn any_rule_matches(&self, predicate: fn(&KeyRules) -> bool) -> bool {
+        self.parts.rule_tables.iter().any(|table| {
+            let matching = table.by_pattern.iter().map(|(_, rules)| rules);
+            let mut rules = table.by_name.values().chain(matching).chain([&table.additional]);
             rules.any(predicate)
         })
     }
@@ -131,24 +133,24 @@ impl CompiledSchema {
 
 impl KeyRuleTable {
     fn rules_for(&self, key: &str) -> KeyRules {
-        let named = self.named.get(key);
+        let named = self.by_name.get(key);
         let text = Value::from(key);
         let matching = self
-            .matching
+            .by_pattern
             .iter()
             .filter(|(pattern, _)| pattern.is_valid(MeteredNode::root(&text)));
         let mut found: Vec<&KeyRules> = named.into_iter().chain(matching.map(|(_, rules)| rules)).collect();
         if found.is_empty() {
             found.push(&self.additional);
         }
-        found.into_iter().cloned().fold(KeyRules::default(), KeyRules::and)
+        found.into_iter().cloned().fold(KeyRules::default(), KeyRules::merge)
     }
 }
 
-impl Engine {
+impl CompiledParts {
     /// Compiles the first of `documents`, whose text is `text`.
-    fn new(text: &str, documents: &[Document]) -> Result<Self, SchemaError> {
-        let registry = documents::registry(documents)?;
+    fn new(text: &str, documents: &[SchemaDocument]) -> Result<Self, SchemaError> {
+        let registry = documents::build_registry(documents)?;
         let graph = SchemaGraph::build(documents, &registry, text.len())?;
         let order = analysis::topological_order(&graph)?;
         analysis::check_placement(&graph)?;
@@ -160,34 +162,37 @@ impl Engine {
         for (pattern, pointer) in &patterns {
             check_pattern_size(pattern, pointer)?;
         }
-        let is_version_one = version_one::accepts(text, &graph, &order);
-        let costs = Costs::new(&graph, &order.leaves_first);
+        let is_version_one = version_one::is_v1_compatible(text, &graph, &order);
+        let costs = SubschemaCosts::new(&graph, &order.leaves_first);
         // A schema that 0.1.0 compiled may already be bound to a namespace, so it must keep compiling.
-        let upfront_steps = if is_version_one { 0 } else { costs.compile_steps() };
-        let (validator, syntax) = match build(documents, &costs, upfront_steps, Syntax::Strict)? {
-            Ok(validator) => (validator, Syntax::Strict),
-            Err(strict) => {
-                let is_large = |pattern: &&&str| compile_pattern(pattern, "", Syntax::Strict).is_err();
+        let upfront_steps = if is_version_one { 0 } else { costs.total_compile_steps() };
+        let (validator, mode) = match build_validator(documents, &costs, upfront_steps, CompileMode::Strict)? {
+            Ok(validator) => (validator, CompileMode::Strict),
+            Err(strict_error) => {
+                let is_large = |pattern: &&&str| compile_pattern(pattern, "", CompileMode::Strict).is_err();
                 if patterns.keys().filter(is_large).nth(MAX_LARGE_PATTERNS).is_some() {
-                    return Err(to_schema_error(&strict, &patterns, Syntax::Strict));
+                    return Err(to_schema_error(&strict_error, &patterns, CompileMode::Strict));
                 }
-                let built = build(documents, &costs, costs.compile_steps(), Syntax::Lenient)?;
-                let validator = built.map_err(|error| to_schema_error(&error, &patterns, Syntax::Lenient))?;
-                (validator, Syntax::Lenient)
+                let built = build_validator(documents, &costs, costs.total_compile_steps(), CompileMode::Lenient)?;
+                let validator = built.map_err(|error| to_schema_error(&error, &patterns, CompileMode::Lenient))?;
+                (validator, CompileMode::Lenient)
             }
         };
         let root_subschemas = analysis::root_subschemas(&graph);
         let relates_keys = |index: &usize| {
             let subschema = &graph.subschemas[*index];
-            let mut keywords = subschema.members().map(|(keyword, _)| keyword.as_str());
+            let mut keywords = subschema.keywords().map(|(keyword, _)| keyword.as_str());
             keywords.any(|keyword| vocabulary::CROSS_KEY_KEYWORDS.contains(&keyword))
-                || subschema.edges.iter().any(|edge| edge.applies == Applies::Sometimes)
+                || subschema
+                    .edges
+                    .iter()
+                    .any(|edge| edge.applies == AppliesTo::SameValueConditionally)
         };
         let rules = analysis::effective_rules(&graph, &order.leaves_first);
-        let is_version_one = is_version_one && syntax == Syntax::Strict;
+        let is_version_one = is_version_one && mode == CompileMode::Strict;
         Ok(Self {
             validator,
-            rule_tables: build_rule_tables(&graph, &root_subschemas, &rules, syntax)?,
+            rule_tables: build_rule_tables(&graph, &root_subschemas, &rules, mode)?,
             is_property_only: !root_subschemas.iter().any(relates_keys),
             cluster_version: if is_version_one { 1 } else { 2 },
         })
@@ -196,19 +201,19 @@ impl Engine {
 
 /// Builds the validator for the first of `documents`, after charging `steps`. The inner error comes from `jsonschema`;
 /// the outer one reports an exceeded limit.
-fn build(
-    documents: &[Document],
-    costs: &Costs,
+fn build_validator(
+    documents: &[SchemaDocument],
+    costs: &SubschemaCosts,
     steps: u64,
-    syntax: Syntax,
-) -> Result<Result<Validator<Metered>, ValidationError<'static>>, SchemaError> {
-    let instrument = |document| costs.instrument(document, syntax == Syntax::Lenient);
+    mode: CompileMode,
+) -> Result<Result<Validator<MeteredJson>, ValidationError<'static>>, SchemaError> {
+    let instrument = |document| costs.instrument(document, mode == CompileMode::Lenient);
     let instrumented: Vec<_> = documents.iter().map(instrument).collect();
-    let (root, stored) = (&instrumented[0], documents::registry(&instrumented[1..])?);
+    let (root, stored) = (&instrumented[0], documents::build_registry(&instrumented[1..])?);
     let compilations = CompileCounter::default();
-    let options = options(syntax).with_keyword(COMPILE_COST_KEYWORD, move |subschema, steps, _| {
+    let options = validator_options(mode).with_keyword(COMPILE_COST_KEYWORD, move |subschema, steps, _| {
         compilations.charge(subschema, steps);
-        Ok(Box::new(Annotation))
+        Ok(Box::new(NoOpKeyword))
     });
     let options = options
         .with_draft(root.draft())
@@ -218,28 +223,28 @@ fn build(
         charge(steps);
         options.build(&root.json)
     });
-    built.map_err(|Exhausted| {
+    built.map_err(|BudgetExhausted| {
         let why = "too complex to compile: its references multiply into too many subschemas";
         SchemaError::new("", SchemaErrorKind::Invalid(why.to_owned()))
     })
 }
 
 /// Validator options: enforce known formats, use the linear-time regex engine, and never fetch remote schemas.
-fn options<'a>(syntax: Syntax) -> ValidationOptions<'a, Arc<dyn Retrieve>, Metered> {
+fn validator_options<'a>(mode: CompileMode) -> ValidationOptions<'a, Arc<dyn Retrieve>, MeteredJson> {
     let patterns = PatternOptions::regex()
-        .size_limit(match syntax {
-            Syntax::Strict => MAX_COMPILED_PATTERN_BYTES,
-            Syntax::Lenient => MAX_LARGE_PATTERN_BYTES,
+        .size_limit(match mode {
+            CompileMode::Strict => MAX_COMPILED_PATTERN_BYTES,
+            CompileMode::Lenient => MAX_LARGE_PATTERN_BYTES,
         })
         .dfa_size_limit(MAX_COMPILED_PATTERN_BYTES);
-    jsonschema::options_for::<Metered>()
+    jsonschema::options_for::<MeteredJson>()
         .with_retriever(OfflineRetriever)
         .should_validate_formats(true)
         .with_pattern_options(patterns)
-        .with_keyword(confman::ALLOWED_VALUES, confman::allowed_values)
+        .with_keyword(confman::ALLOWED_VALUES, confman::compile_allowed_values)
         // Optional assertions in drafts 6 and 7, which other validators do not make.
-        .with_keyword("contentEncoding", |_, _, _| Ok(Box::new(Annotation)))
-        .with_keyword("contentMediaType", |_, _, _| Ok(Box::new(Annotation)))
+        .with_keyword("contentEncoding", |_, _, _| Ok(Box::new(NoOpKeyword)))
+        .with_keyword("contentMediaType", |_, _, _| Ok(Box::new(NoOpKeyword)))
 }
 
 /// Moves the error's pointer up to the nearest location that exists in `document`. The validator compiled an
@@ -252,12 +257,12 @@ fn clamp_error_pointer(mut error: SchemaError, document: &Value) -> SchemaError 
 }
 
 /// Converts a `jsonschema` compile error. The message quotes at most a short part of the schema.
-fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, syntax: Syntax) -> SchemaError {
+fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, mode: CompileMode) -> SchemaError {
     let pointer = error.instance_path().as_str();
     // The meta-schema would only report that none of its alternatives matches.
     if matches!(error.kind(), ValidationErrorKind::AnyOf { .. }) && pointer.ends_with("/type") {
         let expected = "array, boolean, integer, null, number, object, string, or a list of these";
-        return SchemaError::new(pointer, shape_error("type", expected));
+        return SchemaError::new(pointer, keyword_type_error("type", expected));
     }
     let is_older_draft = (pointer.ends_with("/items") && error.instance().is_array())
         || (pointer.contains("/exclusiveM") && error.instance().is_boolean());
@@ -267,7 +272,7 @@ fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String
         ""
     };
     let mut patterns = patterns.iter();
-    let bad_pattern = patterns.find_map(|(pattern, pointer)| compile_pattern(pattern, pointer, syntax).err());
+    let bad_pattern = patterns.find_map(|(pattern, pointer)| compile_pattern(pattern, pointer, mode).err());
     bad_pattern.unwrap_or_else(|| {
         let message = truncate_for_error(&error.masked_with("the value").to_string());
         SchemaError::new(pointer, SchemaErrorKind::Invalid(message + advice))
@@ -281,7 +286,7 @@ fn collect_patterns<'a>(graph: &SchemaGraph<'a>) -> BTreeMap<&'a str, String> {
         if let Some(pattern) = subschema.pattern() {
             found.insert(pattern, format!("{}/pattern", subschema.pointer));
         }
-        let name_patterns = subschema.name_patterns();
+        let name_patterns = subschema.property_name_patterns();
         found.extend(name_patterns.map(|(pattern, target)| (pattern, graph.subschemas[target].pointer.clone())));
     }
     found
@@ -299,19 +304,21 @@ fn check_pattern_size(pattern: &str, pointer: &str) -> Result<(), SchemaError> {
     Ok(())
 }
 
-fn compile_pattern(pattern: &str, pointer: &str, syntax: Syntax) -> Result<Validator<Metered>, SchemaError> {
-    options(syntax).build(&json!({ "pattern": pattern })).map_err(|_| {
-        let pattern = truncate_for_error(pattern);
-        let why = "it is invalid, or too large when compiled".to_owned();
-        SchemaError::new(pointer, SchemaErrorKind::Pattern { pattern, why })
-    })
+fn compile_pattern(pattern: &str, pointer: &str, mode: CompileMode) -> Result<Validator<MeteredJson>, SchemaError> {
+    validator_options(mode)
+        .build(&json!({ "pattern": pattern }))
+        .map_err(|_| {
+            let pattern = truncate_for_error(pattern);
+            let why = "it is invalid, or too large when compiled".to_owned();
+            SchemaError::new(pointer, SchemaErrorKind::Pattern { pattern, why })
+        })
 }
 
 fn build_rule_tables(
     graph: &SchemaGraph<'_>,
     root_subschemas: &BTreeSet<usize>,
     rules: &[KeyRules],
-    syntax: Syntax,
+    mode: CompileMode,
 ) -> Result<Vec<KeyRuleTable>, SchemaError> {
     let (mut tables, mut patterns) = (Vec::new(), 0);
     for subschema in root_subschemas.iter().map(|index| &graph.subschemas[*index]) {
@@ -319,7 +326,7 @@ fn build_rule_tables(
         if edges().all(|edge| rules[edge.target] == KeyRules::default()) {
             continue;
         }
-        patterns += subschema.name_patterns().count();
+        patterns += subschema.property_name_patterns().count();
         if patterns > MAX_PATTERNS {
             let what = "patternProperties next to x-confman keywords";
             return Err(SchemaError::too_many(&subschema.pointer, what, MAX_PATTERNS));
@@ -331,12 +338,12 @@ fn build_rule_tables(
         let mut table = KeyRuleTable::default();
         for edge in edges() {
             let rules = rules[edge.target].clone();
-            if let Applies::Property(name) = edge.applies {
-                table.named.insert(name.to_owned(), rules);
-            } else if let Applies::Matching(pattern) = edge.applies {
+            if let AppliesTo::Property(name) = edge.applies {
+                table.by_name.insert(name.to_owned(), rules);
+            } else if let AppliesTo::MatchingProperties(pattern) = edge.applies {
                 let pointer = &graph.subschemas[edge.target].pointer;
-                table.matching.push((compile_pattern(pattern, pointer, syntax)?, rules));
-            } else if edge.applies == Applies::Additional {
+                table.by_pattern.push((compile_pattern(pattern, pointer, mode)?, rules));
+            } else if edge.applies == AppliesTo::AdditionalProperties {
                 table.additional = rules;
             }
         }

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use super::budget::charge;
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
-use super::metered::{Metered, MeteredNode};
+use super::metered::{MeteredJson, MeteredNode};
 use super::pointer::join;
 
 /// The only keyword that may appear at any depth of a value, not only on a key.
@@ -32,33 +32,33 @@ pub(super) fn is_confman_keyword(name: &str) -> bool {
 }
 
 /// Checks the `x-confman-*` keywords of one subschema and returns the rules that they define.
-pub(super) fn read_rules(members: &Map<String, Value>, pointer: &str) -> Result<KeyRules, SchemaError> {
+pub(super) fn parse_key_rules(members: &Map<String, Value>, pointer: &str) -> Result<KeyRules, SchemaError> {
     let mut rules = KeyRules::default();
     for (name, value) in members.iter().filter(|(name, _)| is_confman_keyword(name)) {
         let keyword_pointer = join(pointer, name);
-        let shape_error = |wanted| {
+        let type_error = |wanted| {
             let keyword = name.clone();
             SchemaError::new(&keyword_pointer, SchemaErrorKind::Shape { keyword, wanted })
         };
-        let flag = || value.as_bool().ok_or_else(|| shape_error("true or false"));
+        let flag = || value.as_bool().ok_or_else(|| type_error("true or false"));
         match name.as_str() {
             ENCRYPTED => rules.encrypted = flag()?,
             SENSITIVE => rules.sensitive = flag()?,
             SECRET_REF => rules.secret_ref = flag()?,
             IMMUTABLE => rules.immutable = flag()?,
             DEPRECATED => {
-                let advice = value.as_str().filter(|advice| is_description(advice));
+                let message = value.as_str().filter(|message| is_valid_description(message));
                 let wanted = "a string of 1 to 1024 bytes that says what to use instead";
-                rules.deprecated = Some(advice.ok_or_else(|| shape_error(wanted))?.to_owned());
+                rules.deprecated = Some(message.ok_or_else(|| type_error(wanted))?.to_owned());
             }
             ROTATION_DAYS => {
                 let days = value.as_u64().and_then(|days| u32::try_from(days).ok());
                 let days = days.filter(|days| (1..=MAX_ROTATION_DAYS).contains(days));
-                rules.rotation_days = Some(days.ok_or_else(|| shape_error("a whole number of days from 1 to 36500"))?);
+                rules.rotation_days = Some(days.ok_or_else(|| type_error("a whole number of days from 1 to 36500"))?);
             }
             ALLOWED_VALUES => {
-                read_choices(value)
-                    .ok_or_else(|| shape_error("an object of 1 to 500 values, each with its description"))?;
+                parse_allowed_values(value)
+                    .ok_or_else(|| type_error("an object of 1 to 500 values, each with its description"))?;
             }
             unknown => Err(SchemaError::new(
                 &keyword_pointer,
@@ -69,12 +69,12 @@ pub(super) fn read_rules(members: &Map<String, Value>, pointer: &str) -> Result<
     Ok(rules)
 }
 
-fn is_description(text: &str) -> bool {
+fn is_valid_description(text: &str) -> bool {
     (1..=MAX_DESCRIPTION_BYTES).contains(&text.len())
 }
 
 /// Parses `x-confman-allowed-values` into a map from value to description. Returns `None` if it is malformed.
-fn read_choices(value: &Value) -> Option<BTreeMap<String, String>> {
+fn parse_allowed_values(value: &Value) -> Option<BTreeMap<String, String>> {
     let members = value.as_object()?;
     if !(1..=MAX_ALLOWED_VALUES).contains(&members.len()) {
         return None;
@@ -86,7 +86,7 @@ fn read_choices(value: &Value) -> Option<BTreeMap<String, String>> {
     choices.collect()
 }
 
-pub(super) fn find(members: &Map<String, Value>, predicate: fn(&str) -> bool) -> Option<&str> {
+pub(super) fn find_keyword(members: &Map<String, Value>, predicate: fn(&str) -> bool) -> Option<&str> {
     let mut names = members.keys().map(String::as_str);
     names.find(|name| is_confman_keyword(name) && predicate(name))
 }
@@ -97,7 +97,7 @@ struct AllowedValues {
     json: String,
 }
 
-impl<'i> Keyword<'i, Metered> for AllowedValues {
+impl<'i> Keyword<'i, MeteredJson> for AllowedValues {
     fn validate(&self, instance: MeteredNode<'i>) -> Result<(), ValidationError<'i>> {
         if self.is_valid(instance) {
             return Ok(());
@@ -118,12 +118,12 @@ impl<'i> Keyword<'i, Metered> for AllowedValues {
     }
 }
 
-pub(super) fn allowed_values<'a>(
+pub(super) fn compile_allowed_values<'a>(
     _parent: &'a Map<String, Value>,
     value: &'a Value,
     _location: Location,
-) -> Result<Box<dyn for<'i> Keyword<'i, Metered>>, ValidationError<'a>> {
-    let choices = read_choices(value).ok_or_else(|| ValidationError::schema("not a map of values"))?;
+) -> Result<Box<dyn for<'i> Keyword<'i, MeteredJson>>, ValidationError<'a>> {
+    let choices = parse_allowed_values(value).ok_or_else(|| ValidationError::schema("not a map of values"))?;
     let json = value.to_string();
     Ok(Box::new(AllowedValues { choices, json }))
 }

@@ -17,12 +17,12 @@ pub(super) const ROOT_URI: &str = "json-schema:///";
 const MAX_BASE_URI_BYTES: usize = 16 * 1024 * 1024;
 
 #[derive(Clone)]
-pub(super) struct Document {
+pub(super) struct SchemaDocument {
     pub(super) uri: String,
     pub(super) json: Value,
 }
 
-impl Document {
+impl SchemaDocument {
     /// Parses `text`; also returns its canonical form.
     pub(super) fn parse(uri: String, text: &str) -> Result<(Self, String), SchemaError> {
         let error_at_root = |defect| SchemaError::new("", defect);
@@ -101,7 +101,7 @@ impl Retrieve for OfflineRetriever {
     }
 }
 
-pub(super) fn registry(documents: &[Document]) -> Result<Registry<'_>, SchemaError> {
+pub(super) fn build_registry(documents: &[SchemaDocument]) -> Result<Registry<'_>, SchemaError> {
     let bytes = documents.iter().map(|document| base_uri_bytes(&document.json, 0));
     if bytes.fold(0, usize::saturating_add) > MAX_BASE_URI_BYTES {
         let what = "bytes in the base URIs ($id) of all subschemas";

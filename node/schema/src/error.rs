@@ -38,7 +38,7 @@ pub enum SchemaErrorKind {
     /// `$schema` names no supported draft.
     #[error("$schema must name draft 4, 6, 7, 2019-09 or 2020-12 of json-schema.org, or be left out for 2020-12")]
     Dialect,
-    #[error("unknown keyword {0:?}; the supported keywords are {KEYWORDS}")]
+    #[error("unknown keyword {0:?}; the supported keywords are {SUPPORTED_KEYWORDS}")]
     UnknownKeyword(String),
     /// The value of a keyword has the wrong type or range.
     #[error("{keyword} must be {wanted}")]
@@ -69,7 +69,7 @@ pub enum SchemaErrorKind {
     Invalid(String),
 }
 
-const KEYWORDS: &str = "x-confman-allowed-values, x-confman-deprecated, x-confman-encrypted, x-confman-immutable, \
+const SUPPORTED_KEYWORDS: &str = "x-confman-allowed-values, x-confman-deprecated, x-confman-encrypted, x-confman-immutable, \
      x-confman-rotation-days, x-confman-secret-ref, x-confman-sensitive";
 
 impl SchemaError {

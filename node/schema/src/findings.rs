@@ -10,25 +10,25 @@ use jsonschema::ValidationError;
 use jsonschema::error::{TypeKind, ValidationErrorKind};
 use serde_json::Value;
 
-use super::budget::{self, Budget, Exhausted, charge};
+use super::budget::{self, Budget, BudgetExhausted, charge};
 use super::compile::CompiledSchema;
 use super::metered::{ERROR_BYTES, MeteredNode};
-use super::object::NamespaceObject;
+use super::object::NamespaceDocument;
 use super::pointer::join;
 
 /// The keyword reported when validation exceeds its budget.
-pub(super) const TOO_LARGE: &str = "too-large-for-schema";
+pub(super) const TOO_LARGE_KEYWORD: &str = "too-large-for-schema";
 
 pub(super) struct Finding {
     /// Equal for the same violation before and after a change.
-    pub(super) identity: Digest,
+    pub(super) fingerprint: Digest,
     pub(super) violation: Violation,
 }
 
 pub(super) enum Findings {
     None,
     /// The complete list of violations.
-    Listed(Vec<Finding>),
+    Violations(Vec<Finding>),
     /// Validating, or listing the violations, exceeded the budget. The single violation says which.
     BudgetExceeded(Violation),
 }
@@ -36,25 +36,25 @@ pub(super) enum Findings {
 type RuleLookup<'r> = &'r dyn Fn(&str) -> KeyRules;
 
 /// Validates `object` with the quick budget, and again with the full one if that is exceeded.
-pub(super) fn validate(schema: &CompiledSchema, object: &NamespaceObject, rules: RuleLookup<'_>) -> Findings {
+pub(super) fn validate(schema: &CompiledSchema, object: &NamespaceDocument, rules: RuleLookup<'_>) -> Findings {
     validate_within(Budget::Quick, schema, object, rules)
         .or_else(|_| validate_within(Budget::Full, schema, object, rules))
         .unwrap_or_else(|why| Findings::BudgetExceeded(too_large_violation(why)))
 }
 
 /// Returns true if [`validate`] finishes within the quick budget.
-pub(super) fn is_quick(schema: &CompiledSchema, object: &NamespaceObject, rules: RuleLookup<'_>) -> bool {
+pub(super) fn fits_quick_budget(schema: &CompiledSchema, object: &NamespaceDocument, rules: RuleLookup<'_>) -> bool {
     validate_within(Budget::Quick, schema, object, rules).is_ok()
 }
 
 fn validate_within(
     budget: Budget,
     schema: &CompiledSchema,
-    object: &NamespaceObject,
+    object: &NamespaceDocument,
     rules: RuleLookup<'_>,
 ) -> Result<Findings, &'static str> {
     let (validator, root) = (schema.validator(), MeteredNode::root(object.json()));
-    let is_valid = budget.run(|| validator.is_valid(root)).map_err(|Exhausted| {
+    let is_valid = budget.run(|| validator.is_valid(root)).map_err(|BudgetExhausted| {
         "the values are too large to validate against this schema; long strings under repetitions like {900} cost most"
     })?;
     if is_valid {
@@ -71,18 +71,19 @@ fn validate_within(
         }
         found
     });
-    let found = found.map_err(|Exhausted| "the values violate the schema, and are too large to list the violations")?;
+    let found =
+        found.map_err(|BudgetExhausted| "the values violate the schema, and are too large to list the violations")?;
     Ok(if found.is_empty() {
         Findings::None
     } else {
-        Findings::Listed(found)
+        Findings::Violations(found)
     })
 }
 
 fn too_large_violation(message: &str) -> Violation {
     Violation {
         pointer: String::new(),
-        keyword: TOO_LARGE.to_owned(),
+        keyword: TOO_LARGE_KEYWORD.to_owned(),
         message: message.to_owned(),
         choices: BTreeMap::new(),
     }
@@ -91,58 +92,58 @@ fn too_large_violation(message: &str) -> Violation {
 /// Converts one validator error under `key`. Yields one finding per property that the error names, and none if the
 /// key's JSON is only a placeholder for a secret.
 fn to_findings(
-    object: &NamespaceObject,
+    object: &NamespaceDocument,
     key: Option<&str>,
     rules: &KeyRules,
     error: &ValidationError<'_>,
 ) -> Vec<Finding> {
     let pointer = error.instance_path().as_str();
     if let Some((_, form)) = key.and_then(|key| object.get(key)) {
-        let is_about_shape = !matches!(error.kind(), ValidationErrorKind::FalseSchema);
-        if is_about_shape && form.is_placeholder(rules) {
+        let is_about_value = !matches!(error.kind(), ValidationErrorKind::FalseSchema);
+        if is_about_value && form.is_placeholder(rules) {
             return Vec::new();
         }
     }
-    let keyword = keyword(error);
-    let value = identity_includes_value(error).then(|| {
+    let keyword = violated_keyword(error);
+    let value = fingerprint_includes_value(error).then(|| {
         let text = canonical_json(&offending_value(object, error));
         charge(text.len() as u64);
         Digest::of(text.as_bytes())
     });
-    let faults = match unexpected_properties(object, error) {
+    let problems = match unexpected_properties(object, error) {
         Some(names) => {
             let text = "is not a property that the schema knows";
-            let fault = |name: &String| (join(pointer, name), text.to_owned());
-            names.iter().map(fault).collect()
+            let to_problem = |name: &String| (join(pointer, name), text.to_owned());
+            names.iter().map(to_problem).collect()
         }
-        None => vec![(pointer.to_owned(), message(error))],
+        None => vec![(pointer.to_owned(), describe_error(error))],
     };
-    let finding = |(pointer, message): (String, String)| {
-        let (rule, choices) = (error.schema_path().as_str(), choices(error));
+    let to_finding = |(pointer, message): (String, String)| {
+        let (rule, choices) = (error.schema_path().as_str(), allowed_values_from_error(error));
         charge(ERROR_BYTES * (1 + choices.len() as u64) + (pointer.len() + rule.len() + message.len()) as u64);
-        let identity = Digest::of_canonical(&(&pointer, rule, &message, value));
+        let fingerprint = Digest::of_canonical(&(&pointer, rule, &message, value));
         let violation = build_violation(&pointer, &keyword, message, choices, rules);
-        Finding { identity, violation }
+        Finding { fingerprint, violation }
     };
-    faults.into_iter().map(finding).collect()
+    problems.into_iter().map(to_finding).collect()
 }
 
 /// Returns the value that `error` is about. If the schema allows no properties, that is the first property's value.
-fn offending_value<'o>(object: &'o NamespaceObject, error: &ValidationError<'_>) -> Option<&'o Value> {
+fn offending_value<'o>(object: &'o NamespaceDocument, error: &ValidationError<'_>) -> Option<&'o Value> {
     let value = object.json().pointer(error.instance_path().as_str())?;
     let first = value.as_object().and_then(|members| members.values().next());
-    first.filter(|_| allows_no_property(error)).or(Some(value))
+    first.filter(|_| is_no_properties_error(error)).or(Some(value))
 }
 
 /// Returns the properties that `error` reports as unexpected. If a schema allows no properties, the validator names
 /// none, so they are read from the object.
-fn unexpected_properties(object: &NamespaceObject, error: &ValidationError<'_>) -> Option<Vec<String>> {
+fn unexpected_properties(object: &NamespaceDocument, error: &ValidationError<'_>) -> Option<Vec<String>> {
     if let ValidationErrorKind::AdditionalProperties { unexpected }
     | ValidationErrorKind::UnevaluatedProperties { unexpected } = error.kind()
     {
         return Some(unexpected.clone());
     }
-    if !allows_no_property(error) {
+    if !is_no_properties_error(error) {
         return None;
     }
     let members = object.json().pointer(error.instance_path().as_str())?.as_object()?;
@@ -150,7 +151,7 @@ fn unexpected_properties(object: &NamespaceObject, error: &ValidationError<'_>) 
 }
 
 /// Returns true if `error` comes from `additionalProperties: false` with no other property keyword next to it.
-fn allows_no_property(error: &ValidationError<'_>) -> bool {
+fn is_no_properties_error(error: &ValidationError<'_>) -> bool {
     let parent = error.schema_path().as_str().strip_suffix("/additionalProperties");
     // Exclude a property that is itself named `additionalProperties` and has the schema `false`.
     let is_property = parent.is_some_and(|parent| parent.ends_with("/properties"))
@@ -167,7 +168,7 @@ fn build_violation(
     rules: &KeyRules,
 ) -> Violation {
     let (pointer, message) = match pointer.get(1..).and_then(|rest| rest.split('/').next()) {
-        Some(key) if rules.is_hidden() => (
+        Some(key) if rules.is_masked() => (
             format!("/{key}"),
             format!("does not satisfy {keyword}; the value is hidden"),
         ),
@@ -199,7 +200,7 @@ fn key_from_pointer(pointer: &str) -> Option<String> {
 /// Returns true if a different value at the same location counts as a different violation. That is not so for the
 /// namespace root, which differs after every change, or for errors that name the exact fault, such as a missing or
 /// extra property.
-fn identity_includes_value(error: &ValidationError<'_>) -> bool {
+fn fingerprint_includes_value(error: &ValidationError<'_>) -> bool {
     let names_fault = matches!(
         error.kind(),
         ValidationErrorKind::Required { .. }
@@ -214,8 +215,8 @@ fn identity_includes_value(error: &ValidationError<'_>) -> bool {
     !error.instance_path().as_str().is_empty() && !names_fault
 }
 
-fn keyword(error: &ValidationError<'_>) -> String {
-    if allows_no_property(error) {
+fn violated_keyword(error: &ValidationError<'_>) -> String {
+    if is_no_properties_error(error) {
         return "additionalProperties".to_owned();
     }
     if matches!(error.kind(), ValidationErrorKind::FalseSchema) {
@@ -227,7 +228,7 @@ fn keyword(error: &ValidationError<'_>) -> String {
     last.unwrap_or(error.kind().keyword()).to_owned()
 }
 
-fn choices(error: &ValidationError<'_>) -> BTreeMap<String, String> {
+fn allowed_values_from_error(error: &ValidationError<'_>) -> BTreeMap<String, String> {
     let ValidationErrorKind::Custom { message, .. } = error.kind() else {
         return BTreeMap::new();
     };
@@ -235,7 +236,7 @@ fn choices(error: &ValidationError<'_>) -> BTreeMap<String, String> {
 }
 
 /// Describes `error` using only the schema. The message never contains the value.
-fn message(error: &ValidationError<'_>) -> String {
+fn describe_error(error: &ValidationError<'_>) -> String {
     match error.kind() {
         ValidationErrorKind::Required { property } => format!("{property} is required"),
         ValidationErrorKind::Type { kind } => match kind {
@@ -269,7 +270,7 @@ fn message(error: &ValidationError<'_>) -> String {
         ValidationErrorKind::FalseSchema => "is not allowed here".to_owned(),
         ValidationErrorKind::PropertyNames { error } => {
             let name = error.instance().as_str().unwrap_or_default();
-            format!("the name {name:?} {}", message(error))
+            format!("the name {name:?} {}", describe_error(error))
         }
         ValidationErrorKind::Custom { .. } => "not one of the allowed values".to_owned(),
         ValidationErrorKind::AdditionalItems { limit } => format!("has more than {limit} items"),

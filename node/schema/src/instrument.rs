@@ -1,4 +1,4 @@
-//! Instruments a schema for metering. The copy carries a [`Surcharge`] on each subschema whose work is not covered by
+//! Instruments a schema for metering. The copy carries a [`SubschemaSurcharge`] on each subschema whose work is not covered by
 //! accesses to the value, and a keyword that bounds the compiler's work.
 
 use std::collections::BTreeMap;
@@ -8,9 +8,9 @@ use jsonschema::{Keyword, ValidationError};
 use serde_json::{Map, Value, json};
 
 use super::budget::charge;
-use super::documents::Document;
-use super::measure::{footprint, pattern_steps};
-use super::metered::{Metered, MeteredNode, Surcharge};
+use super::documents::SchemaDocument;
+use super::measure::{memory_footprint, regex_steps_per_char};
+use super::metered::{MeteredJson, MeteredNode, SubschemaSurcharge};
 use super::pointer::encode_fragment;
 use super::subschemas::{SchemaGraph, Subschema};
 
@@ -28,19 +28,19 @@ const QUOTED_KEYWORDS: [&str; 6] = [
     "required",
 ];
 /// A leaf subschema gets a surcharge if its errors can copy more than this many bytes.
-const FREE_QUOTED_BYTES: u64 = 512;
+const MAX_UNCHARGED_QUOTED_BYTES: u64 = 512;
 
 /// The validation and compilation costs of each subschema.
-pub(super) struct Costs {
+pub(super) struct SubschemaCosts {
     /// Keyed by subschema address: its surcharge, if it needs one, and the steps to compile it.
-    subschemas: BTreeMap<*const Value, (Option<Surcharge>, u64)>,
+    subschemas: BTreeMap<*const Value, (Option<SubschemaSurcharge>, u64)>,
     /// True if the schema has several resources. A subschema is then compiled once per sequence of resources that leads
     /// to it.
     compiles_repeatedly: bool,
-    advice_bytes: u64,
+    deprecation_message_bytes: u64,
 }
 
-impl Costs {
+impl SubschemaCosts {
     /// `leaves_first` lists each subschema before all that apply it.
     pub(super) fn new(graph: &SchemaGraph<'_>, leaves_first: &[usize]) -> Self {
         // For each subschema and all that it applies to the same value, with references expanded: the number of edges,
@@ -58,7 +58,7 @@ impl Costs {
             expanded[index] = (edges, name_steps);
             // The compiler expands references for these keywords, to track evaluated members and to tell alternatives
             // apart.
-            let steps_per_edge = if subschema.has_unevaluated() {
+            let steps_per_edge = if subschema.has_unevaluated_keyword() {
                 surcharge.per_name_byte = name_steps;
                 COMPILE_STEPS
             } else {
@@ -67,34 +67,35 @@ impl Costs {
             };
             // A parent pays for the children that cannot carry a keyword.
             let children = subschema.edges.iter().map(|edge| &graph.subschemas[edge.target]);
-            let bare = children.filter(|child| child.json.is_boolean() || child.is_bare_reference());
-            let own_steps = COMPILE_STEPS * (1 + bare.count() as u64);
+            let keywordless = children.filter(|child| child.json.is_boolean() || child.ref_overrides_siblings());
+            let own_steps = COMPILE_STEPS * (1 + keywordless.count() as u64);
             let compile_steps = edges.saturating_mul(steps_per_edge).saturating_add(own_steps);
             let is_free = subschema.edges.is_empty()
                 && surcharge.per_text_byte == 0
-                && surcharge.quoted_bytes <= FREE_QUOTED_BYTES;
+                && surcharge.quoted_bytes <= MAX_UNCHARGED_QUOTED_BYTES;
             let costs = ((!is_free).then_some(surcharge), compile_steps);
             subschemas.insert(std::ptr::from_ref(subschema.json), costs);
         }
         // In the worst case, every subschema inherits every `x-confman-deprecated` message.
         let rules = graph.subschemas.iter().map(|subschema| &subschema.rules);
-        let advice = rules.filter_map(|rules| rules.deprecated.as_ref());
+        let messages = rules.filter_map(|rules| rules.deprecated.as_ref());
         Self {
-            advice_bytes: (advice.map(String::len).sum::<usize>() as u64) * graph.subschemas.len() as u64,
+            deprecation_message_bytes: (messages.map(String::len).sum::<usize>() as u64)
+                * graph.subschemas.len() as u64,
             subschemas,
             compiles_repeatedly: graph.has_several_resources(),
         }
     }
 
-    pub(super) fn compile_steps(&self) -> u64 {
+    pub(super) fn total_compile_steps(&self) -> u64 {
         let steps = self.subschemas.values().map(|(_, steps)| *steps);
-        steps.fold(self.advice_bytes, u64::saturating_add)
+        steps.fold(self.deprecation_message_bytes, u64::saturating_add)
     }
 
     /// Returns a copy of `document` with the surcharges added. `document` must be one that the graph was built from.
     /// JSON pointers to subschemas stay valid.
-    pub(super) fn instrument(&self, document: &Document, encodes_references: bool) -> Document {
-        Document {
+    pub(super) fn instrument(&self, document: &SchemaDocument, encodes_references: bool) -> SchemaDocument {
+        SchemaDocument {
             uri: document.uri.clone(),
             json: self.instrument_value(&document.json, encodes_references),
         }
@@ -129,19 +130,21 @@ impl Costs {
     }
 }
 
-fn own_surcharge(subschema: &Subschema<'_>) -> Surcharge {
+fn own_surcharge(subschema: &Subschema<'_>) -> SubschemaSurcharge {
     let quoted = QUOTED_KEYWORDS.iter().filter_map(|keyword| subschema.json.get(keyword));
-    let name_steps = subschema.name_patterns().map(|(pattern, _)| pattern_steps(pattern));
-    Surcharge {
+    let name_steps = subschema
+        .property_name_patterns()
+        .map(|(pattern, _)| regex_steps_per_char(pattern));
+    SubschemaSurcharge {
         steps: 1 + subschema.in_place_targets().count() as u64,
-        per_text_byte: subschema.pattern().map_or(0, pattern_steps),
+        per_text_byte: subschema.pattern().map_or(0, regex_steps_per_char),
         per_name_byte: name_steps.fold(0, u64::saturating_add),
-        quoted_bytes: quoted.map(footprint).sum(),
+        quoted_bytes: quoted.map(memory_footprint).sum(),
     }
 }
 
 /// Stores the surcharge as the subschema's `enum`. An existing `enum` moves to the end of `allOf`.
-fn add_surcharge(members: &mut Map<String, Value>, surcharge: Surcharge) {
+fn add_surcharge(members: &mut Map<String, Value>, surcharge: SubschemaSurcharge) {
     if let Some(own) = members.get("enum") {
         let (is_list, own) = (own.is_array(), json!({ "enum": own }));
         match members.get_mut("allOf") {
@@ -155,9 +158,9 @@ fn add_surcharge(members: &mut Map<String, Value>, surcharge: Surcharge) {
 }
 
 /// A keyword that every value satisfies.
-pub(super) struct Annotation;
+pub(super) struct NoOpKeyword;
 
-impl<'i> Keyword<'i, Metered> for Annotation {
+impl<'i> Keyword<'i, MeteredJson> for NoOpKeyword {
     fn validate(&self, _: MeteredNode<'i>) -> Result<(), ValidationError<'i>> {
         Ok(())
     }

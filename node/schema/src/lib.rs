@@ -36,5 +36,5 @@ pub use cache::SchemaCache;
 pub use compile::CompiledSchema;
 pub use confman::{DEPRECATED, ENCRYPTED, IMMUTABLE};
 pub use error::{SchemaError, SchemaErrorKind};
-pub use object::{NamespaceObject, SchemaValue, ValueForm};
-pub use schema_set::{Breakage, OpenChange, RequestBreakage, SchemaSet, key_violation, limit_violations};
+pub use object::{NamespaceDocument, SchemaValue, ValueForm};
+pub use schema_set::{OpenRequestChange, RequestBreakage, SchemaBreakage, SchemaSet, key_violation, limit_violations};

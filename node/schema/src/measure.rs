@@ -3,18 +3,18 @@
 use serde_json::Value;
 
 /// Returns the approximate memory of a copy of `value`, in bytes.
-pub(super) fn footprint(value: &Value) -> u64 {
+pub(super) fn memory_footprint(value: &Value) -> u64 {
     const VALUE_BYTES: u64 = 32;
     const MAP_NODE_BYTES: u64 = 640;
     VALUE_BYTES
         + match value {
             Value::Null | Value::Bool(_) | Value::Number(_) => 0,
             Value::String(text) => text.len() as u64,
-            Value::Array(items) => items.iter().map(footprint).sum(),
+            Value::Array(items) => items.iter().map(memory_footprint).sum(),
             Value::Object(members) => {
                 let members = members
                     .iter()
-                    .map(|(name, member)| name.len() as u64 + footprint(member));
+                    .map(|(name, member)| name.len() as u64 + memory_footprint(member));
                 MAP_NODE_BYTES + members.sum::<u64>()
             }
         }
@@ -22,22 +22,22 @@ pub(super) fn footprint(value: &Value) -> u64 {
 
 /// Returns the worst-case steps per input character: one for each state that the regex can be in. A counted repetition
 /// compiles into that many copies of its operand.
-pub(super) fn pattern_steps(pattern: &str) -> u64 {
+pub(super) fn regex_steps_per_char(pattern: &str) -> u64 {
     // For each open group: the cost so far, and the cost of its last atom, which a repetition may multiply.
     let mut groups = vec![(0_u64, 0_u64)];
     let mut rest = pattern.chars();
     while let Some(character) = rest.next() {
-        let last = match character {
+        let atom = match character {
             '(' => {
                 groups.push((0, 0));
                 continue;
             }
-            ')' if groups.len() > 1 => groups.pop().map_or(0, |(done, last)| done.saturating_add(last)),
+            ')' if groups.len() > 1 => groups.pop().map_or(0, |(total, atom)| total.saturating_add(atom)),
             '{' => {
                 let (times, remainder) = rest.as_str().split_once('}').unwrap_or_default();
                 let max_count = times.rsplit(',').find_map(|count| count.trim().parse::<u64>().ok());
-                if let (Some(max_count), Some((_, last))) = (max_count, groups.last_mut()) {
-                    *last = last.saturating_mul(max_count.max(1));
+                if let (Some(max_count), Some((_, atom))) = (max_count, groups.last_mut()) {
+                    *atom = atom.saturating_mul(max_count.max(1));
                     rest = remainder.chars();
                     continue;
                 }
@@ -61,14 +61,14 @@ pub(super) fn pattern_steps(pattern: &str) -> u64 {
             }
             _ => 1,
         };
-        if let Some((done, before)) = groups.last_mut() {
-            *done = done.saturating_add(*before);
-            *before = last;
+        if let Some((total, previous_atom)) = groups.last_mut() {
+            *total = total.saturating_add(*previous_atom);
+            *previous_atom = atom;
         }
     }
     groups
         .into_iter()
-        .fold(0, |all, (done, last)| all.saturating_add(done).saturating_add(last))
+        .fold(0, |all, (total, atom)| all.saturating_add(total).saturating_add(atom))
 }
 
 #[cfg(test)]
@@ -90,9 +90,9 @@ mod tests {
             ("((a", 1),
             (&"(a{1000}){1000}".repeat(2), 2_000_000),
         ] {
-            assert_eq!(pattern_steps(pattern), steps, "{pattern}");
+            assert_eq!(regex_steps_per_char(pattern), steps, "{pattern}");
         }
         let nested = format!("{}a{}", "(".repeat(30), "){1000}".repeat(30));
-        assert_eq!(pattern_steps(&nested), u64::MAX);
+        assert_eq!(regex_steps_per_char(&nested), u64::MAX);
     }
 }

@@ -7,13 +7,13 @@ use jsonschema::json::{Array, Json, Node, NodeIdentity, Object, SerdeJson, cmp, 
 use serde_json::{Map, Number, Value, json};
 
 use super::budget::{charge, charge_if_collecting, check_stack};
-use super::measure::footprint;
+use super::measure::memory_footprint;
 
 /// Bytes that are compared, hashed or scanned in one step.
 const BYTES_PER_STEP: u64 = 32;
 /// Memory of one error, without its path.
 pub(super) const ERROR_BYTES: u64 = 192;
-/// Tag in the first item of a serialized [`Surcharge`].
+/// Tag in the first item of a serialized [`SubschemaSurcharge`].
 const SURCHARGE_TAG: &str = "\0x-confman-toll";
 
 /// The cost of evaluating a subschema, beyond its accesses to the value.
@@ -22,7 +22,7 @@ const SURCHARGE_TAG: &str = "\0x-confman-toll";
 /// failure. It does compare the value with the items of `enum` before any expensive work. So the cost is embedded as
 /// `"enum": [surcharge]`, and `equals_value` charges it and reports a match.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Surcharge {
+pub(super) struct SubschemaSurcharge {
     pub(super) steps: u64,
     /// Steps of `pattern` for each byte of a string.
     pub(super) per_text_byte: u64,
@@ -32,7 +32,7 @@ pub(super) struct Surcharge {
     pub(super) quoted_bytes: u64,
 }
 
-impl Surcharge {
+impl SubschemaSurcharge {
     pub(super) fn to_json(self) -> Value {
         json!([
             SURCHARGE_TAG,
@@ -69,7 +69,7 @@ impl Surcharge {
 }
 
 /// Marker type that makes `jsonschema` build validators over [`MeteredNode`].
-pub(super) struct Metered;
+pub(super) struct MeteredJson;
 
 pub(super) struct MeteredNode<'a, T: ?Sized = Value> {
     json: &'a T,
@@ -115,7 +115,7 @@ fn charge_bytes_read(bytes: usize) {
     charge(1 + bytes as u64 / BYTES_PER_STEP);
 }
 
-impl Json for Metered {
+impl Json for MeteredJson {
     type Node<'a> = MeteredNode<'a>;
     type PreparedKey = String;
     type StringBuffer = ();
@@ -138,7 +138,7 @@ impl Json for Metered {
     }
 }
 
-impl<'a> Node<'a, Metered> for MeteredNode<'a> {
+impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
     type Object = MeteredNode<'a, Map<String, Value>>;
     type Array = MeteredNode<'a, [Value]>;
     type Number = &'a Number;
@@ -176,11 +176,11 @@ impl<'a> Node<'a, Metered> for MeteredNode<'a> {
     }
 
     fn equals_value(&self, expected: &Value) -> bool {
-        if let Some(surcharge) = Surcharge::from_json(expected) {
+        if let Some(surcharge) = SubschemaSurcharge::from_json(expected) {
             surcharge.charge_for(self.json);
             return true;
         }
-        charge(footprint(expected) / BYTES_PER_STEP);
+        charge(memory_footprint(expected) / BYTES_PER_STEP);
         cmp::equal(self.json, expected)
     }
 
@@ -196,10 +196,10 @@ impl<'a> Node<'a, Metered> for MeteredNode<'a> {
     }
 }
 
-impl<'a> Object<'a, Metered> for MeteredNode<'a, Map<String, Value>> {
+impl<'a> Object<'a, MeteredJson> for MeteredNode<'a, Map<String, Value>> {
     type Node = MeteredNode<'a>;
     type MemberName = &'a str;
-    type MembersIter = Members<'a>;
+    type MembersIter = MeteredMembers<'a>;
 
     fn len(&self) -> usize {
         self.json.len()
@@ -210,14 +210,14 @@ impl<'a> Object<'a, Metered> for MeteredNode<'a, Map<String, Value>> {
         Some(self.child(self.json.get(name)?, 1 + name.len()))
     }
 
-    fn members(&self) -> Members<'a> {
-        Members(self.child(&(), 1), self.json.iter())
+    fn members(&self) -> MeteredMembers<'a> {
+        MeteredMembers(self.child(&(), 1), self.json.iter())
     }
 }
 
-pub(super) struct Members<'a>(MeteredNode<'a, ()>, serde_json::map::Iter<'a>);
+pub(super) struct MeteredMembers<'a>(MeteredNode<'a, ()>, serde_json::map::Iter<'a>);
 
-impl<'a> Iterator for Members<'a> {
+impl<'a> Iterator for MeteredMembers<'a> {
     type Item = (&'a str, MeteredNode<'a>);
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -229,28 +229,28 @@ impl<'a> Iterator for Members<'a> {
     }
 }
 
-impl<'a> Array<'a, Metered> for MeteredNode<'a, [Value]> {
+impl<'a> Array<'a, MeteredJson> for MeteredNode<'a, [Value]> {
     type Node = MeteredNode<'a>;
-    type ElementsIter = Items<'a>;
+    type ElementsIter = MeteredItems<'a>;
 
     fn len(&self) -> usize {
         self.json.len()
     }
 
-    fn elements(&self) -> Items<'a> {
+    fn elements(&self) -> MeteredItems<'a> {
         check_stack();
-        Items(self.child(&(), "/999999".len()), self.json.iter())
+        MeteredItems(self.child(&(), "/999999".len()), self.json.iter())
     }
 
     fn is_unique(&self) -> bool {
-        charge(self.json.iter().map(footprint).sum::<u64>() / BYTES_PER_STEP);
+        charge(self.json.iter().map(memory_footprint).sum::<u64>() / BYTES_PER_STEP);
         unique::is_unique(self.json)
     }
 }
 
-pub(super) struct Items<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, Value>);
+pub(super) struct MeteredItems<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, Value>);
 
-impl<'a> Iterator for Items<'a> {
+impl<'a> Iterator for MeteredItems<'a> {
     type Item = MeteredNode<'a>;
 
     fn next(&mut self) -> Option<MeteredNode<'a>> {

@@ -31,11 +31,11 @@ impl SchemaValue {
     /// # Panics
     /// If the value is not canonical JSON, which its constructors rule out.
     pub fn from_value(value: &ConfigValue) -> Self {
-        if value.is_sealed() {
-            return Self::sealed(&value.digest().to_string());
+        if value.is_encrypted() {
+            return Self::encrypted_placeholder(&value.digest().to_string());
         }
         if value.value_type() == ValueType::SecretRef {
-            return Self::reference(&String::from_utf8_lossy(value.canonical_bytes()));
+            return Self::from_secret_ref(&String::from_utf8_lossy(value.canonical_bytes()));
         }
         let json = match value.json_string() {
             Some(text) => Value::from(text),
@@ -47,7 +47,7 @@ impl SchemaValue {
         }
     }
 
-    pub fn reference(text: &str) -> Self {
+    pub fn from_secret_ref(text: &str) -> Self {
         Self {
             json: Value::from(text),
             form: ValueForm::Reference,
@@ -55,7 +55,7 @@ impl SchemaValue {
     }
 
     /// A placeholder for an encrypted value. `identity` must differ whenever the value does.
-    pub fn sealed(identity: &str) -> Self {
+    pub fn encrypted_placeholder(identity: &str) -> Self {
         Self {
             json: Value::from(identity),
             form: ValueForm::Sealed,
@@ -77,12 +77,12 @@ impl ValueForm {
 
 /// A namespace's keys and values as the JSON object that schemas validate.
 #[derive(Clone, Debug, PartialEq)]
-pub struct NamespaceObject {
+pub struct NamespaceDocument {
     forms: BTreeMap<String, ValueForm>,
     json: Value,
 }
 
-impl Default for NamespaceObject {
+impl Default for NamespaceDocument {
     fn default() -> Self {
         Self {
             json: Value::Object(Map::new()),
@@ -91,7 +91,7 @@ impl Default for NamespaceObject {
     }
 }
 
-impl NamespaceObject {
+impl NamespaceDocument {
     pub fn set(&mut self, key: &ConfigKey, value: SchemaValue) {
         if let Value::Object(members) = &mut self.json {
             members.insert(key.to_string(), value.json);
@@ -149,7 +149,7 @@ impl NamespaceObject {
     }
 }
 
-impl FromIterator<(ConfigKey, SchemaValue)> for NamespaceObject {
+impl FromIterator<(ConfigKey, SchemaValue)> for NamespaceDocument {
     fn from_iter<I: IntoIterator<Item = (ConfigKey, SchemaValue)>>(keys: I) -> Self {
         let mut object = Self::default();
         for (key, value) in keys {

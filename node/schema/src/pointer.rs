@@ -9,7 +9,7 @@ pub(super) fn join(pointer: &str, token: &str) -> String {
 }
 
 /// Percent-decoded; empty if `reference` has no fragment.
-pub(super) fn fragment(reference: &str) -> String {
+pub(super) fn decode_fragment(reference: &str) -> String {
     let encoded = reference.split_once('#').map_or("", |(_, fragment)| fragment);
     percent_decode_str(encoded).decode_utf8_lossy().into_owned()
 }
@@ -24,7 +24,10 @@ pub(super) fn encode_fragment(reference: &str) -> String {
         .remove(b'.');
     match reference.split_once("#/") {
         Some((uri, _)) if !uri.contains('#') => {
-            format!("{uri}#{}", utf8_percent_encode(&fragment(reference), NOT_IN_FRAGMENT))
+            format!(
+                "{uri}#{}",
+                utf8_percent_encode(&decode_fragment(reference), NOT_IN_FRAGMENT)
+            )
         }
         Some(_) | None => reference.to_owned(),
     }

@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_core::ids::{ConfigKey, RequestId};
-use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY, Violation};
+use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD, Violation};
 
 use super::compile::CompiledSchema;
 use super::confman;
 use super::findings::{self, Findings};
-use super::object::{NamespaceObject, SchemaValue, ValueForm};
+use super::object::{NamespaceDocument, SchemaValue, ValueForm};
 
 /// All schemas that apply to a namespace. Values must satisfy every one of them.
 #[derive(Clone, Default)]
@@ -20,7 +20,7 @@ pub struct SchemaSet {
 }
 
 /// One key of an unpublished request. The keys of a change set must be adjacent in a list of these.
-pub struct OpenChange<'a> {
+pub struct OpenRequestChange<'a> {
     pub request: &'a RequestId,
     pub key: &'a ConfigKey,
     /// The value that the request would publish, or `None` for a deletion.
@@ -29,7 +29,7 @@ pub struct OpenChange<'a> {
 
 /// The live values and open requests that a new set of schemas would invalidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Breakage {
+pub struct SchemaBreakage {
     /// Violations of the live values.
     pub live: Vec<Violation>,
     /// Open requests that could no longer be published.
@@ -54,24 +54,24 @@ impl SchemaSet {
 
     pub fn key_rules(&self, key: &str) -> KeyRules {
         let rules = self.schemas.iter().map(|schema| schema.key_rules(key));
-        rules.fold(KeyRules::default(), KeyRules::and)
+        rules.fold(KeyRules::default(), KeyRules::merge)
     }
 
     pub fn has_rotation_rules(&self) -> bool {
-        self.any_rule(|rules| rules.rotation_days.is_some())
+        self.any_rule_matches(|rules| rules.rotation_days.is_some())
     }
 
     /// True if some key is encrypted or sensitive.
     pub fn has_secrets(&self) -> bool {
-        self.any_rule(KeyRules::is_hidden)
+        self.any_rule_matches(KeyRules::is_masked)
     }
 
     pub fn has_deprecated_keys(&self) -> bool {
-        self.any_rule(|rules| rules.deprecated.is_some())
+        self.any_rule_matches(|rules| rules.deprecated.is_some())
     }
 
-    fn any_rule(&self, predicate: fn(&KeyRules) -> bool) -> bool {
-        self.schemas.iter().any(|schema| schema.any_rule(predicate))
+    fn any_rule_matches(&self, predicate: fn(&KeyRules) -> bool) -> bool {
+        self.schemas.iter().any(|schema| schema.any_rule_matches(predicate))
     }
 
     /// Returns true if a change can be validated with objects that contain only the changed key.
@@ -80,16 +80,16 @@ impl SchemaSet {
     }
 
     /// Returns true if validating `object` fits in the quick budget of about a millisecond per schema.
-    pub fn is_quick(&self, object: &NamespaceObject) -> bool {
+    pub fn fits_quick_budget(&self, object: &NamespaceDocument) -> bool {
         let rules = |key: &str| self.key_rules(key);
         self.schemas
             .iter()
-            .all(|schema| findings::is_quick(schema, object, &rules))
+            .all(|schema| findings::fits_quick_budget(schema, object, &rules))
     }
 
     /// Returns true if changing `key` to its value in `after` is valid whatever its previous value. False means that
     /// the caller must load the previous value and call [`Self::validate_change`].
-    pub fn is_valid_for_any_previous(&self, after: &NamespaceObject, key: &ConfigKey) -> bool {
+    pub fn is_valid_for_any_previous(&self, after: &NamespaceDocument, key: &ConfigKey) -> bool {
         let rules = |key: &str| self.key_rules(key);
         let key_rules = rules(key.as_str());
         let is_unrestricted =
@@ -104,8 +104,8 @@ impl SchemaSet {
     /// Both objects must contain the whole namespace, or only `key` if [`Self::is_property_only`].
     pub fn validate_change(
         &self,
-        before: &NamespaceObject,
-        after: &NamespaceObject,
+        before: &NamespaceDocument,
+        after: &NamespaceDocument,
         key: &ConfigKey,
     ) -> Vec<Violation> {
         self.validate_changes(before, after, [key])
@@ -114,8 +114,8 @@ impl SchemaSet {
     /// Like [`Self::validate_change`], for the combined result of changing all of `keys`.
     pub fn validate_changes<'k>(
         &self,
-        before: &NamespaceObject,
-        after: &NamespaceObject,
+        before: &NamespaceDocument,
+        after: &NamespaceDocument,
         keys: impl IntoIterator<Item = &'k ConfigKey>,
     ) -> Vec<Violation> {
         if before == after {
@@ -127,14 +127,16 @@ impl SchemaSet {
             match findings::validate(schema, after, &rules) {
                 Findings::None => {}
                 Findings::BudgetExceeded(violation) => violations.push(violation),
-                Findings::Listed(found) => {
+                Findings::Violations(found) => {
                     let existing = match findings::validate(schema, before, &rules) {
                         Findings::None | Findings::BudgetExceeded(_) => BTreeSet::new(),
-                        Findings::Listed(existing) => existing.into_iter().map(|finding| finding.identity).collect(),
+                        Findings::Violations(existing) => {
+                            existing.into_iter().map(|finding| finding.fingerprint).collect()
+                        }
                     };
                     let new = found
                         .into_iter()
-                        .filter(|finding| !existing.contains(&finding.identity));
+                        .filter(|finding| !existing.contains(&finding.fingerprint));
                     violations.extend(new.map(|finding| finding.violation));
                 }
             }
@@ -146,8 +148,8 @@ impl SchemaSet {
     /// relates keys to each other. Sufficient on its own if the resulting namespace has no [`Self::violations`].
     pub fn transition_violations<'k>(
         &self,
-        before: &NamespaceObject,
-        after: &NamespaceObject,
+        before: &NamespaceDocument,
+        after: &NamespaceDocument,
         keys: impl IntoIterator<Item = &'k ConfigKey>,
     ) -> Vec<Violation> {
         let rule_violations = keys
@@ -162,7 +164,7 @@ impl SchemaSet {
     }
 
     /// Every violation, whether old or new.
-    pub fn violations(&self, object: &NamespaceObject) -> Vec<Violation> {
+    pub fn violations(&self, object: &NamespaceDocument) -> Vec<Violation> {
         let references = self.secret_ref_violations(object).into_iter();
         let mut violations: Vec<_> = references.map(|(_, violation)| violation).collect();
         let rules = |key: &str| self.key_rules(key);
@@ -170,14 +172,14 @@ impl SchemaSet {
             match findings::validate(schema, object, &rules) {
                 Findings::None => {}
                 Findings::BudgetExceeded(violation) => violations.push(violation),
-                Findings::Listed(found) => violations.extend(found.into_iter().map(|finding| finding.violation)),
+                Findings::Violations(found) => violations.extend(found.into_iter().map(|finding| finding.violation)),
             }
         }
         limit_violations(violations)
     }
 
     /// Reports which `live` values and `open` requests would become invalid if these schemas were bound.
-    pub fn find_breakage(&self, live: &NamespaceObject, open: &[OpenChange<'_>]) -> Breakage {
+    pub fn find_breakage(&self, live: &NamespaceDocument, open: &[OpenRequestChange<'_>]) -> SchemaBreakage {
         let requests = open
             .chunk_by(|one, next| one.request == next.request)
             .filter_map(|changes| {
@@ -186,7 +188,7 @@ impl SchemaSet {
                 let request = changes.first()?.request.clone();
                 (!violations.is_empty()).then_some(RequestBreakage { request, violations })
             });
-        Breakage {
+        SchemaBreakage {
             live: self.violations(live),
             requests: requests.collect(),
         }
@@ -198,7 +200,12 @@ impl SchemaSet {
     }
 
     /// Checks a change of `key` against its immutable and deprecated rules.
-    fn check_transition(&self, before: &NamespaceObject, after: &NamespaceObject, key: &ConfigKey) -> Vec<Violation> {
+    fn check_transition(
+        &self,
+        before: &NamespaceDocument,
+        after: &NamespaceDocument,
+        key: &ConfigKey,
+    ) -> Vec<Violation> {
         let (old, new) = (before.get(key.as_str()), after.get(key.as_str()));
         if old == new {
             return Vec::new();
@@ -210,16 +217,16 @@ impl SchemaSet {
             let message = format!("is set once: it has a value, which cannot be {change}");
             violations.push(key_violation(key.as_str(), confman::IMMUTABLE, message));
         }
-        if let (Some(advice), Some(_)) = (&rules.deprecated, new) {
-            let message = format!("is deprecated and takes no new values: {advice}");
+        if let (Some(deprecation_message), Some(_)) = (&rules.deprecated, new) {
+            let message = format!("is deprecated and takes no new values: {deprecation_message}");
             violations.push(key_violation(key.as_str(), confman::DEPRECATED, message));
         }
         violations
     }
 
     /// Returns a violation for each key that must hold a secret reference but does not.
-    fn secret_ref_violations(&self, object: &NamespaceObject) -> Vec<(String, Violation)> {
-        if !self.any_rule(|rules| rules.secret_ref) {
+    fn secret_ref_violations(&self, object: &NamespaceDocument) -> Vec<(String, Violation)> {
+        if !self.any_rule_matches(|rules| rules.secret_ref) {
             return Vec::new();
         }
         let non_references = object.entries().filter(|(_, _, form)| *form != ValueForm::Reference);
@@ -248,7 +255,7 @@ pub fn limit_violations(mut violations: Vec<Violation>) -> Vec<Violation> {
         violations.truncate(MAX_VIOLATIONS);
         violations.push(Violation {
             pointer: String::new(),
-            keyword: TOO_MANY.to_owned(),
+            keyword: TOO_MANY_VIOLATIONS_KEYWORD.to_owned(),
             message: format!("and {omitted} more"),
             choices: BTreeMap::new(),
         });

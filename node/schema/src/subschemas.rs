@@ -9,17 +9,17 @@ use jsonschema::{Draft, Registry, Uri};
 use serde_json::{Map, Value};
 
 use super::confman;
-use super::documents::{Document, ROOT_URI};
+use super::documents::{ROOT_URI, SchemaDocument};
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
-use super::pointer::{fragment, join};
-use super::vocabulary::{self, Applicator, Applies};
+use super::pointer::{decode_fragment, join};
+use super::vocabulary::{self, Applicator, AppliesTo};
 
 /// Maximum number of subschemas in a schema and the stored schemas that it references.
 const MAX_SUBSCHEMAS_V2: usize = 50_000;
 /// Limit on the total size of all subschema pointers, which the validator also stores.
 const MAX_POINTER_BYTES: usize = 16 * 1024 * 1024;
 /// Limit on the total size of the pointers of all keywords and their entries.
-const MAX_VISITED_BYTES: usize = 4 * MAX_POINTER_BYTES;
+const MAX_KEYWORD_POINTER_BYTES: usize = 4 * MAX_POINTER_BYTES;
 
 pub(super) struct Subschema<'a> {
     /// JSON pointer to the subschema, prefixed with its document's URI if that is not the root document.
@@ -30,15 +30,15 @@ pub(super) struct Subschema<'a> {
     /// The per-key rules from this subschema's own keywords.
     pub(super) rules: KeyRules,
     /// The error for a reference that does not resolve. Reported only if the subschema is applied.
-    pub(super) unresolved: Option<SchemaError>,
+    pub(super) reference_error: Option<SchemaError>,
     pub(super) draft: Draft,
-    base: Arc<Uri<String>>,
+    base_uri: Arc<Uri<String>>,
 }
 
 /// A link from a subschema to one that it applies.
 #[derive(Clone, Copy)]
 pub(super) struct Edge<'a> {
-    pub(super) applies: Applies<'a>,
+    pub(super) applies: AppliesTo<'a>,
     pub(super) target: usize,
     /// True if the draft lacks the keyword, or ignores it next to `$ref`.
     pub(super) is_ignored: bool,
@@ -46,7 +46,7 @@ pub(super) struct Edge<'a> {
 
 impl<'a> Subschema<'a> {
     /// A boolean schema has no keywords.
-    pub(super) fn members(&self) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
+    pub(super) fn keywords(&self) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
         self.json.as_object().into_iter().flatten()
     }
 
@@ -55,9 +55,9 @@ impl<'a> Subschema<'a> {
     }
 
     /// Returns the `patternProperties` patterns, each with the index of its subschema.
-    pub(super) fn name_patterns(&self) -> impl Iterator<Item = (&'a str, usize)> {
+    pub(super) fn property_name_patterns(&self) -> impl Iterator<Item = (&'a str, usize)> {
         self.edges.iter().filter_map(|edge| {
-            let Applies::Matching(pattern) = edge.applies else {
+            let AppliesTo::MatchingProperties(pattern) = edge.applies else {
                 return None;
             };
             Some((pattern, edge.target))
@@ -70,12 +70,12 @@ impl<'a> Subschema<'a> {
         edges.map(|edge| edge.target)
     }
 
-    pub(super) fn has_unevaluated(&self) -> bool {
-        self.edges.iter().any(|edge| edge.applies == Applies::Unevaluated)
+    pub(super) fn has_unevaluated_keyword(&self) -> bool {
+        self.edges.iter().any(|edge| edge.applies == AppliesTo::Unevaluated)
     }
 
     /// Returns true for a `$ref` in draft 7 or earlier, where its sibling keywords are ignored.
-    pub(super) fn is_bare_reference(&self) -> bool {
+    pub(super) fn ref_overrides_siblings(&self) -> bool {
         self.draft < Draft::Draft201909 && self.json.get("$ref").is_some()
     }
 }
@@ -90,50 +90,52 @@ pub(super) struct SchemaGraph<'a> {
     pub(super) references: Vec<(usize, &'a str, &'a str)>,
     /// The documents and the subschemas with an `$id`, by their URI.
     resources: BTreeMap<String, Vec<&'a Value>>,
-    by_address: BTreeMap<(*const Value, String), usize>,
+    index_by_address: BTreeMap<(*const Value, String), usize>,
     /// Values of unknown keywords and other non-schema values that contain an `x-confman-*` keyword.
-    skipped: Vec<(String, &'a Value)>,
+    skipped_values: Vec<(String, &'a Value)>,
     /// Caches whether a resource conflicts with another of the same URI. Keyed by its address and the number of
     /// resources known for that URI.
-    ambiguous: BTreeMap<(*const Value, usize), bool>,
+    ambiguity_cache: BTreeMap<(*const Value, usize), bool>,
     pointer_bytes: usize,
-    visited_bytes: usize,
+    keyword_pointer_bytes: usize,
     /// True for a single document within the size limit of release 0.1.0.
-    is_small: bool,
+    fits_v1_size_limit: bool,
 }
 
 impl<'a> SchemaGraph<'a> {
     /// Walks the first of `documents` and everything that it references in `registry`. `text_bytes` is its size as
     /// text.
     pub(super) fn build(
-        documents: &'a [Document],
+        documents: &'a [SchemaDocument],
         registry: &'a Registry<'a>,
         text_bytes: usize,
     ) -> Result<Self, SchemaError> {
         let root = &documents[0];
         if !is_schema(&root.json) {
-            let defect = shape_error("a schema", "an object, true or false");
+            let defect = keyword_type_error("a schema", "an object, true or false");
             return Err(SchemaError::new("", defect));
         }
         let mut graph = Self {
-            is_small: documents.len() == 1 && text_bytes <= MAX_SCHEMA_BYTES,
+            fits_v1_size_limit: documents.len() == 1 && text_bytes <= MAX_SCHEMA_BYTES,
             ..Self::default()
         };
         // The registry lets an `$id` in one document replace another document.
         for document in documents {
             graph.resources.insert(document.uri.clone(), vec![&document.json]);
         }
-        let base = jsonschema::uri::from_str(ROOT_URI).map_err(|error| reference_error("", &error))?;
+        let base = jsonschema::uri::from_str(ROOT_URI).map_err(|error| to_reference_error("", &error))?;
         graph.add_nested(registry, &root.json, String::new(), &Arc::new(base), root.draft())?;
         graph.nested_count = graph.subschemas.len();
         graph.resolve_references(registry)?;
-        graph.check_skipped()?;
+        graph.check_skipped_values()?;
         Ok(graph)
     }
 
     /// Returns true if the subschemas span several documents or `$id`s.
     pub(super) fn has_several_resources(&self) -> bool {
-        self.subschemas.array_windows().any(|[one, next]| one.base != next.base)
+        self.subschemas
+            .array_windows()
+            .any(|[one, next]| one.base_uri != next.base_uri)
     }
 
     /// Adds a nested subschema, which may override its parent's base URI and draft, and returns its index.
@@ -154,7 +156,7 @@ impl<'a> SchemaGraph<'a> {
         };
         let base = registry
             .resolve_uri(&base.as_ref().borrow(), &id)
-            .map_err(|error| reference_error(&join(&pointer, draft.id_keyword()), &error))?;
+            .map_err(|error| to_reference_error(&join(&pointer, draft.id_keyword()), &error))?;
         self.resources.entry(base.to_string()).or_default().push(json);
         self.add_subschema(registry, json, pointer, base, draft)
     }
@@ -164,54 +166,59 @@ impl<'a> SchemaGraph<'a> {
         registry: &Registry<'_>,
         json: &'a Value,
         pointer: String,
-        base: Arc<Uri<String>>,
+        base_uri: Arc<Uri<String>>,
         draft: Draft,
     ) -> Result<usize, SchemaError> {
         let index = self.subschemas.len();
-        let known = *self.by_address.entry((json, base.to_string())).or_insert(index);
+        let known = *self
+            .index_by_address
+            .entry((json, base_uri.to_string()))
+            .or_insert(index);
         if known != index {
             return Ok(known);
         }
-        self.pointer_bytes += pointer.len() + base.as_str().len();
+        self.pointer_bytes += pointer.len() + base_uri.as_str().len();
         if index >= MAX_SUBSCHEMAS_V2 {
             return Err(SchemaError::too_many(pointer, "subschemas", MAX_SUBSCHEMAS_V2));
         }
         self.check_path_limits(&pointer)?;
-        let rules = json.as_object().map(|members| confman::read_rules(members, &pointer));
+        let rules = json
+            .as_object()
+            .map(|members| confman::parse_key_rules(members, &pointer));
         self.subschemas.push(Subschema {
             rules: rules.transpose()?.unwrap_or_default(),
             pointer,
             json,
             edges: Vec::new(),
-            unresolved: None,
+            reference_error: None,
             draft,
-            base,
+            base_uri,
         });
         for (keyword, value) in json.as_object().into_iter().flatten() {
-            self.read_keyword(registry, index, keyword, value)?;
+            self.visit_keyword(registry, index, keyword, value)?;
         }
         Ok(index)
     }
 
     /// Adds `pointer` to the running total, and rejects a schema whose paths would take too much memory or time.
     fn check_path_limits(&mut self, pointer: &str) -> Result<(), SchemaError> {
-        self.visited_bytes = self.visited_bytes.saturating_add(pointer.len());
+        self.keyword_pointer_bytes = self.keyword_pointer_bytes.saturating_add(pointer.len());
         // Release 0.1.0 has no such limits, and any schema that it compiled must keep compiling.
-        if self.is_small && self.subschemas.len() < MAX_SUBSCHEMAS && self.skipped.is_empty() {
+        if self.fits_v1_size_limit && self.subschemas.len() < MAX_SUBSCHEMAS && self.skipped_values.is_empty() {
             return Ok(());
         }
         if self.pointer_bytes > MAX_POINTER_BYTES {
             let what = "bytes in the paths of all subschemas";
             return Err(SchemaError::too_many("", what, MAX_POINTER_BYTES));
         }
-        if self.visited_bytes > MAX_VISITED_BYTES {
+        if self.keyword_pointer_bytes > MAX_KEYWORD_POINTER_BYTES {
             let what = "bytes in the paths of all keywords";
-            return Err(SchemaError::too_many("", what, MAX_VISITED_BYTES));
+            return Err(SchemaError::too_many("", what, MAX_KEYWORD_POINTER_BYTES));
         }
         Ok(())
     }
 
-    fn read_keyword(
+    fn visit_keyword(
         &mut self,
         registry: &Registry<'_>,
         index: usize,
@@ -224,15 +231,15 @@ impl<'a> SchemaGraph<'a> {
             self.references.push((index, keyword, reference));
             return Ok(());
         }
-        let Some((applicator, since)) = vocabulary::applicator(keyword, value.is_array()) else {
+        let Some((applicator, since)) = vocabulary::lookup_applicator(keyword, value.is_array()) else {
             if !vocabulary::DATA_KEYWORDS.contains(&keyword) && !confman::is_confman_keyword(keyword) {
                 self.record_skipped(pointer, value);
             }
             return Ok(());
         };
         let parent = &self.subschemas[index];
-        let (base, draft) = (Arc::clone(&parent.base), parent.draft);
-        let is_ignored = draft < since || parent.is_bare_reference();
+        let (base, draft) = (Arc::clone(&parent.base_uri), parent.draft);
+        let is_ignored = draft < since || parent.ref_overrides_siblings();
         let children: Box<dyn Iterator<Item = _>> = match (applicator, value) {
             (Applicator::One(applies), _) => Box::new([(pointer, value, Some(applies))].into_iter()),
             (Applicator::List(applies), Value::Array(items)) => {
@@ -268,7 +275,7 @@ impl<'a> SchemaGraph<'a> {
 
     fn record_skipped(&mut self, pointer: String, value: &'a Value) {
         if find_confman_keyword(value, &BTreeSet::new()).is_some() {
-            self.skipped.push((pointer, value));
+            self.skipped_values.push((pointer, value));
         }
     }
 
@@ -276,13 +283,13 @@ impl<'a> SchemaGraph<'a> {
         let mut targets = Vec::new();
         // Following a reference may find more of them.
         while let Some(&(index, keyword, reference)) = self.references.get(targets.len()) {
-            let target = self.resolve(registry, index, reference)?;
+            let target = self.resolve_reference(registry, index, reference)?;
             if let Err(why) = target {
                 let subschema = &mut self.subschemas[index];
                 let reference = truncate_for_error(reference);
                 let defect = SchemaErrorKind::Reference { reference, why };
-                if !is_ignored(subschema, keyword) {
-                    subschema.unresolved = Some(SchemaError::new(join(&subschema.pointer, keyword), defect));
+                if !is_ref_keyword_ignored(subschema, keyword) {
+                    subschema.reference_error = Some(SchemaError::new(join(&subschema.pointer, keyword), defect));
                 }
             }
             targets.push(target.ok());
@@ -296,19 +303,20 @@ impl<'a> SchemaGraph<'a> {
         let mut count = 0;
         for (&(index, keyword, reference), target) in self.references.iter().zip(targets) {
             let Some(target) = target else { continue };
-            let name = fragment(reference);
+            let name = decode_fragment(reference);
             let is_dynamic = (keyword == "$recursiveRef") == name.is_empty()
                 && dynamic_anchors(self.subschemas[target].json).any(|anchor| anchor == name);
             // Which of several dynamic anchors applies depends on the validator's path to this subschema.
             let candidates = anchors.get(name.as_str()).filter(|all| is_dynamic && all.len() > 1);
-            let (applies, candidates) = candidates.map_or((Applies::Always, std::slice::from_ref(&target)), |all| {
-                (Applies::Sometimes, all)
-            });
+            let (applies, candidates) = candidates
+                .map_or((AppliesTo::SameValue, std::slice::from_ref(&target)), |all| {
+                    (AppliesTo::SameValueConditionally, all)
+                });
             count += candidates.len();
             if count > MAX_SUBSCHEMAS_V2 {
                 return Err(SchemaError::too_many("", "targets of references", MAX_SUBSCHEMAS_V2));
             }
-            let is_ignored = is_ignored(&self.subschemas[index], keyword);
+            let is_ignored = is_ref_keyword_ignored(&self.subschemas[index], keyword);
             self.subschemas[index]
                 .edges
                 .extend(candidates.iter().map(|&target| Edge {
@@ -322,7 +330,7 @@ impl<'a> SchemaGraph<'a> {
 
     /// Resolves `reference` from the subschema at `index`. The inner result is the target's index, or why there is
     /// none.
-    fn resolve(
+    fn resolve_reference(
         &mut self,
         registry: &'a Registry<'a>,
         index: usize,
@@ -334,7 +342,7 @@ impl<'a> SchemaGraph<'a> {
         if reference.is_empty() {
             return Ok(Err("is empty; \"#\" is the whole schema"));
         }
-        let resolver = registry.resolver(self.subschemas[index].base.as_ref().clone());
+        let resolver = registry.resolver(self.subschemas[index].base_uri.as_ref().clone());
         let uri = reference.split_once('#').map_or(reference, |(uri, _)| uri);
         let document = resolver.lookup(if uri.is_empty() { "#" } else { uri });
         let Some(document) = document.ok().filter(|document| is_schema(document.contents())) else {
@@ -346,7 +354,7 @@ impl<'a> SchemaGraph<'a> {
         let same_uri = self.resources.get(base.as_str()).map(Vec::as_slice).unwrap_or_default();
         let is_different = |other: &Value| !std::ptr::eq(other, json) && other != json;
         let differs = || same_uri.iter().copied().any(is_different);
-        let known = self.ambiguous.entry((std::ptr::from_ref(json), same_uri.len()));
+        let known = self.ambiguity_cache.entry((std::ptr::from_ref(json), same_uri.len()));
         if *known.or_insert_with(differs) {
             return Ok(Err("is ambiguous: two schemas have that $id"));
         }
@@ -356,16 +364,16 @@ impl<'a> SchemaGraph<'a> {
             return Ok(Err(UNRESOLVED));
         };
         let (json, within, draft) = target.into_inner();
-        let pointer = format!("{}{}", self.subschemas[document].pointer, fragment(reference));
+        let pointer = format!("{}{}", self.subschemas[document].pointer, decode_fragment(reference));
         self.add_subschema(registry, json, pointer, within.base_uri(), draft)
             .map(Ok)
     }
 
     /// Rejects `x-confman-*` keywords under unknown keywords, where JSON Schema would silently ignore them.
-    fn check_skipped(&self) -> Result<(), SchemaError> {
-        let entered = self.by_address.keys().map(|(address, _)| *address).collect();
-        for (pointer, value) in &self.skipped {
-            if let Some((rest, keyword)) = find_confman_keyword(value, &entered) {
+    fn check_skipped_values(&self) -> Result<(), SchemaError> {
+        let parsed_subschemas = self.index_by_address.keys().map(|(address, _)| *address).collect();
+        for (pointer, value) in &self.skipped_values {
+            if let Some((rest, keyword)) = find_confman_keyword(value, &parsed_subschemas) {
                 let why = "is under a keyword that JSON Schema does not define, so it would be ignored";
                 let keyword = truncate_for_error(keyword);
                 let defect = SchemaErrorKind::Misplaced { keyword, why };
@@ -381,7 +389,7 @@ fn is_schema(json: &Value) -> bool {
 }
 
 /// Returns true if the draft of `subschema` lacks the reference keyword `keyword`.
-fn is_ignored(subschema: &Subschema<'_>, keyword: &str) -> bool {
+fn is_ref_keyword_ignored(subschema: &Subschema<'_>, keyword: &str) -> bool {
     match keyword {
         "$dynamicRef" => subschema.draft != Draft::Draft202012,
         "$recursiveRef" => subschema.draft != Draft::Draft201909,
@@ -398,14 +406,15 @@ fn dynamic_anchors(json: &Value) -> impl Iterator<Item = &str> {
 }
 
 /// Finds the first `x-confman-*` keyword in `value` outside the `entered` subschemas, and its object's pointer.
-fn find_confman_keyword<'v>(value: &'v Value, entered: &BTreeSet<*const Value>) -> Option<(String, &'v str)> {
-    if entered.contains(&std::ptr::from_ref(value)) {
+fn find_confman_keyword<'v>(value: &'v Value, parsed_subschemas: &BTreeSet<*const Value>) -> Option<(String, &'v str)> {
+    if parsed_subschemas.contains(&std::ptr::from_ref(value)) {
         return None;
     }
-    let below =
-        |token: &str, child| find_confman_keyword(child, entered).map(|(rest, name)| (join("", token) + &rest, name));
+    let below = |token: &str, child| {
+        find_confman_keyword(child, parsed_subschemas).map(|(rest, name)| (join("", token) + &rest, name))
+    };
     let in_object = |members: &'v Map<String, Value>| {
-        let own = confman::find(members, |_| true).map(|name| (String::new(), name));
+        let own = confman::find_keyword(members, |_| true).map(|name| (String::new(), name));
         own.or_else(|| members.iter().find_map(|(name, member)| below(name, member)))
     };
     let mut items = value.as_array().into_iter().flatten().enumerate();
@@ -413,12 +422,12 @@ fn find_confman_keyword<'v>(value: &'v Value, entered: &BTreeSet<*const Value>) 
     in_items.or_else(|| value.as_object().and_then(in_object))
 }
 
-pub(super) fn shape_error(keyword: &str, wanted: &'static str) -> SchemaErrorKind {
+pub(super) fn keyword_type_error(keyword: &str, wanted: &'static str) -> SchemaErrorKind {
     let keyword = keyword.to_owned();
     SchemaErrorKind::Shape { keyword, wanted }
 }
 
-fn reference_error(pointer: &str, error: &jsonschema::ReferencingError) -> SchemaError {
+fn to_reference_error(pointer: &str, error: &jsonschema::ReferencingError) -> SchemaError {
     let message = truncate_for_error(&error.to_string());
     SchemaError::new(pointer, SchemaErrorKind::Invalid(message))
 }

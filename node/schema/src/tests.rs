@@ -17,7 +17,7 @@ use confman_core::schema::Violation;
 use confman_core::value::ConfigValue;
 use serde_json::{Value, json};
 
-use super::{CompiledSchema, NamespaceObject, SchemaError, SchemaSet, SchemaValue};
+use super::{CompiledSchema, NamespaceDocument, SchemaError, SchemaSet, SchemaValue};
 
 fn compile(schema: &Value) -> Result<CompiledSchema, SchemaError> {
     CompiledSchema::compile(&schema.to_string())
@@ -45,7 +45,7 @@ fn schema_value(json: &Value) -> SchemaValue {
     SchemaValue::from_value(&ConfigValue::from_json_text(&json.to_string()).expect("a value"))
 }
 
-fn object(json: &Value) -> NamespaceObject {
+fn object(json: &Value) -> NamespaceDocument {
     let members = json.as_object().expect("an object");
     members
         .iter()

@@ -4,64 +4,64 @@ use jsonschema::Draft;
 
 /// Which part of a value a subschema applies to, relative to its parent subschema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Applies<'a> {
+pub(super) enum AppliesTo<'a> {
     /// To the same value: `allOf`, `$ref`.
-    Always,
+    SameValue,
     /// To the same value, under a condition or as an alternative: `anyOf`, `if`, `not`, …
-    Sometimes,
+    SameValueConditionally,
     Property(&'a str),
     /// To the properties whose names match: `patternProperties`.
-    Matching(&'a str),
+    MatchingProperties(&'a str),
     /// To the properties that neither `properties` nor `patternProperties` name.
-    Additional,
+    AdditionalProperties,
     /// To members that no other keyword evaluated: `unevaluatedProperties`, `unevaluatedItems`.
     Unevaluated,
     /// To the names of properties.
-    Names,
+    PropertyNames,
     Item(usize),
     /// To items: `items`, `contains`.
     Items,
 }
 
-impl Applies<'_> {
+impl AppliesTo<'_> {
     /// Returns true if the subschema validates the same value as its parent.
     pub(super) fn is_in_place(self) -> bool {
-        matches!(self, Self::Always | Self::Sometimes)
+        matches!(self, Self::SameValue | Self::SameValueConditionally)
     }
 }
 
 /// How a keyword contains its subschemas, and what each one applies to.
 #[derive(Clone, Copy)]
 pub(super) enum Applicator {
-    One(Applies<'static>),
+    One(AppliesTo<'static>),
     /// An array of schemas, by position.
-    List(fn(usize) -> Applies<'static>),
+    List(fn(usize) -> AppliesTo<'static>),
     /// An object of schemas, by name. The function returns `None` if they apply only by reference, as in `$defs`.
-    Map(fn(&str) -> Option<Applies<'_>>),
+    Map(fn(&str) -> Option<AppliesTo<'_>>),
 }
 
 /// Returns how `keyword` contains subschemas and the first draft in which the validator reads it, or `None` if it
 /// contains none.
-pub(super) fn applicator(keyword: &str, is_array: bool) -> Option<(Applicator, Draft)> {
+pub(super) fn lookup_applicator(keyword: &str, is_array: bool) -> Option<(Applicator, Draft)> {
     use Applicator::{List, Map, One};
     use Draft::{Draft4, Draft6, Draft7, Draft201909, Draft202012};
     Some(match keyword {
-        "allOf" => (List(|_| Applies::Always), Draft4),
-        "anyOf" | "oneOf" => (List(|_| Applies::Sometimes), Draft4),
-        "not" => (One(Applies::Sometimes), Draft4),
-        "if" | "then" | "else" => (One(Applies::Sometimes), Draft7),
-        "dependencies" => (Map(|_| Some(Applies::Sometimes)), Draft4),
-        "dependentSchemas" => (Map(|_| Some(Applies::Sometimes)), Draft201909),
-        "properties" => (Map(|name| Some(Applies::Property(name))), Draft4),
-        "patternProperties" => (Map(|pattern| Some(Applies::Matching(pattern))), Draft4),
-        "additionalProperties" => (One(Applies::Additional), Draft4),
-        "unevaluatedProperties" | "unevaluatedItems" => (One(Applies::Unevaluated), Draft201909),
-        "propertyNames" => (One(Applies::Names), Draft6),
-        "prefixItems" => (List(Applies::Item), Draft202012),
-        "items" if is_array => (List(Applies::Item), Draft4),
-        "items" | "additionalItems" => (One(Applies::Items), Draft4),
-        "contains" => (One(Applies::Items), Draft6),
-        "contentSchema" => (One(Applies::Items), Draft201909),
+        "allOf" => (List(|_| AppliesTo::SameValue), Draft4),
+        "anyOf" | "oneOf" => (List(|_| AppliesTo::SameValueConditionally), Draft4),
+        "not" => (One(AppliesTo::SameValueConditionally), Draft4),
+        "if" | "then" | "else" => (One(AppliesTo::SameValueConditionally), Draft7),
+        "dependencies" => (Map(|_| Some(AppliesTo::SameValueConditionally)), Draft4),
+        "dependentSchemas" => (Map(|_| Some(AppliesTo::SameValueConditionally)), Draft201909),
+        "properties" => (Map(|name| Some(AppliesTo::Property(name))), Draft4),
+        "patternProperties" => (Map(|pattern| Some(AppliesTo::MatchingProperties(pattern))), Draft4),
+        "additionalProperties" => (One(AppliesTo::AdditionalProperties), Draft4),
+        "unevaluatedProperties" | "unevaluatedItems" => (One(AppliesTo::Unevaluated), Draft201909),
+        "propertyNames" => (One(AppliesTo::PropertyNames), Draft6),
+        "prefixItems" => (List(AppliesTo::Item), Draft202012),
+        "items" if is_array => (List(AppliesTo::Item), Draft4),
+        "items" | "additionalItems" => (One(AppliesTo::Items), Draft4),
+        "contains" => (One(AppliesTo::Items), Draft6),
+        "contentSchema" => (One(AppliesTo::Items), Draft201909),
         "$defs" | "definitions" => (Map(|_| None), Draft4),
         _ => return None,
     })

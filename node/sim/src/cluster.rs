@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_replication::leader::await_change;
+use confman_replication::leader::wait_for_metrics_change;
 use confman_replication::membership::VolumeInfo;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{Config, RaftMetrics};
@@ -47,7 +47,7 @@ impl Process {
     }
 
     pub(crate) async fn wait_for_leader_change(&self, limit: Duration) {
-        await_change::<TypeConfig>(self.raft.server_metrics(), limit).await;
+        wait_for_metrics_change::<TypeConfig>(self.raft.server_metrics(), limit).await;
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_replication::leader::{Leader, retry_after};
+use confman_replication::leader::{Leader, leader_retry_delay};
 use confman_replication::read::{INDEX_TIMEOUT, POLICY, can_serve};
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver as _;
@@ -55,7 +55,7 @@ async fn read_index(cluster: &Cluster, process: &Process) -> Option<u64> {
             *process.last_read_index.lock() = index;
             return index;
         }
-        let delay = retry_after(now() - started, TIMEOUTS.leader_wait)?;
+        let delay = leader_retry_delay(now() - started, TIMEOUTS.leader_wait)?;
         process.wait_for_leader_change(delay).await;
     }
 }

@@ -95,7 +95,7 @@ where
 }
 
 fn new_cluster(record: &Record) -> Cluster {
-    let config = settings::config("sim", KEEP_ENTRIES, settings::RaftTiming::default()).expect("valid settings");
+    let config = settings::raft_config("sim", KEEP_ENTRIES, settings::RaftTiming::default()).expect("valid settings");
     Cluster::new(config, record.clone())
 }
 

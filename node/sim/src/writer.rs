@@ -8,7 +8,7 @@ use confman_core::ids::Timestamp;
 use confman_core::proposal::Proposal;
 use confman_replication::leader::Leader;
 use confman_replication::write::{
-    FORWARD_GRACE, ForwardWait, ProposeError, RetryAction, RetryPolicy, Timeouts, WriteAttempt, WriteResult,
+    FORWARD_GRACE, ForwardWait, ProposeError, RetryAction, RetryPolicy, WriteAttempt, WriteResult, WriteTimeouts,
 };
 use futures::StreamExt as _;
 use openraft::async_runtime::WatchReceiver as _;
@@ -21,7 +21,7 @@ use crate::model::{EntryResult, NodeId, ProposalPayload};
 use crate::runtime::{now, sleep, timeout};
 
 /// Shorter than a real node's timeouts, so that they expire within a run.
-pub(crate) const TIMEOUTS: Timeouts = Timeouts {
+pub(crate) const TIMEOUTS: WriteTimeouts = WriteTimeouts {
     leader_wait: Duration::from_secs(1),
     commit: Duration::from_secs(3),
 };
@@ -97,7 +97,7 @@ async fn append(process: Process, mut proposal: Proposal) -> WriteAttempt {
     };
     match timeout(TIMEOUTS.commit, commit).await {
         Ok(result) => WriteAttempt::from_raft_result(result, |EntryResult { position, verdict }| {
-            WriteAttempt::applied(position, verdict)
+            WriteAttempt::from_applied_entry(position, verdict)
         }),
         Err(_) => WriteAttempt::Unknown("no commit in time".to_owned()),
     }

@@ -26,7 +26,7 @@ pub fn strongest_role(namespaces: &Namespaces, caller: &AuthenticatedCaller, pat
         return None;
     }
     let lineage = path
-        .lineage()
+        .self_and_ancestor_strs()
         .filter_map(|ancestor| namespaces.get(ancestor).map(Arc::as_ref));
     confman_core::namespace::strongest_role(lineage, &caller.person)
 }
@@ -46,14 +46,16 @@ fn is_read_only(action: Action) -> bool {
 
 /// The namespace at `path`, if it exists, and its existing ancestors, nearest first.
 pub fn lineage(namespaces: &Namespaces, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-    let found = path.lineage().filter_map(|ancestor| namespaces.get(ancestor).cloned());
+    let found = path
+        .self_and_ancestor_strs()
+        .filter_map(|ancestor| namespaces.get(ancestor).cloned());
     found.collect()
 }
 
 /// Returns the namespaces that contribute to the effective view of `path`, nearest first.
-pub fn layers(namespaces: &Namespaces, path: &NamespacePath) -> Vec<NamespacePath> {
+pub fn inheritance_layers(namespaces: &Namespaces, path: &NamespacePath) -> Vec<NamespacePath> {
     let lineage = path
-        .lineage()
+        .self_and_ancestor_strs()
         .filter_map(|ancestor| namespaces.get(ancestor).map(Arc::as_ref));
     inheritance_chain(lineage).map(|layer| layer.path.clone()).collect()
 }
@@ -85,7 +87,7 @@ mod tests {
         let actor = Actor::new(Principal::parse(subject).expect("a valid subject"));
         strongest_role(
             namespaces,
-            &AuthenticatedCaller::unlimited(actor),
+            &AuthenticatedCaller::unrestricted(actor),
             &builders::path(path),
         )
     }
@@ -123,7 +125,7 @@ mod tests {
                 namespace: Some(builders::path("/teams")),
                 read_only,
             },
-            ..AuthenticatedCaller::unlimited(Actor::new(Principal::api_key(name)))
+            ..AuthenticatedCaller::unrestricted(Actor::new(Principal::api_key(name)))
         };
         let (bot, reader, other) = (scoped("bot", false), scoped("bot", true), scoped("other", false));
         let allowed = |caller, action, path: &str| is_allowed(&all, caller, action, &builders::path(path));

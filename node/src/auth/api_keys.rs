@@ -16,6 +16,7 @@ use subtle::ConstantTimeEq as _;
 use tokio_util::sync::CancellationToken;
 
 use super::caller::AuthenticatedCaller;
+pub use crate::compat::auth_api_keys::*;
 
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// Larger files are not read; a digest takes 71 bytes.
@@ -44,10 +45,10 @@ pub struct ApiKeys {
 
 impl ApiKeys {
     /// Creates a fixed set from `(name, text)` pairs, for a node without a key directory.
-    pub fn fixed<'a>(keys: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+    pub fn from_pairs<'a>(keys: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
         let table: KeyTable = keys
             .into_iter()
-            .map(|(name, text)| (digest_of(text), caller_for_key(name)))
+            .map(|(name, text)| (api_key_digest(text), caller_for_key(name)))
             .collect();
         Self {
             table: Arc::new(ArcSwap::from_pointee(table)),
@@ -55,14 +56,14 @@ impl ApiKeys {
     }
 
     /// Returns the caller that owns the key with this digest.
-    pub fn holder(&self, digest: &Digest) -> Option<Arc<AuthenticatedCaller>> {
+    pub fn find_caller(&self, digest: &Digest) -> Option<Arc<AuthenticatedCaller>> {
         // The lookup is not constant-time, but timing on a digest of 256 random bits reveals nothing about the key.
         let table = self.table.load();
         let (stored, caller) = table.get_key_value(digest)?;
-        require_equal(stored, digest).ok().map(|()| Arc::clone(caller))
+        check_digests_match(stored, digest).ok().map(|()| Arc::clone(caller))
     }
 
-    pub fn has(&self, name: &str) -> bool {
+    pub fn contains_name(&self, name: &str) -> bool {
         let table = self.table.load();
         table.values().any(|caller| caller.login.principal.name == name)
     }
@@ -87,7 +88,7 @@ impl ApiKeys {
     }
 
     /// Reloads the keys if the directory has changed, and returns the fingerprint of the keys now loaded.
-    async fn reload(&self, dir: &Path, previous: Option<Fingerprint>) -> Option<Fingerprint> {
+    async fn reload(&self, dir: &Path, previous: Option<DirFingerprint>) -> Option<DirFingerprint> {
         let (path, before) = (dir.to_owned(), previous.clone());
         let read = tokio::task::spawn_blocking(move || read_if_changed(&path, before.as_ref()));
         match read.await {
@@ -105,20 +106,23 @@ impl ApiKeys {
 }
 
 fn caller_for_key(name: &str) -> Arc<AuthenticatedCaller> {
-    Arc::new(AuthenticatedCaller::unlimited(Actor::new(Principal::api_key(name))))
+    Arc::new(AuthenticatedCaller::unrestricted(Actor::new(Principal::api_key(name))))
 }
 
 /// Compares digests in constant time.
-pub fn require_equal(stored: &Digest, presented: &Digest) -> Result<(), KeyError> {
+pub fn check_digests_match(stored: &Digest, presented: &Digest) -> Result<(), KeyError> {
     let equal = stored.as_bytes().ct_eq(presented.as_bytes());
     bool::from(equal).then_some(()).ok_or(KeyError::Unknown)
 }
 
 /// Name, size and modification time of every file.
-type Fingerprint = Vec<(String, u64, Option<SystemTime>)>;
+type DirFingerprint = Vec<(String, u64, Option<SystemTime>)>;
 
-fn read_if_changed(dir: &Path, previous: Option<&Fingerprint>) -> std::io::Result<Option<(Fingerprint, KeyTable)>> {
-    let fingerprint = fingerprint(dir)?;
+fn read_if_changed(
+    dir: &Path,
+    previous: Option<&DirFingerprint>,
+) -> std::io::Result<Option<(DirFingerprint, KeyTable)>> {
+    let fingerprint = read_fingerprint(dir)?;
     if previous == Some(&fingerprint) {
         return Ok(None);
     }
@@ -147,7 +151,7 @@ fn read_if_changed(dir: &Path, previous: Option<&Fingerprint>) -> std::io::Resul
     Ok(Some((fingerprint, table)))
 }
 
-fn fingerprint(dir: &Path) -> std::io::Result<Fingerprint> {
+fn read_fingerprint(dir: &Path) -> std::io::Result<DirFingerprint> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
@@ -167,7 +171,7 @@ fn fingerprint(dir: &Path) -> std::io::Result<Fingerprint> {
     Ok(files)
 }
 
-pub fn digest_of(text: &str) -> Digest {
+pub fn api_key_digest(text: &str) -> Digest {
     Digest::of(text.as_bytes())
 }
 
@@ -186,11 +190,11 @@ mod tests {
     #[test]
     fn only_configured_key_is_found_by_digest() {
         let key = generate("test").expect("a random key");
-        let keys = ApiKeys::fixed([("reader", key.as_str())]);
-        let caller = keys.holder(&digest_of(&key)).expect("a known key");
+        let keys = ApiKeys::from_pairs([("reader", key.as_str())]);
+        let caller = keys.find_caller(&api_key_digest(&key)).expect("a known key");
         assert_eq!(caller.person.principal.to_string(), "key:reader");
         let other = generate("test").expect("a random key");
-        assert_eq!(keys.holder(&digest_of(&other)), None);
+        assert_eq!(keys.find_caller(&api_key_digest(&other)), None);
     }
 
     #[test]
@@ -232,14 +236,14 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let key = generate("test").expect("a random key");
         let path = dir.path().join("reader");
-        std::fs::write(&path, format!("{}\n", digest_of(&key))).expect("the file can be written");
+        std::fs::write(&path, format!("{}\n", api_key_digest(&key))).expect("the file can be written");
         std::fs::write(dir.path().join("broken"), "no digest").expect("the file can be written");
         std::fs::create_dir(dir.path().join("..data")).expect("the folder can be made");
 
-        let read = |previous: Option<&Fingerprint>| read_if_changed(dir.path(), previous).expect("readable");
+        let read = |previous: Option<&DirFingerprint>| read_if_changed(dir.path(), previous).expect("readable");
         let (previous, table) = read(None).expect("new");
         assert_eq!(table.len(), 1);
-        assert!(table.contains_key(&digest_of(&key)));
+        assert!(table.contains_key(&api_key_digest(&key)));
         assert!(read(Some(&previous)).is_none(), "nothing changed");
 
         std::fs::remove_file(&path).expect("the file can be removed");

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use super::api_keys::{ApiKeys, KeyError, digest_of, require_equal};
+use super::api_keys::{ApiKeys, KeyError, api_key_digest, check_digests_match};
 use super::budget::{FailureBudget, QueueFull};
 use super::caller::AuthenticatedCaller;
 use super::certificates::{ClientCa, ClientCertificateError};
@@ -66,7 +66,7 @@ pub struct Authenticator {
     rebuild_lock: Mutex<()>,
     client_ca: Arc<ClientCa>,
     throttle: Throttle,
-    budget: FailureBudget,
+    failure_budget: FailureBudget,
     last_used: LastUsed,
     anonymous: Arc<AuthenticatedCaller>,
 }
@@ -93,7 +93,7 @@ impl Authenticator {
     ) -> Self {
         let identity = source.identity();
         let client_ca = ClientCa::default();
-        client_ca.set(identity.client_ca_pem.as_deref());
+        client_ca.set_roots(identity.client_ca_pem.as_deref());
         let discoverable = source.discoverable_issuer();
         let issuers = Issuers::with_discovery(&identity.issuers, discoverable.as_deref(), &Issuers::with_proxy(proxy));
         Self {
@@ -103,7 +103,7 @@ impl Authenticator {
             rebuild_lock: Mutex::new(()),
             client_ca: Arc::new(client_ca),
             throttle: Throttle::new(login_failures),
-            budget: FailureBudget::default(),
+            failure_budget: FailureBudget::default(),
             last_used: LastUsed::default(),
             anonymous: Arc::new(AuthenticatedCaller::anonymous()),
         }
@@ -115,12 +115,12 @@ impl Authenticator {
     }
 
     /// Number of API keys loaded from files.
-    pub fn key_count(&self) -> usize {
+    pub fn file_key_count(&self) -> usize {
         self.file_keys.count()
     }
 
     pub fn has_file_key(&self, name: &str) -> bool {
-        self.file_keys.has(name)
+        self.file_keys.contains_name(name)
     }
 
     /// When a key was last used on this node since it started.
@@ -129,7 +129,7 @@ impl Authenticator {
     }
 
     /// Fails if anonymous reads are disabled.
-    pub fn anonymous(&self) -> Result<Arc<AuthenticatedCaller>, LoginError> {
+    pub fn anonymous_caller(&self) -> Result<Arc<AuthenticatedCaller>, LoginError> {
         let allowed = self.current_config().identity.anonymous_reads;
         allowed.then(|| Arc::clone(&self.anonymous)).ok_or(LoginError::Missing)
     }
@@ -147,11 +147,12 @@ impl Authenticator {
         }
         if let Credential::ApiKey(text) = credential {
             let caller = self.find_key(text).and_then(|key| self.accept_key(&key));
-            return caller.map_err(|error| self.record_failure(error.into(), &login_attempt(credential, address)));
+            return caller
+                .map_err(|error| self.record_failure(error.into(), &build_login_attempt(credential, address)));
         }
         // Boxed, so that API key requests do not carry the large future that fetches issuer keys.
         Box::pin(async {
-            let attempt = login_attempt(credential, address);
+            let attempt = build_login_attempt(credential, address);
             let caller = self.verify(credential, address, &attempt).await;
             caller.map_err(|error| self.record_failure(error, &attempt))
         })
@@ -167,15 +168,15 @@ impl Authenticator {
     ) -> Result<Arc<AuthenticatedCaller>, LoginError> {
         let now = Instant::now();
         if let Err(throttled) = self.throttle.check(attempt, now) {
-            if self.throttle.just_failed(attempt, now) {
+            if self.throttle.failed_recently(attempt, now) {
                 return Err(throttled.into());
             }
             // A certificate has passed the TLS handshake, so it is not forged.
             if !matches!(credential, Credential::ClientCertificate(_)) {
-                self.budget.wait(address).await?;
+                self.failure_budget.wait(address).await?;
             }
         }
-        let caller = self.budget.run(self.authenticate(credential)).await?;
+        let caller = self.failure_budget.run(self.authenticate(credential)).await?;
         // Login tokens are single-use, so their success is not worth recording.
         if credential.login_token().is_none() {
             self.throttle.record_success(attempt, Instant::now());
@@ -234,12 +235,12 @@ impl Authenticator {
         if !is_well_formed(text) {
             return Err(KeyError::Malformed);
         }
-        let digest = digest_of(text);
-        if let Some(caller) = self.file_keys.holder(&digest) {
+        let digest = api_key_digest(text);
+        if let Some(caller) = self.file_keys.find_caller(&digest) {
             return Ok(StoredKey::File(caller));
         }
         let record = self.source.api_key(&digest).ok_or(KeyError::Unknown)?;
-        require_equal(&record.hash, &digest)?;
+        check_digests_match(&record.hash, &digest)?;
         Ok(StoredKey::Replicated(record))
     }
 
@@ -249,11 +250,11 @@ impl Authenticator {
         let caller = match key {
             StoredKey::File(caller) => Arc::clone(caller),
             StoredKey::Replicated(record) => {
-                record.check(now)?;
+                record.check_active(now)?;
                 Arc::new(AuthenticatedCaller {
                     scope: record.scope.clone(),
                     expires_at: record.expires_at,
-                    ..AuthenticatedCaller::unlimited(Actor::new(record.principal()))
+                    ..AuthenticatedCaller::unrestricted(Actor::new(record.principal()))
                 })
             }
         };
@@ -269,27 +270,27 @@ impl Authenticator {
             return current;
         }
         let _guard = self.rebuild_lock.lock();
-        let before = self.config.load_full();
-        if Arc::ptr_eq(&before.identity, &identity) {
-            return before;
+        let previous = self.config.load_full();
+        if Arc::ptr_eq(&previous.identity, &identity) {
+            return previous;
         }
-        if before.identity.client_ca_pem != identity.client_ca_pem {
-            self.client_ca.set(identity.client_ca_pem.as_deref());
+        if previous.identity.client_ca_pem != identity.client_ca_pem {
+            self.client_ca.set_roots(identity.client_ca_pem.as_deref());
         }
         let discoverable = self.source.discoverable_issuer();
-        let issuers = Issuers::with_discovery(&identity.issuers, discoverable.as_deref(), &before.issuers);
-        let changed = Arc::new(ActiveConfig { identity, issuers });
-        self.config.store(Arc::clone(&changed));
-        changed
+        let issuers = Issuers::with_discovery(&identity.issuers, discoverable.as_deref(), &previous.issuers);
+        let rebuilt = Arc::new(ActiveConfig { identity, issuers });
+        self.config.store(Arc::clone(&rebuilt));
+        rebuilt
     }
 
-    pub async fn run(self: Arc<Self>, stop: CancellationToken) {
+    pub async fn refresh_periodically(self: Arc<Self>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(REFRESH_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
             let config = self.current_config();
             tokio::select! {
-                () = config.issuers.refresh_due() => {}
+                () = config.issuers.refresh_stale_keys() => {}
                 () = stop.cancelled() => return,
             }
         }
@@ -298,17 +299,17 @@ impl Authenticator {
 
 fn caller_for_login(identity: &Identity, verified: VerifiedLogin) -> Arc<AuthenticatedCaller> {
     let VerifiedLogin { login, expires_at } = verified;
-    Arc::new(AuthenticatedCaller::person(identity, login, expires_at))
+    Arc::new(AuthenticatedCaller::for_person(identity, login, expires_at))
 }
 
 /// Builds the throttling key for a login. The last argument of `LoginAttempt::new` must include the credential's secret
 /// part, or an attacker could get somebody else's credential marked as failed.
-fn login_attempt(credential: &Credential, address: IpAddr) -> LoginAttempt {
+fn build_login_attempt(credential: &Credential, address: IpAddr) -> LoginAttempt {
     match credential {
         Credential::ApiKey(text) => LoginAttempt::new(address, "key", text.as_bytes()),
         Credential::Bearer(text) => {
             let token = Token::parse(text).ok();
-            let unverified_claim = |claim| token.as_ref()?.unverified(claim).and_then(Value::as_str);
+            let unverified_claim = |claim| token.as_ref()?.unverified_claim(claim).and_then(Value::as_str);
             let claimed = format!("{:?} {:?}", unverified_claim("iss"), unverified_claim("sub"));
             LoginAttempt::new(address, &claimed, text.as_bytes())
         }

@@ -16,7 +16,7 @@ const CORE_SHARE_DIVISOR: u32 = 4;
 /// Unused budget accumulates for this long.
 const BURST_WINDOW: Duration = Duration::from_secs(1);
 /// Cap on the charge for one failure. A longer measurement means that the thread was preempted.
-const MAX_COST: Duration = Duration::from_millis(20);
+const MAX_FAILURE_COST: Duration = Duration::from_millis(20);
 /// Maximum number of waiting checks; one address may use half. Below a port's concurrent request limit, so that the
 /// queue cannot crowd out credentials that need no check.
 const MAX_QUEUED_CHECKS: usize = 1_024;
@@ -30,7 +30,7 @@ pub(super) struct FailureBudget {
     exhausted_until: Mutex<Option<Instant>>,
     queue: Shares<IpAddr>,
     /// Held by the head of the queue; tokio's mutex is first in, first out.
-    head: tokio::sync::Mutex<()>,
+    queue_head: tokio::sync::Mutex<()>,
 }
 
 impl Default for FailureBudget {
@@ -38,7 +38,7 @@ impl Default for FailureBudget {
         Self {
             exhausted_until: Mutex::default(),
             queue: Shares::new(MAX_QUEUED_CHECKS),
-            head: tokio::sync::Mutex::default(),
+            queue_head: tokio::sync::Mutex::default(),
         }
     }
 }
@@ -46,14 +46,14 @@ impl Default for FailureBudget {
 impl FailureBudget {
     /// Waits until a credential from `address` may be checked.
     pub(super) async fn wait(&self, address: IpAddr) -> Result<(), QueueFull> {
-        if self.delay(Instant::now()).is_none() && self.queue.taken() == 0 {
+        if self.time_until_available(Instant::now()).is_none() && self.queue.in_use() == 0 {
             return Ok(());
         }
         let _queued = self.queue.take(address, 1).ok_or(QueueFull)?;
-        let _head = self.head.lock().await;
+        let _head = self.queue_head.lock().await;
         // Sleep only once: failures of callers that bypass the queue are charged too, and must not stall it.
-        if let Some(delay) = self.delay(Instant::now()) {
-            tokio::time::sleep(delay.min(MAX_COST * CORE_SHARE_DIVISOR)).await;
+        if let Some(delay) = self.time_until_available(Instant::now()) {
+            tokio::time::sleep(delay.min(MAX_FAILURE_COST * CORE_SHARE_DIVISOR)).await;
         }
         Ok(())
     }
@@ -61,20 +61,20 @@ impl FailureBudget {
     /// Runs `check` and charges its poll time if it fails. Time spent waiting, such as for an issuer's keys, is free.
     pub(super) async fn run<T, E>(&self, check: impl Future<Output = Result<T, E>>) -> Result<T, E> {
         let (mut check, mut cost) = (pin!(check), Duration::ZERO);
-        let checked = std::future::poll_fn(|context| {
+        let result = std::future::poll_fn(|context| {
             let started = Instant::now();
             let polled = check.as_mut().poll(context);
             cost += started.elapsed();
             polled
         })
         .await;
-        if checked.is_err() {
+        if result.is_err() {
             self.charge(cost, Instant::now());
         }
-        checked
+        result
     }
 
-    fn delay(&self, now: Instant) -> Option<Duration> {
+    fn time_until_available(&self, now: Instant) -> Option<Duration> {
         let until = (*self.exhausted_until.lock())?;
         (until > now).then(|| until - now)
     }
@@ -83,7 +83,7 @@ impl FailureBudget {
         let mut until = self.exhausted_until.lock();
         let earliest = now.checked_sub(BURST_WINDOW).unwrap_or(now);
         let from = until.map_or(earliest, |until| until.max(earliest));
-        *until = Some((from + cost.min(MAX_COST) * CORE_SHARE_DIVISOR).min(now + BURST_WINDOW));
+        *until = Some((from + cost.min(MAX_FAILURE_COST) * CORE_SHARE_DIVISOR).min(now + BURST_WINDOW));
     }
 
     #[cfg(test)]
@@ -107,12 +107,12 @@ mod tests {
         let (budget, started) = (FailureBudget::default(), Instant::now());
         let (mut now, mut used) = (started, Duration::ZERO);
         while now - started < Duration::from_mins(1) {
-            now += budget.delay(now).unwrap_or_default() + COST;
+            now += budget.time_until_available(now).unwrap_or_default() + COST;
             used += COST;
             budget.charge(COST, now);
         }
         assert!((15_000..=15_300).contains(&used.as_millis()), "{used:?}");
-        assert_eq!(budget.delay(now + BURST_WINDOW), None);
+        assert_eq!(budget.time_until_available(now + BURST_WINDOW), None);
     }
 
     #[tokio::test]
@@ -130,7 +130,7 @@ mod tests {
         let address = |number: u32| IpAddr::from(Ipv4Addr::from(number));
         assert_eq!(budget.wait(address(1)).now_or_never(), Some(Ok(())));
         budget.exhaust(Duration::from_hours(1));
-        let _head = budget.head.lock().await;
+        let _head = budget.queue_head.lock().await;
         let mut waiting: Vec<_> = (0..MAX_QUEUED_CHECKS / 2)
             .map(|_| Box::pin(budget.wait(address(1))))
             .collect();

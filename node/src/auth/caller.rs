@@ -21,7 +21,7 @@ pub struct AuthenticatedCaller {
 
 impl AuthenticatedCaller {
     /// Creates a caller with no scope restriction or expiry, whose login is already canonical.
-    pub fn unlimited(login: Actor) -> Self {
+    pub fn unrestricted(login: Actor) -> Self {
         Self {
             person: login.clone(),
             login,
@@ -31,9 +31,9 @@ impl AuthenticatedCaller {
     }
 
     /// Creates a caller by resolving `login` to its canonical person in `identity`.
-    pub fn person(identity: &Identity, login: Actor, expires_at: Timestamp) -> Self {
+    pub fn for_person(identity: &Identity, login: Actor, expires_at: Timestamp) -> Self {
         Self {
-            person: identity.canonical_actor(&login),
+            person: identity.resolve_actor(&login),
             login,
             scope: KeyScope::default(),
             expires_at: Some(expires_at),
@@ -41,7 +41,7 @@ impl AuthenticatedCaller {
     }
 
     pub fn anonymous() -> Self {
-        let mut caller = Self::unlimited(Actor::new(Principal {
+        let mut caller = Self::unrestricted(Actor::new(Principal {
             kind: PrincipalKind::User,
             realm: ANONYMOUS_REALM.to_owned(),
             name: "anonymous".to_owned(),

@@ -43,16 +43,16 @@ pub enum ClientCertificateError {
 /// The CA that signs users' client certificates. Updated when the identity settings change.
 #[derive(Default)]
 pub struct ClientCa {
-    verifier: ArcSwapOption<Verifier>,
+    verifier: ArcSwapOption<CaVerifier>,
 }
 
-struct Verifier(Arc<dyn ClientCertVerifier>);
+struct CaVerifier(Arc<dyn ClientCertVerifier>);
 
 impl ClientCa {
     /// Replaces the trusted roots with those in `pem`. With `None` or invalid PEM, no certificate is trusted.
-    pub fn set(&self, pem: Option<&str>) {
+    pub fn set_roots(&self, pem: Option<&str>) {
         let verifier = pem.and_then(|pem| match build_verifier(pem) {
-            Ok(verifier) => Some(Arc::new(Verifier(verifier))),
+            Ok(verifier) => Some(Arc::new(CaVerifier(verifier))),
             Err(error) => {
                 tracing::error!(%error, "the client CA cannot be used; no client certificate is accepted");
                 None

@@ -10,7 +10,7 @@ use confman_core::principal::{Actor, Principal, PrincipalKind};
 use serde_json::{Map, Value};
 
 /// Allowed clock skew between the issuer and this node.
-const SKEW_SECONDS: f64 = 60.0;
+const MAX_CLOCK_SKEW_SECONDS: f64 = 60.0;
 /// A token with more audiences is rejected.
 const MAX_AUDIENCES: usize = 64;
 
@@ -55,10 +55,10 @@ pub fn validate_claims(
     now: Timestamp,
 ) -> Result<VerifiedLogin, ClaimError> {
     check_audience(claims, issuer)?;
-    let expires_at = check_time(claims, now)?;
-    let principal = principal(claims, issuer)?;
+    let expires_at = check_validity_period(claims, now)?;
+    let principal = extract_principal(claims, issuer)?;
     let groups = match issuer.subjects {
-        IssuerSubjects::People | IssuerSubjects::Machines => groups(claims, issuer)?,
+        IssuerSubjects::People | IssuerSubjects::Machines => extract_groups(claims, issuer)?,
         IssuerSubjects::ServiceAccounts => BTreeSet::new(),
     };
     Ok(VerifiedLogin {
@@ -92,19 +92,19 @@ fn find_claim<'c>(claims: &'c Map<String, Value>, name: &str) -> Option<&'c Valu
 }
 
 fn check_audience(claims: &Map<String, Value>, issuer: &Issuer) -> Result<(), ClaimError> {
-    let is_ours = |value: &Value| {
+    let is_accepted = |value: &Value| {
         let given = value.as_str();
-        given.is_some_and(|given| issuer.audiences.iter().any(|ours| ours == given))
+        given.is_some_and(|given| issuer.audiences.iter().any(|accepted| accepted == given))
     };
     let found = match claims.get("aud") {
-        Some(one @ Value::String(_)) => is_ours(one),
-        Some(Value::Array(several)) if several.len() <= MAX_AUDIENCES => several.iter().any(is_ours),
+        Some(one @ Value::String(_)) => is_accepted(one),
+        Some(Value::Array(several)) if several.len() <= MAX_AUDIENCES => several.iter().any(is_accepted),
         Some(_) | None => return Err(invalid_claim("aud", "a text, or a list of at most 64")),
     };
     found.then_some(()).ok_or(ClaimError::Audience)
 }
 
-fn check_time(claims: &Map<String, Value>, now: Timestamp) -> Result<Timestamp, ClaimError> {
+fn check_validity_period(claims: &Map<String, Value>, now: Timestamp) -> Result<Timestamp, ClaimError> {
     let seconds = |name: &str| match claims.get(name) {
         None => Ok(None),
         Some(value) => value
@@ -115,12 +115,12 @@ fn check_time(claims: &Map<String, Value>, now: Timestamp) -> Result<Timestamp, 
     };
     #[expect(clippy::cast_precision_loss, reason = "times are far below 2^53")]
     let now = now.as_millis() as f64 / 1000.0;
-    let expiry = seconds("exp")?.ok_or_else(|| invalid_claim("exp", "seconds since 1970"))? + SKEW_SECONDS;
+    let expiry = seconds("exp")?.ok_or_else(|| invalid_claim("exp", "seconds since 1970"))? + MAX_CLOCK_SKEW_SECONDS;
     if now >= expiry {
         return Err(ClaimError::Expired);
     }
     for name in ["nbf", "iat"] {
-        if seconds(name)?.is_some_and(|from| from > now + SKEW_SECONDS) {
+        if seconds(name)?.is_some_and(|from| from > now + MAX_CLOCK_SKEW_SECONDS) {
             return Err(ClaimError::NotYet);
         }
     }
@@ -132,7 +132,7 @@ fn check_time(claims: &Map<String, Value>, now: Timestamp) -> Result<Timestamp, 
     Ok(Timestamp::from_millis(millis))
 }
 
-fn principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Principal, ClaimError> {
+fn extract_principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Principal, ClaimError> {
     let claim = issuer.username_claim.as_str();
     let expected = "a name of 1 to 256 bytes without control characters";
     let name = find_claim(claims, claim)
@@ -144,7 +144,7 @@ fn principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Principal, 
             match claims.get("email_verified") {
                 None if issuer.requires_email_verified() => return Err(ClaimError::NoEmailVerified),
                 // Amazon Cognito sends the claim as a string.
-                Some(verified) if issuer.names_by_email() && verified != true && verified != "true" => {
+                Some(verified) if issuer.uses_email_as_username() && verified != true && verified != "true" => {
                     return Err(ClaimError::UnverifiedEmail);
                 }
                 Some(_) | None => {}
@@ -170,7 +170,7 @@ fn principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Principal, 
     }
 }
 
-fn groups(claims: &Map<String, Value>, issuer: &Issuer) -> Result<BTreeSet<Principal>, ClaimError> {
+fn extract_groups(claims: &Map<String, Value>, issuer: &Issuer) -> Result<BTreeSet<Principal>, ClaimError> {
     let Some(claim) = issuer.groups_claim.as_deref() else {
         return Ok(BTreeSet::new());
     };

@@ -28,14 +28,14 @@ pub enum CredentialError {
 impl Credential {
     /// Rejects a command that a Kubernetes login may not send.
     pub fn check_permits(&self, command: &Command) -> Result<(), CredentialError> {
-        if self.login_token().is_some() && !login::permits(command) {
+        if self.login_token().is_some() && !login::allows_command(command) {
             return Err(CredentialError::KubernetesOnly);
         }
         Ok(())
     }
 
     /// Authenticates this credential and replaces the actor of `command` with the result, keeping only its IP address.
-    pub async fn authenticate(
+    pub async fn authenticate_command(
         &self,
         authenticator: &Authenticator,
         mut command: Command,
@@ -101,7 +101,7 @@ mod tests {
     }
 
     fn authenticator_with_key(key: &str) -> Authenticator {
-        let keys = ApiKeys::fixed([("reader", key)]);
+        let keys = ApiKeys::from_pairs([("reader", key)]);
         Authenticator::with_proxy(keys, Arc::new(FixedAuthSource::default()), 20, None)
     }
 
@@ -120,12 +120,12 @@ mod tests {
             ..Actor::new(Principal::api_key("reader"))
         };
         let authenticator = authenticator_with_key(&key);
-        let authenticated = credential.authenticate(&authenticator, put(claimed)).await;
+        let authenticated = credential.authenticate_command(&authenticator, put(claimed)).await;
         assert_eq!(authenticated, Ok(put(expected)));
         let other = authenticator_with_key(&generate("test").expect("a random key"));
         let reader = put(Actor::new(Principal::api_key("reader")));
         let unknown = Err(CredentialError::Login(LoginError::Key(KeyError::Unknown)));
-        assert_eq!(credential.authenticate(&other, reader).await, unknown);
+        assert_eq!(credential.authenticate_command(&other, reader).await, unknown);
         assert!(!format!("{credential:?}").contains(&key), "credentials are not logged");
     }
 
@@ -149,7 +149,7 @@ mod tests {
             put(actor),
         ] {
             let login = Credential::Bearer("confman-login.a.b".into());
-            let rejected = login.authenticate(&authenticator, command).await;
+            let rejected = login.authenticate_command(&authenticator, command).await;
             assert_eq!(rejected, Err(CredentialError::KubernetesOnly));
         }
     }
@@ -160,15 +160,18 @@ mod tests {
         let authenticator = authenticator_with_key(&key);
         let reader = put(Actor::new(Principal::api_key("reader")));
         let operator = Credential::Courier;
-        assert_eq!(operator.authenticate(&authenticator, release()).await, Ok(release()));
+        assert_eq!(
+            operator.authenticate_command(&authenticator, release()).await,
+            Ok(release())
+        );
         let wrong = Err(CredentialError::WrongKind);
-        assert_eq!(operator.authenticate(&authenticator, reader).await, wrong);
+        assert_eq!(operator.authenticate_command(&authenticator, reader).await, wrong);
         for credential in [
             Credential::ApiKey(key.into()),
             Credential::Bearer("a.b.c".into()),
             Credential::ClientCertificate(Arc::new([])),
         ] {
-            assert_eq!(credential.authenticate(&authenticator, release()).await, wrong);
+            assert_eq!(credential.authenticate_command(&authenticator, release()).await, wrong);
         }
     }
 }

@@ -16,7 +16,7 @@ use rustls::{ClientConfig, RootCertStore};
 use crate::egress::{EgressProxy, NODE_USER_AGENT};
 
 /// Covers the whole request, from DNS lookup to the last byte.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 
 #[derive(Debug, thiserror::Error)]
@@ -32,7 +32,7 @@ pub(super) enum FetchError {
     Unreachable { url: String, reason: String },
     #[error("{url} answered {status}")]
     Status { url: String, status: StatusCode },
-    #[error("{url} did not answer within {} s", TIMEOUT.as_secs())]
+    #[error("{url} did not answer within {} s", FETCH_TIMEOUT.as_secs())]
     Timeout { url: String },
     /// The body is too large or not the expected document.
     #[error("{url} answered something else: {reason}")]
@@ -65,7 +65,7 @@ pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchErro
 pub(super) async fn get(url: &str, tls: &ClientConfig, proxy: Option<&EgressProxy>) -> Result<String, FetchError> {
     let parsed = Url::parse(url).ok().filter(|parsed| parsed.scheme() == "https");
     let parsed = parsed.ok_or_else(|| FetchError::Url(url.to_owned()))?;
-    let failed = |error: reqwest::Error| {
+    let to_fetch_error = |error: reqwest::Error| {
         let url = url.to_owned();
         if error.is_timeout() {
             return FetchError::Timeout { url };
@@ -82,22 +82,22 @@ pub(super) async fn get(url: &str, tls: &ClientConfig, proxy: Option<&EgressProx
         .http1_only()
         .user_agent(NODE_USER_AGENT)
         .redirect(Policy::none())
-        .timeout(TIMEOUT);
+        .timeout(FETCH_TIMEOUT);
     if let Some(proxy) = proxy {
-        let all = Proxy::all(proxy.url()).map_err(failed)?;
+        let all = Proxy::all(proxy.url()).map_err(to_fetch_error)?;
         client = client.proxy(all.no_proxy(NoProxy::from_string(proxy.no_proxy())));
     } else if parsed.host_str().is_some_and(is_loopback) {
         client = client.no_proxy();
     }
-    let request = client.build().map_err(failed)?.get(parsed);
+    let request = client.build().map_err(to_fetch_error)?.get(parsed);
     let response = request.header(ACCEPT, "application/json").send().await;
-    let mut response = response.map_err(failed)?;
+    let mut response = response.map_err(to_fetch_error)?;
     if response.status() != StatusCode::OK {
         let (url, status) = (url.to_owned(), response.status());
         return Err(FetchError::Status { url, status });
     }
     let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(failed)? {
+    while let Some(chunk) = response.chunk().await.map_err(to_fetch_error)? {
         if body.len() + chunk.len() > MAX_DOCUMENT_BYTES {
             return Err(invalid_response("length limit exceeded"));
         }

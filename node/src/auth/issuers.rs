@@ -31,7 +31,7 @@ struct RefreshPolicy {
     wait_timeout: Duration,
 }
 
-const DEFAULT_POLICY: RefreshPolicy = RefreshPolicy {
+const DEFAULT_REFRESH_POLICY: RefreshPolicy = RefreshPolicy {
     refresh_after: Duration::from_mins(5),
     min_fetch_interval: Duration::from_secs(10),
     max_key_age: Duration::from_hours(24),
@@ -70,23 +70,23 @@ impl Issuers {
 
     /// Builds the issuers in `settings`. Those that are unchanged from `before` keep their cached keys.
     /// `discoverable` also uses OIDC discovery when a token names a key that is not inline.
-    pub fn with_discovery(settings: &[Issuer], discoverable: Option<&Issuer>, before: &Self) -> Self {
+    pub fn with_discovery(settings: &[Issuer], discoverable: Option<&Issuer>, previous: &Self) -> Self {
         let list = settings.iter().map(|issuer| {
             let allow_discovery = discoverable == Some(issuer);
             let is_same = |trusted: &&Arc<TrustedIssuer>| {
                 trusted.settings == *issuer && trusted.allow_discovery == allow_discovery
             };
-            before.list.iter().find(is_same).cloned().unwrap_or_else(|| {
+            previous.list.iter().find(is_same).cloned().unwrap_or_else(|| {
                 Arc::new(TrustedIssuer {
                     allow_discovery,
-                    proxy: before.proxy.clone(),
-                    ..TrustedIssuer::new(issuer.clone(), DEFAULT_POLICY)
+                    proxy: previous.proxy.clone(),
+                    ..TrustedIssuer::new(issuer.clone(), DEFAULT_REFRESH_POLICY)
                 })
             })
         });
         Self {
             list: list.collect(),
-            proxy: before.proxy.clone(),
+            proxy: previous.proxy.clone(),
         }
     }
 
@@ -103,7 +103,7 @@ impl Issuers {
             return Ok(login);
         }
         let token = &Token::parse(text)?;
-        let url = token.unverified("iss").and_then(Value::as_str);
+        let url = token.unverified_claim("iss").and_then(Value::as_str);
         let has_url = |trusted: &&Arc<TrustedIssuer>| Some(trusted.settings.url.as_str()) == url;
         let issuer = self.list.iter().find(has_url).ok_or(TokenError::UnknownIssuer)?;
         match issuer.verify(text, token, now) {
@@ -117,10 +117,11 @@ impl Issuers {
     }
 
     /// Call this periodically.
-    pub async fn refresh_due(&self) {
+    pub async fn refresh_stale_keys(&self) {
         // Skip issuers with inline keys until a token has triggered their first fetch.
-        let is_fetched = |issuer: &&Arc<TrustedIssuer>| !issuer.is_inline() || issuer.keys.load().is_some();
-        let fetching = self.list.iter().filter(is_fetched);
+        let needs_fetching =
+            |issuer: &&Arc<TrustedIssuer>| !issuer.has_inline_keys() || issuer.fetched_keys.load().is_some();
+        let fetching = self.list.iter().filter(needs_fetching);
         let due = fetching.map(|issuer| issuer.refresh(issuer.policy.refresh_after));
         futures::future::join_all(due).await;
     }
@@ -133,9 +134,9 @@ struct TrustedIssuer {
     /// Whether to fetch keys although the settings contain inline keys.
     allow_discovery: bool,
     /// The keys in the settings, which never expire.
-    inline: Option<Arc<CachedKeys>>,
+    inline_keys: Option<Arc<CachedKeys>>,
     /// The keys that were fetched last, together with the inline ones.
-    keys: ArcSwapOption<CachedKeys>,
+    fetched_keys: ArcSwapOption<CachedKeys>,
     /// Time of the last fetch attempt. Locked during a fetch, so that concurrent callers share it.
     last_attempt: Arc<Mutex<Option<Instant>>>,
 }
@@ -160,8 +161,8 @@ impl CachedKeys {
 impl TrustedIssuer {
     fn new(settings: Issuer, policy: RefreshPolicy) -> Self {
         Self {
-            inline: inline_keys(&settings).map(CachedKeys::new),
-            keys: ArcSwapOption::empty(),
+            inline_keys: parse_inline_keys(&settings).map(CachedKeys::new),
+            fetched_keys: ArcSwapOption::empty(),
             proxy: None,
             allow_discovery: false,
             settings,
@@ -170,15 +171,15 @@ impl TrustedIssuer {
         }
     }
 
-    fn is_inline(&self) -> bool {
+    fn has_inline_keys(&self) -> bool {
         matches!(self.settings.keys, IssuerKeys::Inline(_))
     }
 
     /// Returns the fetched keys unless they have expired, or else the inline keys.
     fn usable_keys(&self) -> Result<Arc<CachedKeys>, TokenError> {
-        let cached = self.keys.load_full();
+        let cached = self.fetched_keys.load_full();
         let fetched = cached.filter(|cached| cached.fetched_at.elapsed() <= self.policy.max_key_age);
-        let usable = fetched.or_else(|| self.inline.clone());
+        let usable = fetched.or_else(|| self.inline_keys.clone());
         usable.ok_or_else(|| TokenError::KeysUnavailable {
             realm: self.settings.realm.clone(),
         })
@@ -195,13 +196,13 @@ impl TrustedIssuer {
 
     /// Fetches the keys if they are older than `max_age`, but at most once per `min_fetch_interval`.
     async fn refresh(self: &Arc<Self>, max_age: Duration) {
-        if self.is_inline() && !self.allow_discovery {
+        if self.has_inline_keys() && !self.allow_discovery {
             return;
         }
-        let before = self.keys.load_full();
+        let before = self.fetched_keys.load_full();
         let mut last_attempt = Arc::clone(&self.last_attempt).lock_owned().await;
         // The previous lock holder may have fetched them already.
-        let current = self.keys.load_full();
+        let current = self.fetched_keys.load_full();
         let was_refreshed = match (&before, &current) {
             (Some(before), Some(current)) => current.fetched_at > before.fetched_at,
             (None, Some(_)) => true,
@@ -216,17 +217,17 @@ impl TrustedIssuer {
         // Spawned, so that a caller who disconnects does not cancel the fetch that others are waiting for.
         let issuer = Arc::clone(self);
         let fetching = tokio::spawn(async move {
-            issuer.update().await;
+            issuer.update_keys().await;
             drop(last_attempt);
         });
         drop(fetching.await);
     }
 
-    async fn update(&self) {
-        match self.fetch().await {
+    async fn update_keys(&self) {
+        match self.fetch_keys().await {
             Ok(fetched) => {
-                let keys = inline_keys(&self.settings).unwrap_or_default().with(fetched);
-                self.keys.store(Some(CachedKeys::new(keys)));
+                let keys = parse_inline_keys(&self.settings).unwrap_or_default().merge(fetched);
+                self.fetched_keys.store(Some(CachedKeys::new(keys)));
                 tracing::debug!(realm = self.settings.realm, "the keys of an issuer are fetched");
             }
             Err(error) => {
@@ -235,11 +236,11 @@ impl TrustedIssuer {
         }
     }
 
-    async fn fetch(&self) -> Result<KeySet, FetchError> {
+    async fn fetch_keys(&self) -> Result<KeySet, FetchError> {
         let tls = fetch::tls_config(self.settings.ca_pem.as_deref())?;
         let url = match &self.settings.keys {
             IssuerKeys::Url(url) => url.clone(),
-            IssuerKeys::Discovery | IssuerKeys::Inline(_) => self.discover(&tls).await?,
+            IssuerKeys::Discovery | IssuerKeys::Inline(_) => self.discover_jwks_url(&tls).await?,
         };
         let text = fetch::get(&url, &tls, self.proxy.as_ref()).await?;
         KeySet::parse(&text).map_err(|error| FetchError::InvalidResponse {
@@ -249,7 +250,7 @@ impl TrustedIssuer {
     }
 
     /// Returns the issuer's JWKS URL, using `OpenID` Connect Discovery 1.0.
-    async fn discover(&self, tls: &rustls::ClientConfig) -> Result<String, FetchError> {
+    async fn discover_jwks_url(&self, tls: &rustls::ClientConfig) -> Result<String, FetchError> {
         let issuer = &self.settings.url;
         let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
         let text = fetch::get(&url, tls, self.proxy.as_ref()).await?;
@@ -266,7 +267,7 @@ impl TrustedIssuer {
     }
 }
 
-fn inline_keys(settings: &Issuer) -> Option<KeySet> {
+fn parse_inline_keys(settings: &Issuer) -> Option<KeySet> {
     match &settings.keys {
         IssuerKeys::Inline(text) => KeySet::parse(text).ok(),
         IssuerKeys::Discovery | IssuerKeys::Url(_) => None,

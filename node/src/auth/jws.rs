@@ -23,7 +23,7 @@ const RSA_MODULUS_BYTES: RangeInclusive<usize> = 256..=1024;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JwsError {
-    #[error("the token is longer than {}", limits::TOKEN.text())]
+    #[error("the token is longer than {}", limits::TOKEN.format_value())]
     TooLong,
     /// Not three base64url parts, or the header or payload is not a JSON object with unique members.
     #[error("the token is not a signed JSON Web Token: {0}")]
@@ -86,7 +86,7 @@ impl<'t> Token<'t> {
     }
 
     /// Do not trust the result: the signature is not checked.
-    pub fn unverified(&self, claim: &str) -> Option<&Value> {
+    pub fn unverified_claim(&self, claim: &str) -> Option<&Value> {
         self.claims.get(claim)
     }
 
@@ -187,10 +187,11 @@ impl KeySet {
 
     /// Adds the keys of `more` whose ID is not in the set yet.
     #[must_use]
-    pub fn with(mut self, mut more: Self) -> Self {
-        more.keys
+    pub fn merge(mut self, mut other: Self) -> Self {
+        other
+            .keys
             .retain(|new| new.id.is_none() || self.keys.iter().all(|key| key.id != new.id));
-        self.keys.append(&mut more.keys);
+        self.keys.append(&mut other.keys);
         self
     }
 }

@@ -99,20 +99,20 @@ impl ServiceAccountIssuer {
 
     /// Loads the directory once, so that the issuer is available before the node starts serving.
     pub fn load(&self, dir: &Path) {
-        if let Err(error) = read(dir).map(|found| self.update(found)) {
+        if let Err(error) = read_issuer(dir).map(|found| self.set_issuer(found)) {
             log_load_error(&with_causes(&error));
         }
     }
 
     /// Polls the directory until `stop` is cancelled. On invalid contents, logs them and keeps the previous issuer.
-    pub async fn follow(self, dir: PathBuf, stop: CancellationToken) {
+    pub async fn reload_periodically(self, dir: PathBuf, stop: CancellationToken) {
         let mut last_logged = None;
         while stop.run_until_cancelled(sleep(RELOAD_INTERVAL)).await.is_some() {
             let path = dir.clone();
-            let Ok(found) = tokio::task::spawn_blocking(move || read(&path)).await else {
+            let Ok(found) = tokio::task::spawn_blocking(move || read_issuer(&path)).await else {
                 return;
             };
-            let error = found.map(|found| self.update(found)).err();
+            let error = found.map(|found| self.set_issuer(found)).err();
             let error = error.map(|error| with_causes(&error));
             if let Some(error) = error.as_ref().filter(|_| last_logged != error) {
                 log_load_error(error);
@@ -121,7 +121,7 @@ impl ServiceAccountIssuer {
         }
     }
 
-    fn update(&self, found: Option<Issuer>) {
+    fn set_issuer(&self, found: Option<Issuer>) {
         if self.issuer.load().as_deref() == found.as_ref() {
             return;
         }
@@ -147,12 +147,12 @@ fn log_load_error(error: &str) {
 }
 
 /// `None` if the directory is empty or missing.
-fn read(dir: &Path) -> Result<Option<Issuer>, LoadError> {
-    let entry = |name| match std::fs::read_to_string(dir.join(name)) {
+fn read_issuer(dir: &Path) -> Result<Option<Issuer>, LoadError> {
+    let read_file = |name| match std::fs::read_to_string(dir.join(name)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         found => found.map(Some),
     };
-    match (entry(ISSUER_FILE)?, entry(JWKS_FILE)?) {
+    match (read_file(ISSUER_FILE)?, read_file(JWKS_FILE)?) {
         (Some(url), Some(jwks)) => build_issuer(url.trim(), jwks).map(Some),
         (None, None) => Ok(None),
         (Some(_), None) | (None, Some(_)) => Err(LoadError::Incomplete),
@@ -178,11 +178,11 @@ fn build_issuer(url: &str, jwks: String) -> Result<Issuer, LoadError> {
         require_email_verified: None,
         console: None,
     };
-    let alone = Identity {
+    let identity = Identity {
         issuers: vec![issuer.clone()],
         ..Identity::default()
     };
-    alone.validate()?;
+    identity.validate()?;
     Ok(issuer)
 }
 
@@ -190,17 +190,17 @@ fn build_issuer(url: &str, jwks: String) -> Result<Issuer, LoadError> {
 pub(super) mod tests {
     use super::*;
 
-    const KEYS: &str =
+    const JWKS: &str =
         r#"{"keys": [{"kty": "OKP", "crv": "Ed25519", "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
     const URL: &str = "https://kubernetes.default.svc.cluster.local";
 
-    pub(in crate::auth) fn mounted(url: &str, jwks: &str) -> Issuer {
+    pub(in crate::auth) fn load_mounted_issuer(url: &str, jwks: &str) -> Issuer {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        write(dir.path(), url, jwks);
-        read(dir.path()).expect("it can be used").expect("an issuer")
+        write_mount(dir.path(), url, jwks);
+        read_issuer(dir.path()).expect("it can be used").expect("an issuer")
     }
 
-    fn write(dir: &Path, url: &str, jwks: &str) {
+    fn write_mount(dir: &Path, url: &str, jwks: &str) {
         std::fs::write(dir.join(ISSUER_FILE), url).expect("the entry can be written");
         std::fs::write(dir.join(JWKS_FILE), jwks).expect("the entry can be written");
     }
@@ -210,22 +210,22 @@ pub(super) mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let accounts = ServiceAccountIssuer::default();
         let load_url = |url: &str, jwks: &str| {
-            write(dir.path(), url, jwks);
+            write_mount(dir.path(), url, jwks);
             accounts.load(dir.path());
             accounts.issuer().map(|issuer| issuer.url.clone())
         };
         accounts.load(&dir.path().join("missing"));
         assert_eq!(accounts.issuer(), None);
-        assert_eq!(load_url(URL, KEYS).as_deref(), Some(URL));
+        assert_eq!(load_url(URL, JWKS).as_deref(), Some(URL));
         for (url, jwks) in [
-            ("http://plain", KEYS),
-            ("", KEYS),
+            ("http://plain", JWKS),
+            ("", JWKS),
             (URL, "{}"),
             (URL, r#"{"keys": [{}]}"#),
         ] {
             assert_eq!(load_url(url, jwks).as_deref(), Some(URL), "{url} {jwks}");
         }
-        assert_eq!(load_url("https://next", KEYS).as_deref(), Some("https://next"));
+        assert_eq!(load_url("https://next", JWKS).as_deref(), Some("https://next"));
         std::fs::remove_file(dir.path().join(JWKS_FILE)).expect("the file exists");
         accounts.load(dir.path());
         assert!(accounts.issuer().is_some(), "an incomplete mount is ignored");
@@ -257,23 +257,23 @@ pub(super) mod tests {
 
     #[test]
     fn approved_issuer_takes_precedence_over_mounted() {
-        let mounted = mounted(URL, KEYS);
-        let with = |issuers: Vec<Issuer>| Identity {
+        let mounted = load_mounted_issuer(URL, JWKS);
+        let identity_with = |issuers: Vec<Issuer>| Identity {
             issuers,
             ..Identity::default()
         };
-        let merged = |approved| add_mounted_issuer(with(approved), Some(&mounted));
-        assert_eq!(merged(vec![]), with(vec![mounted.clone()]));
-        let own = Issuer {
+        let merged = |approved| add_mounted_issuer(identity_with(approved), Some(&mounted));
+        assert_eq!(merged(vec![]), identity_with(vec![mounted.clone()]));
+        let same_realm = Issuer {
             url: "https://other".to_owned(),
             ..mounted.clone()
         };
-        let people = Issuer {
+        let same_url = Issuer {
             realm: "corp".to_owned(),
             subjects: IssuerSubjects::People,
             ..mounted.clone()
         };
-        for approved in [own, people] {
+        for approved in [same_realm, same_url] {
             assert_eq!(merged(vec![approved.clone()]).issuers, [approved]);
         }
     }

@@ -120,7 +120,7 @@ impl Throttle {
     }
 
     /// Whether this credential failed moments ago, so that a retry loop does not cost a signature check each time.
-    pub fn just_failed(&self, attempt: &LoginAttempt, now: Instant) -> bool {
+    pub fn failed_recently(&self, attempt: &LoginAttempt, now: Instant) -> bool {
         let failed = self.failures.get(&attempt.credential);
         failed.is_some_and(|time| now.saturating_duration_since(time) < REFILL_INTERVAL)
     }
@@ -176,16 +176,16 @@ impl ThrottleState {
 
     fn take_token(&mut self, id: Digest, now: Instant) {
         let capacity = self.capacity;
-        let full = |tokens| Bucket {
+        let bucket_with = |tokens| Bucket {
             tokens,
             refilled_at: now,
         };
         if let Some(bucket) = self.buckets.get_mut(&id) {
             *bucket = bucket.refill(now, capacity).take_token();
         } else if self.buckets.len() < MAX_ENTRIES {
-            self.buckets.insert(id, full(capacity).take_token());
+            self.buckets.insert(id, bucket_with(capacity).take_token());
         } else {
-            let bucket = self.overflow.unwrap_or(full(OVERFLOW_CAPACITY));
+            let bucket = self.overflow.unwrap_or(bucket_with(OVERFLOW_CAPACITY));
             self.overflow = Some(bucket.refill(now, OVERFLOW_CAPACITY).take_token());
         }
     }
@@ -302,11 +302,11 @@ mod tests {
         let (throttle, now) = (Throttle::new(20), Instant::now());
         let ada = attempt("10.0.0.1", "ada", "her token");
         throttle.record_success(&ada, now);
-        assert!(!throttle.just_failed(&ada, now));
+        assert!(!throttle.failed_recently(&ada, now));
         assert_eq!(fail_until_throttled(&throttle, now, |_| ada), 20);
-        assert!(throttle.just_failed(&ada, now));
-        assert!(!throttle.just_failed(&ada, now + REFILL_INTERVAL));
-        assert!(!throttle.just_failed(&attempt("10.0.0.1", "ada", "her next token"), now));
+        assert!(throttle.failed_recently(&ada, now));
+        assert!(!throttle.failed_recently(&ada, now + REFILL_INTERVAL));
+        assert!(!throttle.failed_recently(&attempt("10.0.0.1", "ada", "her next token"), now));
     }
 
     #[test]

@@ -193,13 +193,13 @@ pub struct WebhookArgs {
     #[arg(long, env = "CONFMAN_WEBHOOK_CA_FILE")]
     pub webhook_ca_file: Option<PathBuf>,
     /// Where people reach the nodes, such as `https://confman.example.com`. Slack and Teams messages link to the console there.
-    #[arg(long, env = "CONFMAN_CONSOLE_URL", value_parser = webhooks::payload::console_origin)]
+    #[arg(long, env = "CONFMAN_CONSOLE_URL", value_parser = webhooks::payload::parse_console_origin)]
     pub console_url: Option<String>,
 }
 
 impl WebhookArgs {
     /// Converts the flags to webhook options. Only `dev` sets `allow_loopback`.
-    pub fn options(self, allow_loopback: bool) -> webhooks::Options {
+    pub fn into_options(self, allow_loopback: bool) -> webhooks::Options {
         webhooks::Options {
             secrets_folder: self.webhook_secrets_dir,
             addresses: AddressRules {

@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::Context as _;
 use confman_api::audit::{AuditEnd, AuditLine};
 use confman_api::limits;
-use confman_core::audit::{AuditHead, Chain, ChainError};
+use confman_core::audit::{AuditHead, ChainError, VerifiedChain};
 use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
 
@@ -31,7 +31,7 @@ pub struct VerifiedExport {
 pub enum VerifyError {
     #[error("line {line} cannot be read")]
     Read { line: u64, source: io::Error },
-    #[error("line {line} is longer than {}", limits::AUDIT_LINE.text())]
+    #[error("line {line} is longer than {}", limits::AUDIT_LINE.format_value())]
     TooLong { line: u64 },
     /// The line cannot be parsed, or is truncated.
     #[error("line {line} is no line of an export: {detail}")]
@@ -54,11 +54,11 @@ pub enum VerifyError {
 
 pub fn run(args: &AuditArgs) -> anyhow::Result<()> {
     let AuditCommand::Verify { file, head } = &args.command;
-    let verified = verify(open(file)?, *head)?;
-    Ok(report(&verified)?)
+    let verified = verify(open_input(file)?, *head)?;
+    Ok(print_summary(&verified)?)
 }
 
-fn open(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
+fn open_input(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
     if file == Path::new("-") {
         return Ok(Box::new(BufReader::new(io::stdin())));
     }
@@ -66,7 +66,7 @@ fn open(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
     Ok(Box::new(BufReader::new(opened)))
 }
 
-fn report(verified: &VerifiedExport) -> io::Result<()> {
+fn print_summary(verified: &VerifiedExport) -> io::Result<()> {
     let (events, hidden, hash) = (verified.events, verified.hidden, verified.hash);
     let mut out = io::stdout().lock();
     writeln!(out, "verified: {events} events, {hidden} of them hidden")?;
@@ -88,7 +88,7 @@ fn report(verified: &VerifiedExport) -> io::Result<()> {
 pub fn verify(mut input: impl BufRead, anchor: Option<Anchor>) -> Result<VerifiedExport, VerifyError> {
     let mut verifier = ExportVerifier {
         lines: 0,
-        chain: Chain::default(),
+        chain: VerifiedChain::default(),
         hidden: 0,
         end: None,
         anchor,
@@ -118,7 +118,7 @@ fn read_line(input: &mut impl BufRead, line: &mut Vec<u8>, number: u64) -> Resul
 
 struct ExportVerifier {
     lines: u64,
-    chain: Chain,
+    chain: VerifiedChain,
     hidden: u64,
     end: Option<AuditEnd>,
     anchor: Option<Anchor>,

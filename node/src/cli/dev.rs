@@ -1,9 +1,9 @@
 //! `confman-node dev`: a single node for trying the API, without Kubernetes or TLS. It comes with one API key and two
 //! sample users, and requires no approval unless a namespace is configured to.
 
-mod people;
 mod persistent_file;
 mod samples;
+mod users;
 
 use std::io::Write as _;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::delegation::Delegations;
 use confman_core::ids::ClusterId;
 use confman_core::namespace::Workflow;
@@ -23,9 +23,9 @@ use confman_store::Member;
 use openraft::errors::{InitializeError, RaftError};
 use tokio::signal::unix::{SignalKind, signal};
 
-pub use self::people::DevUsers;
-use self::people::{NAMES, TOKEN_HOURS};
 use self::persistent_file::read_or_create;
+pub use self::users::DevUsers;
+use self::users::{TOKEN_LIFETIME_HOURS, USER_NAMES};
 use super::args::DevArgs;
 use crate::auth::api_keys;
 use crate::auth::credential::Credential;
@@ -46,7 +46,7 @@ const KEY_NAME: &str = "dev";
 const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Shell commands that write and read with the API key.
-const DIRECT_WRITE: &str = r#"# the root namespace needs no approval, so a program can write directly
+const DIRECT_WRITE_EXAMPLE: &str = r#"# the root namespace needs no approval, so a program can write directly
 curl -sS -X PUT -H "X-API-Key: $KEY" -H 'Content-Type: application/json' -d '1000' $url/config/rate-limit
 curl -sS -H "X-API-Key: $KEY" $url/config/rate-limit
 curl -sS -H "X-API-Key: $KEY" -H 'Accept: text/plain' $url/config/rate-limit
@@ -59,7 +59,7 @@ pub fn run(args: DevArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.log.log_format)?;
     let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
     let dir = args.data_dir.unwrap_or_else(|| temporary.path().to_owned());
-    crate::cli::run::block_on(serve(&dir, args.port, args.samples, args.webhooks.options(true)))
+    crate::cli::run::block_on(serve(&dir, args.port, args.samples, args.webhooks.into_options(true)))
 }
 
 async fn serve(dir: &Path, port: u16, with_samples: bool, webhooks: webhooks::Options) -> anyhow::Result<()> {
@@ -85,7 +85,7 @@ async fn serve(dir: &Path, port: u16, with_samples: bool, webhooks: webhooks::Op
     tokio::select! {
         _ = terminate.recv() => {}
         _ = interrupt.recv() => {}
-        reason = node.failed() => anyhow::bail!(reason),
+        reason = node.wait_for_failure() => anyhow::bail!(reason),
     }
     node.stop().await;
     tokio::task::spawn_blocking(|| exporter.stop()).await?;
@@ -95,7 +95,7 @@ async fn serve(dir: &Path, port: u16, with_samples: bool, webhooks: webhooks::Op
 /// Starts a single node on the loopback interface and bootstraps it.
 pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options) -> anyhow::Result<Node> {
     let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-    let cluster_id = cluster_id(dir)?;
+    let cluster_id = load_or_create_cluster_id(dir)?;
     let node = Node::start(NodeOptions {
         data_dir: dir.join("node"),
         http_address: loopback(port),
@@ -113,7 +113,7 @@ pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options
         service_account_issuer_dir: None,
         service_account_key_discovery: KeyDiscovery::Never,
         egress_proxy: None,
-        sealing_keys: Some(sealing_keys(dir)?),
+        sealing_keys: Some(ensure_sealing_key_file(dir)?),
         bootstrap_token_file: None,
         cluster_id: cluster_id.clone(),
         snapshot_log_bytes: 64 << 20,
@@ -127,7 +127,7 @@ pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options
         backup_keep: 1,
         webhooks,
         memory: MemoryBudget::default(),
-        store: MemoryBudget::default().store(),
+        store: MemoryBudget::default().store_options(),
     })
     .await
     .context("the node cannot start")?;
@@ -140,14 +140,14 @@ pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options
 }
 
 /// Generates the ID on first use.
-fn cluster_id(dir: &Path) -> anyhow::Result<ClusterId> {
+fn load_or_create_cluster_id(dir: &Path) -> anyhow::Result<ClusterId> {
     let text = read_or_create(dir, "cluster-id", || Ok(uuid::Uuid::new_v4().to_string().into_bytes()))?;
     let text = String::from_utf8(text).context("the file cluster-id is damaged")?;
     ClusterId::parse(text.trim()).context("the file cluster-id is damaged")
 }
 
 /// The path of the encryption key file. Generates a key on first use.
-fn sealing_keys(dir: &Path) -> anyhow::Result<PathBuf> {
+fn ensure_sealing_key_file(dir: &Path) -> anyhow::Result<PathBuf> {
     let name = "sealing-keys";
     read_or_create(dir, name, || {
         let mut key = [0; 32];
@@ -189,7 +189,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
         stamp_key: None,
         identity: users.identity().with_defaults(),
         delegations: Delegations::default(),
-        initial_version: Some(EFFECTIVE_VIEWS),
+        initial_version: Some(EFFECTIVE_VIEWS_VERSION),
     });
     let origin = WriteOrigin {
         credential: Credential::Courier,
@@ -209,18 +209,22 @@ fn print_welcome(node: &Node, dir: &Path, key: &str, users: &DevUsers, samples: 
          API key with every right: {key}\n\
          Metrics at http://{}/metrics\n\
          Console: {url}/ui/\n\n\
-         Paste this into a second terminal. Ada and Bob are admins; their tokens expire in {TOKEN_HOURS} hours.\n\n\
+         Paste this into a second terminal. Ada and Bob are admins; their tokens expire in {TOKEN_LIFETIME_HOURS} hours.\n\n\
          export url={url}/api/v1 KEY={key}",
         dir.display(),
         node.addresses().metrics,
     )?;
-    for name in NAMES {
+    for name in USER_NAMES {
         let variable = name.to_uppercase();
-        writeln!(out, "export {variable}='Authorization: Bearer {}'", users.token(name))?;
+        writeln!(
+            out,
+            "export {variable}='Authorization: Bearer {}'",
+            users.issue_token(name)
+        )?;
     }
     match samples {
         Some(commands) => writeln!(out, "{commands}")?,
-        None => writeln!(out, "{DIRECT_WRITE}\n{REVIEW_WALKTHROUGH}")?,
+        None => writeln!(out, "{DIRECT_WRITE_EXAMPLE}\n{REVIEW_WALKTHROUGH}")?,
     }
     writeln!(out, "\nCtrl-C stops it.")?;
     out.flush()

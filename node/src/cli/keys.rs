@@ -12,7 +12,7 @@ use confman_api::listing::Paging;
 use confman_core::api_key::KeyScope;
 
 use super::args::{IssueArgs, KeysArgs, KeysCommand, ServerArgs};
-use crate::auth::api_keys::{digest_of, generate};
+use crate::auth::api_keys::{api_key_digest, generate};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -21,13 +21,13 @@ pub fn run(args: &KeysArgs) -> anyhow::Result<()> {
     match &args.command {
         KeysCommand::Generate { environment } => {
             let key = generate(environment).context("no randomness")?;
-            writeln!(out, "key:  {key}\nfile: {}", digest_of(&key))?;
+            writeln!(out, "key:  {key}\nfile: {}", api_key_digest(&key))?;
             Ok(())
         }
         KeysCommand::Hash => {
             let mut line = String::new();
             std::io::stdin().lock().read_line(&mut line)?;
-            writeln!(out, "{}", digest_of(line.trim()))?;
+            writeln!(out, "{}", api_key_digest(line.trim()))?;
             Ok(())
         }
         KeysCommand::Issue(args) => block_on(issue(args, &mut out)),
@@ -41,7 +41,7 @@ fn block_on(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()
     runtime.block_on(work)
 }
 
-fn client(server: &ServerArgs) -> anyhow::Result<Client> {
+fn build_client(server: &ServerArgs) -> anyhow::Result<Client> {
     let read = |path: &Path| std::fs::read(path).with_context(|| format!("cannot read {}", path.display()));
     let key = String::from_utf8(read(&server.api_key_file)?).context("the API key is no text")?;
     let client = Client::new(&ClientOptions {
@@ -63,16 +63,16 @@ async fn issue(args: &IssueArgs, out: &mut impl Write) -> anyhow::Result<()> {
         },
         expires_at: args.expires_at,
     };
-    let issued = client(&args.server)?.issue_key(&body).await?;
+    let issued = build_client(&args.server)?.issue_key(&body).await?;
     writeln!(out, "{}", issued.key)?;
     Ok(())
 }
 
 async fn list(server: &ServerArgs, out: &mut impl Write) -> anyhow::Result<()> {
-    let client = client(server)?;
+    let client = build_client(server)?;
     let mut paging = Paging::default();
     loop {
-        let page = client.issued_keys(&paging).await?;
+        let page = client.list_api_keys(&paging).await?;
         for key in &page.items {
             writeln!(out, "{}", format_key(key))?;
         }
@@ -95,6 +95,6 @@ fn format_key(key: &ApiKeyView) -> String {
 }
 
 async fn revoke(name: &str, server: &ServerArgs) -> anyhow::Result<()> {
-    client(server)?.revoke_key(name).await?;
+    build_client(server)?.revoke_key(name).await?;
     Ok(())
 }

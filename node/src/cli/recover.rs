@@ -8,17 +8,18 @@ use anyhow::Context as _;
 use confman_api::cluster::BackupView;
 use confman_core::cluster::{RecoveryCause, StampKey};
 use confman_core::ids::ClusterId;
-use confman_store::{NewCluster, RebuildError, RebuildSummary};
+use confman_store::{NewClusterSpec, RebuildError, RebuildSummary};
 
 use super::args::{BackupsArgs, NewClusterArgs, RecoverArgs, RestoreArgs};
 use super::run::block_on;
+pub use crate::compat::cli_recover::*;
 use crate::http::routes::audit::verify::verify_chain;
 use crate::tasks::backup::Destination;
 use crate::tasks::backup::fetch::{self, BackupSelector};
 use crate::time::now;
 
 /// Lists the backups at `--backup-url`. With `--verify-in`, also test-restores each one.
-pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
+pub fn list_backups(args: &BackupsArgs) -> anyhow::Result<()> {
     block_on(async {
         let mut out = stdout();
         let mut unrestorable = 0;
@@ -33,7 +34,7 @@ pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
             };
             let scratch = tempfile::tempdir_in(dir);
             let scratch = scratch.context("--verify-in must name an existing, writable directory")?;
-            match verify(&args.backup_url, &backup, scratch).await {
+            match verify_backup(&args.backup_url, &backup, scratch).await {
                 Ok(events) => writeln!(out, "  can be restored; its {events} audit events verify")?,
                 Err(error) => {
                     unrestorable += 1;
@@ -50,8 +51,8 @@ pub fn list(args: &BackupsArgs) -> anyhow::Result<()> {
 }
 
 /// Restores `backup` into a temporary directory, verifies its audit chain and returns the number of events.
-async fn verify(source: &Destination, backup: &BackupView, dir: tempfile::TempDir) -> anyhow::Result<u64> {
-    let new = NewCluster {
+async fn verify_backup(source: &Destination, backup: &BackupView, dir: tempfile::TempDir) -> anyhow::Result<u64> {
+    let new_cluster = NewClusterSpec {
         cluster_id: ClusterId::parse(&uuid::Uuid::new_v4().to_string())?,
         address: "nowhere:1".to_owned(),
         cause: RecoveryCause::Backup,
@@ -68,7 +69,7 @@ async fn verify(source: &Destination, backup: &BackupView, dir: tempfile::TempDi
     let fetched = fetch::fetch(source, found, &dir.path().join("backup")).await?;
     let (volume, options) = (dir.path().join("volume"), confman_store::Options::default());
     let contents = (fetched.snapshot.as_ref(), fetched.entries()?);
-    confman_store::rebuild(&volume, &options, contents, &new).await?;
+    confman_store::rebuild(&volume, &options, contents, &new_cluster).await?;
     let store = confman_store::open(&volume, &options)?;
     Ok(verify_chain(&store.reader)??)
 }
@@ -79,7 +80,7 @@ pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
         return report_skipped(reason);
     }
     block_on(async {
-        let new = new_cluster(&args.new, RecoveryCause::Backup, args.at_index)?;
+        let new = new_cluster_from_args(&args.new, RecoveryCause::Backup, args.at_index)?;
         let selector = BackupSelector {
             cluster_id: args.from_cluster_id,
             name: args.backup,
@@ -104,16 +105,16 @@ pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
             .finish(&confman_store::Options::default(), source, &new)
             .await
             .with_context(|| format!("cannot restore the backup {name}"))?;
-        report(&args.new, &rebuilt)
+        report_rebuilt(&args.new, &rebuilt)
     })
 }
 
 /// Returns why an init container should skip the restore, if it should. The bootstrap token is deleted after bootstrap,
 /// so a volume lost later does not start the cluster a second time.
 fn skip_reason(args: &RestoreArgs) -> Option<&'static str> {
-    let first = args.once_at.as_ref()?;
+    let first_node = args.once_at.as_ref()?;
     let has_token = args.bootstrap_token_file.as_ref().is_some_and(|file| file.exists());
-    if args.new.advertise != *first {
+    if args.new.advertise != *first_node {
         Some("that is for the first node")
     } else if has_token {
         None
@@ -133,28 +134,29 @@ pub fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
     block_on(async {
         let options = confman_store::Options::default();
         if args.inspect {
-            let end = confman_store::end_of_log(&args.new.data_dir, &options, &args.lost_cluster_id).await?;
+            let end =
+                confman_store::read_last_log_position(&args.new.data_dir, &options, &args.lost_cluster_id).await?;
             writeln!(stdout(), "the log ends at term {}, index {}", end.term, end.index)?;
             return Ok(());
         }
         if args.once_at.as_ref().is_some_and(|first| *first != args.new.advertise) {
-            return start_empty(args);
+            return set_old_data_aside(args);
         }
-        let new = new_cluster(&args.new, RecoveryCause::Volume, None)?;
+        let new = new_cluster_from_args(&args.new, RecoveryCause::Volume, None)?;
         let recovered = confman_store::recover(&args.new.data_dir, &options, &args.lost_cluster_id, &new).await;
         if args.once_at.is_some() && matches!(recovered, Err(RebuildError::OtherCluster { .. })) {
             return report_skipped("the volume is not of the lost cluster");
         }
         match recovered.with_context(|| format!("cannot recover {}", args.new.data_dir.display()))? {
-            Some(rebuilt) => report(&args.new, &rebuilt),
+            Some(rebuilt) => report_rebuilt(&args.new, &rebuilt),
             None => report_resumed(),
         }
     })
 }
 
-fn start_empty(args: &RecoverArgs) -> anyhow::Result<()> {
+fn set_old_data_aside(args: &RecoverArgs) -> anyhow::Result<()> {
     let lost = &args.lost_cluster_id;
-    if !confman_store::set_aside(&args.new.data_dir, lost)? {
+    if !confman_store::set_aside_cluster_data(&args.new.data_dir, lost)? {
         return report_skipped("the volume is not of the lost cluster");
     }
     writeln!(
@@ -169,9 +171,13 @@ fn report_resumed() -> anyhow::Result<()> {
     Ok(())
 }
 
-fn new_cluster(args: &NewClusterArgs, cause: RecoveryCause, keep_until: Option<u64>) -> anyhow::Result<NewCluster> {
+fn new_cluster_from_args(
+    args: &NewClusterArgs,
+    cause: RecoveryCause,
+    keep_until: Option<u64>,
+) -> anyhow::Result<NewClusterSpec> {
     let stamp_keys = args.stamp_keys.as_deref().map(read_stamp_keys).transpose()?;
-    Ok(NewCluster {
+    Ok(NewClusterSpec {
         cluster_id: args.cluster_id.clone(),
         address: args.advertise.clone(),
         cause,
@@ -186,7 +192,7 @@ fn read_stamp_keys(file: &Path) -> anyhow::Result<Vec<StampKey>> {
     serde_json::from_slice(&text).with_context(|| format!("{} is no list of stamp keys", file.display()))
 }
 
-fn report(args: &NewClusterArgs, rebuilt: &RebuildSummary) -> anyhow::Result<()> {
+fn report_rebuilt(args: &NewClusterArgs, rebuilt: &RebuildSummary) -> anyhow::Result<()> {
     let mut out = stdout();
     writeln!(
         out,

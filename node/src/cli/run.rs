@@ -51,7 +51,7 @@ pub fn run(args: Box<RunArgs>) -> anyhow::Result<()> {
         tokio::select! {
             _ = terminate.recv() => tracing::info!("told to stop"),
             _ = interrupt.recv() => tracing::info!("interrupted"),
-            reason = node.failed() => return Err(FatalError(reason).into()),
+            reason = node.wait_for_failure() => return Err(FatalError(reason).into()),
         }
         node.stop().await;
         tokio::task::spawn_blocking(|| exporter.stop()).await?;
@@ -73,11 +73,11 @@ fn raise_file_limit() {
 }
 
 fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions {
-    let mut webhooks = args.webhooks.options(false);
+    let mut webhooks = args.webhooks.into_options(false);
     webhooks.addresses.own.extend(local_ipv6_networks());
     let memory = args.memory_limit.map_or_else(MemoryBudget::detect, MemoryBudget::new);
     tracing::info!(bytes = memory.limit(), "memory budget");
-    let max_watches = args.max_watches.unwrap_or(memory.watches());
+    let max_watches = args.max_watches.unwrap_or(memory.max_watches());
     NodeOptions {
         data_dir: args.data_dir,
         http_address: args.http_address,
@@ -120,14 +120,14 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
         backup_interval: Duration::from_secs(args.backup.backup_interval_seconds),
         backup_keep: args.backup.backup_keep,
         memory,
-        store: memory.store(),
+        store: memory.store_options(),
         webhooks,
     }
 }
 
-pub fn block_on(node: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
+pub fn block_on(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
-    let result = runtime.block_on(node);
+    let result = runtime.block_on(work);
     // A thread stuck on a broken disk must not keep the process alive.
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     result

@@ -36,6 +36,7 @@ use super::routes::{
     whoami,
 };
 use super::{App, SharedApp};
+pub use crate::compat::http_router::*;
 use crate::net::remote::RemoteAddress;
 use crate::net::serve::connections::Connection;
 use crate::shares::Quota;
@@ -46,7 +47,7 @@ const NO_ROUTE: &str = "none";
 /// The method label in metrics for requests whose method could be arbitrary text.
 const ANY_METHOD: &str = "any";
 
-pub fn router(app: SharedApp, port: Port) -> Router {
+pub fn build_router(app: SharedApp, port: Port) -> Router {
     let mut router = Router::new();
     for route in ROUTES.iter().filter(|route| route.port == port) {
         let handler = move |State(app): State<SharedApp>, request: Request<Body>| serve_traced(app, route, request);
@@ -55,7 +56,7 @@ pub fn router(app: SharedApp, port: Port) -> Router {
     for pattern in console::PATTERNS.into_iter().filter(|_| port == Port::Public) {
         let handler = async move |State(app): State<SharedApp>, request: Request<Body>| {
             let observer = RequestObserver::begin(Method::Get.name(), pattern, request.headers());
-            let mut response = console::read(&app, &request);
+            let mut response = console::serve_file(&app, &request);
             observer.end(&app.metrics, Duration::ZERO, &mut response);
             response
         };
@@ -72,8 +73,8 @@ pub fn router(app: SharedApp, port: Port) -> Router {
         router = router.route(pattern, any(handler));
     }
     router
-        .fallback(unknown_route)
-        .method_not_allowed_fallback(wrong_method)
+        .fallback(handle_unknown_route)
+        .method_not_allowed_fallback(handle_wrong_method)
         .with_state(app)
 }
 
@@ -101,7 +102,7 @@ async fn respond(
 ) -> Response<Body> {
     let uri = request.uri().clone();
     // A long poll has its own time limit, in addition to the request timeout.
-    let time_limit = limits::REQUEST_TIME.duration() + poll::longest_wait(route, &uri);
+    let time_limit = limits::REQUEST_TIMEOUT.duration() + poll::extra_timeout(route, &uri);
     let mut waited = Duration::ZERO;
     let handled = handle(&app, route, observer.trace().clone(), request, &mut waited);
     let work = AssertUnwindSafe(handled).catch_unwind();
@@ -111,7 +112,7 @@ async fn respond(
             tracing::error!(route = route.pattern, "a handler panicked");
             Err(Problem::new(ProblemType::Internal, "the node failed; its log says why"))
         }
-        Err(_) => Err(timeout_problem(route).limit(limits::REQUEST_TIME.text())),
+        Err(_) => Err(timeout_problem(route).limit(limits::REQUEST_TIMEOUT.format_value())),
     };
     let mut response = result.unwrap_or_else(|problem| problem_response(&app, problem, uri.path(), &observer));
     observer.end(&app.metrics, waited, &mut response);
@@ -129,11 +130,11 @@ fn timeout_problem(route: &Route) -> Problem {
     }
 }
 
-async fn unknown_route(State(app): State<SharedApp>, request: Request<Body>) -> Response<Body> {
+async fn handle_unknown_route(State(app): State<SharedApp>, request: Request<Body>) -> Response<Body> {
     reject_unrouted(&app, ProblemType::NotFound, "there is no such route", &request)
 }
 
-async fn wrong_method(State(app): State<SharedApp>, request: Request<Body>) -> Response<Body> {
+async fn handle_wrong_method(State(app): State<SharedApp>, request: Request<Body>) -> Response<Body> {
     let detail = "the route does not take this method";
     reject_unrouted(&app, ProblemType::MethodNotAllowed, detail, &request)
 }
@@ -180,7 +181,7 @@ async fn handle(
     let caller = authenticate(app, route, &head).await?;
     proof::check_head(&caller, &head)?;
     let mut ctx = RequestContext::from_head(route, caller, trace, slot, head)?;
-    if let Some(unchanged) = poll::wait(app, &ctx, waited).await? {
+    if let Some(unchanged) = poll::run_long_poll(app, &ctx, waited).await? {
         return Ok(unchanged);
     }
     if !waited.is_zero() {
@@ -188,7 +189,7 @@ async fn handle(
         ctx.caller = authenticate(app, route, ctx.head()).await?;
     }
     if route.access == Access::Known && route.method != Method::Get {
-        let principal = ctx.actor()?.person.principal.clone();
+        let principal = ctx.authenticated()?.person.principal.clone();
         ctx.reservation = Some(BodyReservation::new(app.bodies.clone(), principal));
     }
     // Call the two hottest handlers directly, to avoid allocating and copying the large future of `dispatch`.
@@ -208,10 +209,10 @@ fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<Request
         Access::Known => app.public_limiter(),
         Access::Courier => app.internal_limiter(),
     };
-    let (address, connection) = (RemoteAddress::of(head), head.extensions.get::<Connection>());
+    let (address, connection) = (RemoteAddress::from_head(head), head.extensions.get::<Connection>());
     let is_proxy = connection.is_some_and(|connection| connection.is_proxy(address));
     let quota = if is_proxy { Quota::Unlimited } else { Quota::Fair };
-    RequestSlot::begin_within(quota, limiter, address).map(Some)
+    RequestSlot::acquire_within(quota, limiter, address).map(Some)
 }
 
 async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
@@ -219,7 +220,7 @@ async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         RouteId::ListRoot | RouteId::ReadConfig => config::read(app, ctx).await,
         RouteId::WriteConfig => config::write(app, ctx, body).await,
         RouteId::DeleteConfig => config::delete::delete(app, ctx, body).await,
-        RouteId::DescribeConfig => config::meta::describe(app, ctx, body).await,
+        RouteId::DescribeConfig => config::meta::patch(app, ctx, body).await,
         RouteId::EffectiveRoot | RouteId::Effective => effective::read(app, ctx).await,
         RouteId::Spring | RouteId::SpringLabelled => spring::read(app, ctx).await,
         RouteId::History => history::read(app, ctx).await,
@@ -231,7 +232,7 @@ async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         RouteId::DecidePublishRequest => publish_requests::decide::decide(app, ctx, body).await,
         RouteId::Parse => parse::parse(app, ctx, body).await,
         RouteId::RollBack => rollback::roll_back(app, ctx, body).await,
-        RouteId::AdminRollBack => rollback::roll_back_named(app, ctx, body).await,
+        RouteId::AdminRollBack => rollback::roll_back_from_body(app, ctx, body).await,
         RouteId::ListNamespaces => namespaces::list(app, ctx).await,
         RouteId::CreateNamespace => namespaces::create(app, ctx, body).await,
         RouteId::ReadNamespace => namespaces::read(app, ctx).await,
@@ -248,7 +249,7 @@ async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         RouteId::IssueKey => keys::issue(app, ctx, body).await,
         RouteId::ListKeys => keys::list(app, ctx).await,
         RouteId::RevokeKey => keys::revoke(app, ctx, body).await,
-        RouteId::ClusterStatus => admin::status(app, ctx).await,
+        RouteId::ClusterStatus => admin::read_status(app, ctx).await,
         RouteId::ReadIdentity => identity::read(app, ctx).await,
         RouteId::WriteIdentity => identity::write(app, ctx, body).await,
         RouteId::ReadStampKeys => stamp_keys::read(app, ctx).await,
@@ -259,31 +260,31 @@ async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         RouteId::TakeBackup => backups::take(app, ctx, body).await,
         RouteId::ListBackups => backups::list(app, ctx).await,
         RouteId::Whoami => whoami::read(app, ctx),
-        RouteId::OpenApi => Ok(health::openapi()),
-        RouteId::Health => health::alive(),
-        RouteId::Ready => health::ready(app, ctx).await,
-        RouteId::Metrics => health::metrics(app),
-        RouteId::InternalStatus => internal::status(app).await,
+        RouteId::OpenApi => Ok(health::serve_openapi()),
+        RouteId::Health => health::liveness_probe(),
+        RouteId::Ready => health::readiness_probe(app, ctx).await,
+        RouteId::Metrics => health::serve_metrics(app),
+        RouteId::InternalStatus => internal::read_status(app).await,
         RouteId::Initialise => Box::pin(internal::initialise(app, ctx, body)).await,
         RouteId::ChangeMembers => internal::change_membership(app, ctx, body).await,
         RouteId::BeginBackup => internal::begin_backup(app).await,
         RouteId::MoveLeader => internal::transfer_leader(app, ctx, body).await,
         RouteId::RegisterStampKey => internal::register_stamp_key(app, ctx, body).await,
         RouteId::RetireStampKey => internal::retire_stamp_key(app, ctx, body).await,
-        RouteId::StampKeys => internal::stamp_keys(app).await,
+        RouteId::StampKeys => internal::list_stamp_keys(app).await,
         RouteId::GovernCluster => internal::govern_cluster(app, ctx, body).await,
-        RouteId::ClusterStanding => internal::cluster_status(app).await,
+        RouteId::ClusterStanding => internal::read_cluster_status(app).await,
         RouteId::DeclareNamespace => internal::declare_namespace(app, ctx, body).await,
-        RouteId::Namespaces => internal::namespaces(app, ctx).await,
+        RouteId::Namespaces => internal::list_namespaces(app, ctx).await,
         RouteId::NamespaceStanding => projection::namespace_status(app, ctx).await,
         RouteId::CompareValues => super::routes::compare::compare(app, ctx, body).await,
         RouteId::Projection => projection::read(app, ctx).await,
         RouteId::Publications => publications::list(app, ctx).await,
-        RouteId::Follow => watch::follow(app, ctx).await,
+        RouteId::Follow => watch::open_for_operator(app, ctx).await,
         RouteId::ReleaseNamespace => internal::release_namespace(app, ctx, body).await,
         RouteId::SubmitRequest => internal::submit(app, ctx, body).await,
-        RouteId::PublishRequests => internal::publish_requests(app, ctx).await,
-        RouteId::PublishRequest => internal::publish_request(app, ctx).await,
+        RouteId::PublishRequests => internal::list_publish_requests(app, ctx).await,
+        RouteId::PublishRequest => internal::read_publish_request(app, ctx).await,
         RouteId::ActOnRequest => internal::act_on_request(app, ctx, body).await,
     }
 }
@@ -301,7 +302,7 @@ fn check_header_limits(headers: &HeaderMap) -> Result<(), Problem> {
     let problem = |detail: String| Problem::new(ProblemType::HeaderTooLarge, detail).field("header");
     if headers.len() > limits::HEADER_LINES.value {
         let detail = format!("the header has {} lines", headers.len());
-        return Err(problem(detail).limit(limits::HEADER_LINES.text()));
+        return Err(problem(detail).limit(limits::HEADER_LINES.format_value()));
     }
     let bytes: usize = headers
         .iter()
@@ -309,12 +310,12 @@ fn check_header_limits(headers: &HeaderMap) -> Result<(), Problem> {
         .sum();
     if bytes > limits::HEADER.value {
         let detail = format!("the header has {bytes} bytes");
-        return Err(problem(detail).limit(limits::HEADER.text()));
+        return Err(problem(detail).limit(limits::HEADER.format_value()));
     }
     Ok(())
 }
 
 fn connection_limit_problem(connection: &Connection) -> Problem {
     let detail = "the node is at its connection limit for your address; nothing was done";
-    Problem::new(ProblemType::Overloaded, detail).limit(connection.limit().text())
+    Problem::new(ProblemType::Overloaded, detail).limit(connection.connection_limit().format_value())
 }

@@ -30,7 +30,7 @@ pub struct UnreadBody(Option<oneshot::Receiver<Body>>);
 impl UnreadBody {
     /// Discards the remainder, within size and time limits. Call it after the handler has dropped the request.
     pub async fn discard(self) {
-        let Some(body) = self.0.and_then(|mut left| left.try_recv().ok()) else {
+        let Some(body) = self.0.and_then(|mut receiver| receiver.try_recv().ok()) else {
             return;
         };
         let mut body = Limited::new(body, MAX_DRAIN_BYTES);

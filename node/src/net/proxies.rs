@@ -8,7 +8,7 @@ use http::{HeaderMap, HeaderName};
 
 const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 /// Where Istio's sidecar connects from over IPv6. Over IPv4 it uses 127.0.0.6.
-const ISTIO_SIDECAR: Ipv6Addr = Ipv6Addr::from_bits(6);
+const ISTIO_SIDECAR_ADDRESS: Ipv6Addr = Ipv6Addr::from_bits(6);
 
 /// The proxies whose `X-Forwarded-For` header is trusted. Cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -56,7 +56,7 @@ fn parse_hop(hop: &[u8]) -> Option<IpAddr> {
 /// Whether a connection to `local` comes from the same pod, and so carries many clients. This does not make it trusted: a sidecar
 /// may pass on whatever `X-Forwarded-For` a client sent.
 pub(super) fn is_sidecar(peer: IpAddr, local: Option<IpAddr>) -> bool {
-    peer.is_loopback() || peer == ISTIO_SIDECAR || Some(peer) == local
+    peer.is_loopback() || peer == ISTIO_SIDECAR_ADDRESS || Some(peer) == local
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ pub struct RemoteAddress(pub IpAddr);
 
 impl RemoteAddress {
     /// `0.0.0.0` if no address was recorded.
-    pub fn of(head: &Parts) -> IpAddr {
+    pub fn from_head(head: &Parts) -> IpAddr {
         let address = head.extensions.get::<Self>().map(|Self(address)| *address);
         address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))
     }

@@ -42,11 +42,11 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Keeps the loop from spinning after a failed accept, such as when out of file descriptors.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(50);
 /// Read buffer of an HTTP/1 connection. Headers that exceed [`limits::HEADER`] but fit in it get a problem response.
-const BUFFER_BYTES: usize = 64 * 1024;
+const READ_BUFFER_BYTES: usize = 64 * 1024;
 /// How long a client may go without reading any of a response.
-const STALL_TIMEOUT: Duration = limits::STALL_TIME.duration();
+const STALL_TIMEOUT: Duration = limits::STALL_TIMEOUT.duration();
 /// How long a connection may stay open without a request.
-const IDLE_TIMEOUT: Duration = limits::HEADER_TIME.duration();
+const IDLE_TIMEOUT: Duration = limits::HEADER_TIMEOUT.duration();
 /// Lifetime of a connection over the limit. Short, so that the client reconnects and may get a slot.
 const OVERFLOW_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -68,7 +68,7 @@ impl FlowControlWindows {
     /// together cannot fill the connection's window, which would stall the requests that they wait for.
     pub const NARROW: Self = Self {
         stream: 64 << 10,
-        connection: 2 * limits::STREAMS.value * (64 << 10),
+        connection: 2 * limits::STREAMS_PER_CONNECTION.value * (64 << 10),
     };
 }
 
@@ -167,13 +167,13 @@ fn connection_builder(stall_timeout: Duration, windows: FlowControlWindows) -> B
         .http1()
         .timer(TokioTimer::new())
         .header_read_timeout(IDLE_TIMEOUT)
-        .max_buf_size(BUFFER_BYTES)
+        .max_buf_size(READ_BUFFER_BYTES)
         .http2()
         .timer(TokioTimer::new())
         .initial_stream_window_size(setting(windows.stream))
         .initial_connection_window_size(setting(windows.connection))
-        .max_concurrent_streams(setting(limits::STREAMS.value))
-        .max_header_list_size(setting(BUFFER_BYTES))
+        .max_concurrent_streams(setting(limits::STREAMS_PER_CONNECTION.value))
+        .max_header_list_size(setting(READ_BUFFER_BYTES))
         .keep_alive_interval(Duration::from_secs(10))
         .keep_alive_timeout(Duration::from_secs(10));
     builder
@@ -255,7 +255,7 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
             let response = router.call(request).await;
             unread.discard().await;
             response.map(|mut response| {
-                if version < Version::HTTP_2 && in_flight.is_last() {
+                if version < Version::HTTP_2 && in_flight.should_close_connection() {
                     response
                         .headers_mut()
                         .insert(CONNECTION, HeaderValue::from_static("close"));
@@ -269,7 +269,7 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         Box::pin(builder.serve_connection(TokioIo::new(WriteTimeout::new(stream, STALL_TIMEOUT)), service));
     let should_close = async {
         tokio::select! {
-            () = connection.evicted().cancelled() => {}
+            () = connection.eviction_token().cancelled() => {}
             () = connection.wait_until_idle(idle_timeout), if !has_certificate => {}
         }
     };

@@ -95,7 +95,7 @@ impl NodeTls {
     }
 
     /// Client side of the peer port: the server must be a node of this cluster, certified for the dialled host.
-    fn peer_client(&self) -> Result<Arc<ClientConfig>, TlsError> {
+    fn peer_client_config(&self) -> Result<Arc<ClientConfig>, TlsError> {
         let web_pki =
             WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&self.provider)).build()?;
         let verifier = NodeServerVerifier {
@@ -112,21 +112,25 @@ impl NodeTls {
     }
 
     /// Server side of the peer port: only nodes of this cluster.
-    fn peer_server(&self) -> Result<Arc<ServerConfig>, TlsError> {
-        self.server(CertificateRole::Node, &[b"h2"])
+    fn peer_server_config(&self) -> Result<Arc<ServerConfig>, TlsError> {
+        self.mutual_tls_server_config(CertificateRole::Node, &[b"h2"])
     }
 
     /// Server side of the internal port: accepts only this cluster's operator.
-    fn internal_server(&self) -> Result<Arc<ServerConfig>, TlsError> {
-        self.server(CertificateRole::Courier, &[b"h2", b"http/1.1"])
+    fn internal_server_config(&self) -> Result<Arc<ServerConfig>, TlsError> {
+        self.mutual_tls_server_config(CertificateRole::Courier, &[b"h2", b"http/1.1"])
     }
 
-    fn server(&self, client: CertificateRole, alpn: &[&[u8]]) -> Result<Arc<ServerConfig>, TlsError> {
+    fn mutual_tls_server_config(
+        &self,
+        client_role: CertificateRole,
+        alpn: &[&[u8]],
+    ) -> Result<Arc<ServerConfig>, TlsError> {
         let web_pki =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&self.provider)).build()?;
         let verifier = RoleClientVerifier {
             web_pki,
-            uri: client.uri(&self.cluster_id),
+            uri: client_role.uri(&self.cluster_id),
         };
         let mut config = ServerConfig::builder_with_provider(Arc::clone(&self.provider))
             .with_protocol_versions(&[&rustls::version::TLS13])?
@@ -141,7 +145,7 @@ impl NodeTls {
 }
 
 /// Server side of the public port, where a client certificate is optional.
-fn public_server(material: &TlsMaterial, client_ca: Arc<ClientCa>) -> Result<Arc<ServerConfig>, TlsError> {
+fn public_server_config(material: &TlsMaterial, client_ca: Arc<ClientCa>) -> Result<Arc<ServerConfig>, TlsError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
@@ -199,7 +203,7 @@ struct MissingUriSan {
     expected: String,
 }
 
-fn require_uri(certificate: &CertificateDer<'_>, uri: &str) -> Result<(), rustls::Error> {
+fn require_uri_san(certificate: &CertificateDer<'_>, uri: &str) -> Result<(), rustls::Error> {
     if has_uri_san(certificate, uri) {
         return Ok(());
     }
@@ -226,7 +230,7 @@ impl ServerCertVerifier for NodeServerVerifier {
         let verified = self
             .web_pki
             .verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)?;
-        require_uri(end_entity, &self.uri)?;
+        require_uri_san(end_entity, &self.uri)?;
         Ok(verified)
     }
 
@@ -271,7 +275,7 @@ impl ClientCertVerifier for RoleClientVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, rustls::Error> {
         let verified = self.web_pki.verify_client_cert(end_entity, intermediates, now)?;
-        require_uri(end_entity, &self.uri)?;
+        require_uri_san(end_entity, &self.uri)?;
         Ok(verified)
     }
 

@@ -19,13 +19,17 @@ pub(super) fn build_authenticator(
 ) -> (ApiKeys, Arc<Authenticator>) {
     let api_keys = match &options.api_keys {
         ApiKeySource::Folder(_) => ApiKeys::default(),
-        ApiKeySource::Fixed(keys) => ApiKeys::fixed(keys.iter().map(|(name, text)| (name.as_str(), text.as_str()))),
+        ApiKeySource::Fixed(keys) => {
+            ApiKeys::from_pairs(keys.iter().map(|(name, text)| (name.as_str(), text.as_str())))
+        }
     };
     let service_accounts = ServiceAccountIssuer::new(options.service_account_key_discovery);
     if let Some(dir) = &options.service_account_issuer_dir {
         service_accounts.load(dir);
-        let following = service_accounts.clone().follow(dir.clone(), tasks.stop.clone());
-        tasks.tracker.spawn(following);
+        let reloading = service_accounts
+            .clone()
+            .reload_periodically(dir.clone(), tasks.stop.clone());
+        tasks.tracker.spawn(reloading);
     }
     let source = Arc::new(StateAuthSource::new(state, service_accounts));
     let proxy = options.egress_proxy.clone();

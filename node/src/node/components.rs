@@ -29,7 +29,7 @@ use crate::raft::read::Reader;
 use crate::raft::report::Reporter;
 use crate::shares::Shares;
 use crate::tasks::backup::{BackupOptions, Backups};
-use crate::tasks::rotation::Rotation;
+use crate::tasks::rotation::RotationTracker;
 use crate::tasks::watch::Feed;
 use crate::tasks::webhooks;
 use crate::tasks::webhooks::outbox::Outbox;
@@ -49,7 +49,7 @@ pub(super) struct StoreHandles {
 
 /// The node's components during startup, before they become a `Node`.
 pub(super) struct Components {
-    pub(super) volume: StoreHandles,
+    pub(super) store: StoreHandles,
     pub(super) raft: Raft,
     pub(super) peers: Peers,
     pub(super) proposer: Proposer,
@@ -59,62 +59,66 @@ pub(super) struct Components {
     pub(super) webhooks: webhooks::WebhookDispatcher,
     pub(super) app: SharedApp,
     pub(super) api_keys: ApiKeys,
-    pub(super) clients: TaskGroup,
-    pub(super) background: TaskGroup,
+    pub(super) client_tasks: TaskGroup,
+    pub(super) background_tasks: TaskGroup,
 }
 
 impl Components {
     /// Also spawns the tasks that the components depend on.
     pub(super) fn new(
         options: &NodeOptions,
-        volume: StoreHandles,
+        store: StoreHandles,
         raft: Raft,
         peers: Peers,
         validator: Validator,
         addresses: Addresses,
     ) -> Result<Self, StartError> {
-        let (clients, background) = (TaskGroup::default(), TaskGroup::default());
+        let (client_tasks, background_tasks) = (TaskGroup::default(), TaskGroup::default());
         let (metrics, freshness) = (Metrics::default(), Freshness::default());
-        let applies = ApplyTimings::new(metrics.clone());
-        let observer = applies.clone();
-        volume
+        let apply_timings = ApplyTimings::new(metrics.clone());
+        let observer = apply_timings.clone();
+        store
             .stats
-            .observe_applies(Box::new(move |step| observer.observe(step)));
-        let forwarder = Forwarder::new(peers.clone(), background.tracker.clone(), background.stop.clone());
+            .set_apply_observer(Box::new(move |step| observer.observe(step)));
+        let forwarder = Forwarder::new(
+            peers.clone(),
+            background_tasks.tracker.clone(),
+            background_tasks.stop.clone(),
+        );
         let disk_space = DiskSpace::new(&options.data_dir, options.disk_reserve_bytes).map_err(StartError::Volume)?;
-        background
+        background_tasks
             .tracker
-            .spawn(disk_space.clone().watch(background.stop.clone()));
+            .spawn(disk_space.clone().poll_local_volume(background_tasks.stop.clone()));
         let clock = CheckedClock::default();
-        let stats = volume.stats.clone();
+        let stats = store.stats.clone();
         let checks = LeaderChecks::new(validator.clone(), disk_space.clone(), clock.clone(), stats.clone());
-        let proposer = Proposer::start(raft.clone(), forwarder, checks, metrics.clone(), applies);
-        let (local, stop) = (volume.reader.clone(), background.stop.clone());
+        let proposer = Proposer::start(raft.clone(), forwarder, checks, metrics.clone(), apply_timings);
+        let (local, stop) = (store.reader.clone(), background_tasks.stop.clone());
         let (reader, read_index_task) = Reader::new(raft.clone(), local, freshness.clone(), peers.clone(), stop);
-        background.tracker.spawn(read_index_task);
+        background_tasks.tracker.spawn(read_index_task);
         let secrets = validator.secrets().clone();
         let reporter = Reporter::new(raft.clone(), peers.clone(), stats, disk_space.clone(), secrets);
-        let clock_task = clock.compare(raft.clone(), reporter.clone(), background.stop.clone());
-        background.tracker.spawn(clock_task);
-        let backups = backups(options, &volume, &metrics);
-        let membership = MembershipManager::new(raft.clone(), peers.clone(), volume.reader.clone());
+        let clock_task = clock.run_skew_checks(raft.clone(), reporter.clone(), background_tasks.stop.clone());
+        background_tasks.tracker.spawn(clock_task);
+        let backups = build_backups(options, &store, &metrics);
+        let membership = MembershipManager::new(raft.clone(), peers.clone(), store.reader.clone());
         let bootstrap = BootstrapParts {
             raft: raft.clone(),
             peers: peers.clone(),
             proposer: proposer.clone(),
-            state: volume.reader.clone(),
-            identity: volume.identity.clone(),
-            was_used: volume.was_used,
+            state: store.reader.clone(),
+            identity: store.identity.clone(),
+            was_used: store.was_used,
         };
         let bootstrap = Bootstrap::new(bootstrap_options(options, addresses), bootstrap);
         let stopping = CancellationToken::new();
-        let (feed, feed_task) = Feed::new(volume.reader.clone(), stopping.clone());
-        background.tracker.spawn(feed_task);
-        let outbox = Outbox::new(volume.reader.clone(), reader.clone(), proposer.clone());
+        let (feed, feed_task) = Feed::new(store.reader.clone(), stopping.clone());
+        background_tasks.tracker.spawn(feed_task);
+        let outbox = Outbox::new(store.reader.clone(), reader.clone(), proposer.clone());
         let proxy = options.egress_proxy.clone();
         let webhooks =
             webhooks::WebhookDispatcher::with_proxy(options.webhooks.clone(), proxy, outbox, metrics.clone())?;
-        let (api_keys, authenticator) = build_authenticator(options, volume.reader.clone(), &background);
+        let (api_keys, authenticator) = build_authenticator(options, store.reader.clone(), &background_tasks);
         let app = Arc::new(App {
             reader,
             feed: feed.with_limits(options.watch_limits),
@@ -126,22 +130,22 @@ impl Components {
             membership,
             backups,
             room: disk_space,
-            stats: volume.stats.clone(),
+            stats: store.stats.clone(),
             authenticator,
-            rotation: Rotation::new(volume.reader.clone(), metrics.clone()),
+            rotation: RotationTracker::new(store.reader.clone(), metrics.clone()),
             metrics,
             public_places: ConcurrencyLimiter::new(),
             internal_places: ConcurrencyLimiter::new(),
-            bodies: Shares::new(options.memory.bodies()),
-            views: ViewCache::new(options.memory.views()),
-            parses: Arc::new(Semaphore::new(limits::PARSES.value)),
-            audit_walks: Arc::new(Semaphore::new(limits::AUDIT_WALKS.value)),
+            bodies: Shares::new(options.memory.request_body_bytes()),
+            views: ViewCache::new(options.memory.view_cache_bytes()),
+            parses: Arc::new(Semaphore::new(limits::CONCURRENT_PARSES.value)),
+            audit_walks: Arc::new(Semaphore::new(limits::CONCURRENT_AUDIT_SCANS.value)),
             sample_users: std::sync::OnceLock::new(),
             started: Instant::now(),
             stopping,
         });
         Ok(Self {
-            volume,
+            store,
             raft,
             peers,
             proposer,
@@ -151,21 +155,21 @@ impl Components {
             webhooks,
             app,
             api_keys,
-            clients,
-            background,
+            client_tasks,
+            background_tasks,
         })
     }
 }
 
-fn backups(options: &NodeOptions, volume: &StoreHandles, metrics: &Metrics) -> Backups {
-    let (source, state) = (volume.backup.clone(), volume.reader.clone());
+fn build_backups(options: &NodeOptions, store: &StoreHandles, metrics: &Metrics) -> Backups {
+    let (source, state) = (store.backup.clone(), store.reader.clone());
     let options = BackupOptions {
         destination: options.backup_destination.clone(),
         interval: options.backup_interval,
         keep: options.backup_keep,
         scratch: options.data_dir.clone(),
     };
-    Backups::for_volume(options, source, state, volume.identity.get().node_id, metrics.clone())
+    Backups::for_volume(options, source, state, store.identity.get().node_id, metrics.clone())
 }
 
 fn bootstrap_options(options: &NodeOptions, addresses: Addresses) -> BootstrapOptions {

@@ -8,7 +8,7 @@ use tonic::service::interceptor::InterceptedService;
 use super::components::Components;
 use super::ports::Sockets;
 use super::{NodeOptions, StartError, TaskGroup};
-use crate::http::router::router;
+use crate::http::router::build_router;
 use crate::net::proxies::TrustedProxies;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::net::serve::{self, FlowControlWindows, Listener};
@@ -42,10 +42,13 @@ impl Components {
         };
         let peer_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_server));
         let peer = listener("peer", sockets.peer, peer_tls, self.peer_router(local_node));
-        let public = router(Arc::clone(&self.app), Port::Public);
-        let metrics = router(Arc::clone(&self.app), Port::Metrics);
-        spawn(&self.background, peer);
-        spawn(&self.background, listener("metrics", sockets.metrics, None, metrics));
+        let public = build_router(Arc::clone(&self.app), Port::Public);
+        let metrics = build_router(Arc::clone(&self.app), Port::Metrics);
+        spawn_listener(&self.background_tasks, peer);
+        spawn_listener(
+            &self.background_tasks,
+            listener("metrics", sockets.metrics, None, metrics),
+        );
         let client_ca = self.app.authenticator.client_ca();
         let load = |dir| PublicCertificate::load(dir, client_ca);
         let public_tls = options.http_tls_dir.clone().map(load).transpose()?;
@@ -56,29 +59,29 @@ impl Components {
             windows: FlowControlWindows::NARROW,
             ..listener("http", sockets.http, server, public)
         };
-        spawn(&self.clients, http);
-        let TaskGroup { tracker, stop } = &self.background;
+        spawn_listener(&self.client_tasks, http);
+        let TaskGroup { tracker, stop } = &self.background_tasks;
         if let Some(public_tls) = public_tls {
-            tracker.spawn(public_tls.follow(self.app.metrics.clone(), stop.clone()));
+            tracker.spawn(public_tls.reload_periodically(self.app.metrics.clone(), stop.clone()));
         }
         // Without TLS the operator cannot be authenticated, so the internal port stays closed.
         let Some(tls) = tls else {
             return Ok(());
         };
         if let Some(socket) = sockets.internal {
-            let internal = router(Arc::clone(&self.app), Port::Internal);
+            let internal = build_router(Arc::clone(&self.app), Port::Internal);
             let server = Some(Arc::clone(&tls.internal_server));
-            spawn(&self.clients, listener("internal", socket, server, internal));
+            spawn_listener(&self.client_tasks, listener("internal", socket, server, internal));
         }
-        tracker.spawn(tls.follow(self.app.metrics.clone(), stop.clone()));
+        tracker.spawn(tls.reload_periodically(self.app.metrics.clone(), stop.clone()));
         Ok(())
     }
 
     fn peer_router(&self, local_node: LocalPeer) -> axum::Router {
         let service = PeerServer::new(PeerService {
             raft: self.raft.clone(),
-            reader: self.volume.reader.clone(),
-            inbox: self.volume.inbox.clone(),
+            reader: self.store.reader.clone(),
+            inbox: self.store.inbox.clone(),
             proposer: self.proposer.clone(),
             authenticator: Arc::clone(&self.app.authenticator),
             freshness: self.freshness.clone(),
@@ -86,14 +89,14 @@ impl Components {
             membership: self.app.membership.clone(),
             ballot: self.vote_gate.clone(),
             forwarded: Shares::new(self.app.bodies.total()),
-            stop: self.background.stop.clone(),
+            stop: self.background_tasks.stop.clone(),
         })
         .max_decoding_message_size(MAX_FRAME_BYTES)
         .max_encoding_message_size(MAX_FRAME_BYTES);
         let bootstrap = BootstrapServer::new(self.bootstrap.clone());
         let peer_auth = PeerAuthInterceptor::new(
             self.raft.clone(),
-            self.volume.reader.clone(),
+            self.store.reader.clone(),
             self.freshness.clone(),
             self.app.metrics.clone(),
         );
@@ -106,7 +109,7 @@ impl Components {
     }
 }
 
-fn spawn(tasks: &TaskGroup, listener: Listener) {
+fn spawn_listener(tasks: &TaskGroup, listener: Listener) {
     let serving = serve::serve(listener, tasks.tracker.clone(), tasks.stop.clone());
     tasks.tracker.spawn(serving);
 }

@@ -17,13 +17,13 @@ pub(super) struct Sockets {
 
 /// Port 0 picks a free one.
 pub(super) async fn bind(options: &NodeOptions) -> Result<(Sockets, Addresses), StartError> {
-    let (http, http_address) = bind_one("http", options.http_address).await?;
+    let (http, http_address) = bind_port("http", options.http_address).await?;
     let internal = match options.internal_address {
-        Some(address) => Some(bind_one("internal", address).await?),
+        Some(address) => Some(bind_port("internal", address).await?),
         None => None,
     };
-    let (peer, peer_address) = bind_one("peer", options.peer_address).await?;
-    let (metrics, metrics_address) = bind_one("metrics", options.metrics_address).await?;
+    let (peer, peer_address) = bind_port("peer", options.peer_address).await?;
+    let (metrics, metrics_address) = bind_port("metrics", options.metrics_address).await?;
     let addresses = Addresses {
         http: http_address,
         internal: internal.as_ref().map(|(_, address)| *address),
@@ -40,7 +40,7 @@ pub(super) async fn bind(options: &NodeOptions) -> Result<(Sockets, Addresses), 
     Ok((sockets, addresses))
 }
 
-async fn bind_one(port: &'static str, address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
+async fn bind_port(port: &'static str, address: SocketAddr) -> Result<(TcpListener, SocketAddr), StartError> {
     let bound = serve::bind(address).await;
     bound.map_err(|source| StartError::Bind { port, address, source })
 }

@@ -19,7 +19,7 @@ use crate::validate::Validator;
 
 pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     let store = open_store(&options).await?;
-    check_cluster(&options.cluster_id, &store)?;
+    check_cluster_id(&options.cluster_id, &store)?;
     let load = |dir: TlsDirectory| NodeCertificate::load(dir, options.cluster_id.clone());
     let tls = options.tls.clone().map(load).transpose()?;
     let (sockets, addresses) = bind(&options).await?;
@@ -43,7 +43,7 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     let persisted = PersistedRaftState::read(&mut log, &mut state_machine).await;
     let persisted = persisted.map_err(|error| StartError::Raft(error.to_string()))?;
     let raft = build_raft(&options, &local_node, log.clone(), state_machine, peers.clone()).await?;
-    let volume = StoreHandles {
+    let store_handles = StoreHandles {
         reader,
         identity,
         backup,
@@ -55,19 +55,19 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     if let Some(file) = &options.sealing_keys {
         secrets.load(file);
     }
-    let validator = Validator::new(volume.reader.clone(), secrets);
-    let components = Components::new(&options, volume, raft, peers, validator, addresses)?;
+    let validator = Validator::new(store_handles.reader.clone(), secrets);
+    let components = Components::new(&options, store_handles, raft, peers, validator, addresses)?;
     if let ApiKeySource::Folder(dir) = &options.api_keys {
         components.api_keys.load(dir).await;
     }
     components.serve(sockets, &options, tls, local_node)?;
     components.spawn_background_tasks(&options);
-    if persisted.check(&known_peers).await? {
+    if persisted.confirm_log_intact(&known_peers).await? {
         components.vote_gate.open();
     } else {
         let (raft, vote_gate) = (components.raft.clone(), components.vote_gate.clone());
         let checking = persisted.check_before_voting(raft, log.clone(), known_peers, vote_gate);
-        let TaskGroup { tracker, stop } = &components.background;
+        let TaskGroup { tracker, stop } = &components.background_tasks;
         tracker.spawn(stop.clone().run_until_cancelled_owned(checking));
     }
     components.raft.run();
@@ -77,8 +77,8 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
         raft: components.raft,
         log,
         fault,
-        clients: components.clients,
-        background: components.background,
+        client_tasks: components.client_tasks,
+        background_tasks: components.background_tasks,
     })
 }
 
@@ -89,7 +89,7 @@ async fn open_store(options: &NodeOptions) -> Result<Store, StartError> {
 }
 
 /// Rejects a volume whose identity file or state belongs to another cluster.
-fn check_cluster(expected: &ClusterId, store: &Store) -> Result<(), StartError> {
+fn check_cluster_id(expected: &ClusterId, store: &Store) -> Result<(), StartError> {
     let in_state = store.reader.cluster().map(|cluster| cluster.cluster_id.clone());
     let found = store.identity.get().cluster_id.into_iter().chain(in_state);
     match found.into_iter().find(|found| found != expected) {
@@ -109,7 +109,7 @@ async fn build_raft(
     state_machine: StateMachine,
     peers: Peers,
 ) -> Result<Raft, StartError> {
-    let config = raft::config(options.cluster_id.as_str(), options.keep_log_entries, options.pace)?;
+    let config = raft::raft_config(options.cluster_id.as_str(), options.keep_log_entries, options.pace)?;
     let built = Raft::build(local_node.node_id, config, peers, log, state_machine).await;
     built.map_err(|fatal| StartError::Raft(fatal.to_string()))
 }

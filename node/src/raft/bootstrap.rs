@@ -14,7 +14,7 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::causes::with_causes;
 use confman_core::cluster::{ClusterRecord, FIRST_VERSION};
-use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::ids::ClusterId;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, InitialiseCluster};
@@ -88,7 +88,7 @@ impl Bootstrap {
     /// cluster.
     pub async fn persist_cluster_id(self, stop: CancellationToken) {
         let BootstrapParts { state, identity, .. } = &self.inner.parts;
-        let mut applied = state.watch_applied();
+        let mut applied = state.watch_applied_position();
         loop {
             if let Some(cluster) = state.cluster() {
                 if let Err(error) = identity.set_cluster_id(&cluster.cluster_id) {
@@ -115,23 +115,26 @@ impl Bootstrap {
     ) -> Result<Result<WriteResult, ProposeError>, Problem> {
         let _guard = self.inner.init_lock.lock().await;
         let existing = self.inner.parts.state.cluster();
-        self.check_cluster(&body, existing.as_deref())?;
+        self.check_cluster_id(&body, existing.as_deref())?;
         // Bootstrap is complete once the cluster record exists, not when Raft has started: the record carries this
         // request's settings.
         let mut initial_version = None;
         if existing.is_none() {
             self.check_token(&body.token).await?;
-            self.check_members(&body.members)?;
-            let raft_started = self.is_initialised().await?;
+            self.validate_member_list(&body.members)?;
+            let raft_started = self.is_raft_initialised().await?;
             if raft_started {
-                self.check_membership(&body.members)?;
+                self.check_same_members(&body.members)?;
             }
             let (members, version) = self.discover_members(&body, raft_started).await?;
             if version > FIRST_VERSION {
                 body.identity = body.identity.with_defaults();
             }
-            initial_version = (version >= EFFECTIVE_VIEWS).then_some(EFFECTIVE_VIEWS);
-            let needed = body.identity.cluster_version().max(body.workflow.cluster_version());
+            initial_version = (version >= EFFECTIVE_VIEWS_VERSION).then_some(EFFECTIVE_VIEWS_VERSION);
+            let needed = body
+                .identity
+                .min_cluster_version()
+                .max(body.workflow.min_cluster_version());
             if needed > version {
                 return Err(Problem::from_rejection(Rejection::NewerClusterVersion {
                     needed,
@@ -142,10 +145,10 @@ impl Bootstrap {
                 self.initialise_raft(members).await?;
             }
         }
-        Ok(self.propose(body, initial_version, origin).await)
+        Ok(self.propose_cluster_record(body, initial_version, origin).await)
     }
 
-    fn check_cluster(&self, body: &InitialiseRequest, existing: Option<&ClusterRecord>) -> Result<(), Problem> {
+    fn check_cluster_id(&self, body: &InitialiseRequest, existing: Option<&ClusterRecord>) -> Result<(), Problem> {
         if let Some(cluster) = existing
             && cluster.cluster_id != body.cluster_id
         {
@@ -164,9 +167,9 @@ impl Bootstrap {
 
     async fn check_token(&self, given: &str) -> Result<(), Problem> {
         let forbidden = |detail: &str| Problem::new(ProblemType::Forbidden, detail).field("token");
-        let own = self.token_digest().await?;
-        let own = own.ok_or_else(|| forbidden("this node was started without a bootstrap token"))?;
-        if bool::from(own.ct_eq(&sha256(given.trim().as_bytes()))) {
+        let expected = self.token_digest().await?;
+        let expected = expected.ok_or_else(|| forbidden("this node was started without a bootstrap token"))?;
+        if bool::from(expected.ct_eq(&sha256(given.trim().as_bytes()))) {
             return Ok(());
         }
         Err(forbidden("the token is not the one this node was started with"))
@@ -181,15 +184,15 @@ impl Bootstrap {
             Ok(text) if !text.trim().is_empty() => Ok(Some(sha256(text.trim().as_bytes()))),
             Ok(_) => Ok(None),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(internal(&error)),
+            Err(error) => Err(internal_problem(&error)),
         }
     }
 
-    fn check_members(&self, members: &[String]) -> Result<(), Problem> {
+    fn validate_member_list(&self, members: &[String]) -> Result<(), Problem> {
         let invalid = |detail: String| Problem::new(ProblemType::InvalidBody, detail).field("members");
         if members.is_empty() || members.len() > limits::MEMBERS.value {
             let problem = invalid(format!("{} members", members.len()));
-            return Err(problem.limit(format!("1 to {}", limits::MEMBERS.text())));
+            return Err(problem.limit(format!("1 to {}", limits::MEMBERS.format_value())));
         }
         if members.iter().collect::<BTreeSet<_>>().len() != members.len() {
             return Err(invalid("an address is named twice".to_owned()));
@@ -205,7 +208,7 @@ impl Bootstrap {
     }
 
     /// If an earlier attempt started Raft but wrote no cluster record, the retry must name the same members.
-    fn check_membership(&self, members: &[String]) -> Result<(), Problem> {
+    fn check_same_members(&self, members: &[String]) -> Result<(), Problem> {
         let metrics = self.inner.parts.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let nodes = metrics.membership_config.membership().nodes();
@@ -256,12 +259,12 @@ impl Bootstrap {
         );
         match self.inner.parts.raft.initialize(members).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
-            Err(error) => Err(internal(&error)),
+            Err(error) => Err(internal_problem(&error)),
         }
     }
 
     /// Proposes the cluster record. The state machine treats an identical repeat like the first.
-    async fn propose(
+    async fn propose_cluster_record(
         &self,
         body: InitialiseRequest,
         initial_version: Option<u16>,
@@ -300,9 +303,9 @@ impl Bootstrap {
         self.inner.parts.proposer.propose(command, origin).await
     }
 
-    async fn is_initialised(&self) -> Result<bool, Problem> {
+    async fn is_raft_initialised(&self) -> Result<bool, Problem> {
         let result = self.inner.parts.raft.is_initialized().await;
-        result.map_err(|error| internal(&error))
+        result.map_err(|error| internal_problem(&error))
     }
 
     /// The highest committed index that member `id` is known to have stored, from the last consistency check or from
@@ -316,13 +319,13 @@ impl Bootstrap {
 #[tonic::async_trait]
 impl super::service::bootstrap_server::Bootstrap for Bootstrap {
     async fn hello(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        let request: HelloRequest = request.into_inner().read()?;
+        let request: HelloRequest = request.into_inner().into_message()?;
         let unavailable = |problem: Problem| Status::unavailable(problem.detail);
         let own = self.token_digest().await.map_err(unavailable)?;
         let same_token = own.is_some_and(|own| bool::from(own.as_slice().ct_eq(&request.token_sha256)));
         // Check `was_used` first: Raft does not respond until it runs, and nodes that start together query each other
         // before that.
-        let is_used = self.inner.parts.was_used || self.is_initialised().await.map_err(unavailable)?;
+        let is_used = self.inner.parts.was_used || self.is_raft_initialised().await.map_err(unavailable)?;
         let metrics = self.inner.parts.raft.metrics().borrow_watched().clone();
         let response = HelloResponse {
             node_id: self.inner.parts.identity.get().node_id,
@@ -361,7 +364,7 @@ fn check_hello(
     }
 }
 
-fn internal(error: &dyn std::error::Error) -> Problem {
+fn internal_problem(error: &dyn std::error::Error) -> Problem {
     tracing::error!(error = with_causes(error), "bootstrap failed");
     Problem::new(ProblemType::Internal, "the node failed; its log says why")
 }

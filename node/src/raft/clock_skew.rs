@@ -46,7 +46,8 @@ impl CheckedClock {
     /// Returns the current time. If the clock cannot be trusted, requests a new comparison and returns `None`.
     pub fn trusted_now(&self) -> Option<Timestamp> {
         let (now, verified_at) = (time::now(), *self.inner.verified_at.lock());
-        let is_trusted = verified_at.is_some_and(|(wall_time, at)| ahead(now, wall_time) <= at.elapsed() + MAX_JUMP);
+        let is_trusted =
+            verified_at.is_some_and(|(wall_time, at)| time_ahead(now, wall_time) <= at.elapsed() + MAX_JUMP);
         if !is_trusted {
             self.inner.recheck.notify_one();
         }
@@ -54,9 +55,9 @@ impl CheckedClock {
     }
 
     /// Periodically compares the clock with the other voters' clocks, until `stop` is cancelled.
-    pub async fn compare(self, raft: Raft, reporter: Reporter, stop: CancellationToken) {
+    pub async fn run_skew_checks(self, raft: Raft, reporter: Reporter, stop: CancellationToken) {
         loop {
-            let others = reporter.other_voters().await;
+            let others = reporter.fetch_other_voter_reports().await;
             // A node also sees no voters before Raft runs or before it has joined. If there are voters but none
             // responds, keep the previous result.
             let is_alone = others.is_empty() && leadership::is_member(&raft, *raft.node_id());
@@ -88,8 +89,8 @@ impl CheckedClock {
             .filter_map(|report| Some((report.node_id, report.time()?)))
             .collect();
         let reference = median(now, others.values());
-        let skew = ahead(now, reference);
-        let is_in_sync = |time| ahead(time, reference) <= MAX_SKEW;
+        let skew = time_ahead(now, reference);
+        let is_in_sync = |time| time_ahead(time, reference) <= MAX_SKEW;
         let verified_at = is_in_sync(now).then(|| (now, Instant::now()));
         let was_trusted = std::mem::replace(&mut *self.inner.verified_at.lock(), verified_at).is_some();
         if verified_at.is_some() {
@@ -107,7 +108,7 @@ impl CheckedClock {
 }
 
 /// Returns how much later `one` is than `other`, or zero.
-fn ahead(one: Timestamp, other: Timestamp) -> Duration {
+fn time_ahead(one: Timestamp, other: Timestamp) -> Duration {
     let millis = one.as_millis().saturating_sub(other.as_millis());
     Duration::from_millis(u64::try_from(millis).unwrap_or(0))
 }

@@ -55,8 +55,8 @@ pub async fn run(
         if !has_new_writes && !is_unconfirmed {
             continue;
         }
-        let others = reporter.other_voters().await;
-        if !has_majority(&own, &others) {
+        let others = reporter.fetch_other_voter_reports().await;
+        if !has_majority_at_checkpoint(&own, &others) {
             continue;
         }
         let agreed = majority_checkpoint(&own, &others);
@@ -83,7 +83,10 @@ pub async fn run(
 
 /// Counts the voters by checkpoint index, version and hash. Skips checkpoints written by a mix of releases, which may
 /// encode the same content differently.
-fn tally<'r>(own: &'r MemberReport, others: &'r [Option<MemberReport>]) -> BTreeMap<(u64, &'r str, &'r [u8]), usize> {
+fn count_by_checkpoint<'r>(
+    own: &'r MemberReport,
+    others: &'r [Option<MemberReport>],
+) -> BTreeMap<(u64, &'r str, &'r [u8]), usize> {
     let reports = std::iter::once(own).chain(others.iter().flatten());
     let mut counts = BTreeMap::new();
     for report in reports.filter(|report| report.checkpoint_index > 0 && !report.checkpoint_version.is_empty()) {
@@ -98,7 +101,7 @@ fn tally<'r>(own: &'r MemberReport, others: &'r [Option<MemberReport>]) -> BTree
 }
 
 /// Returns `true` once a majority of voters has applied the last checkpoint, so that it can be evaluated.
-fn has_majority(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
+fn has_majority_at_checkpoint(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
     let voters = others.len() + 1;
     let has_reached = |other: &&MemberReport| other.checkpoint_index == own.checkpoint_index;
     let reached = others.iter().flatten().filter(has_reached);
@@ -108,14 +111,14 @@ fn has_majority(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
 /// Returns `true` if two voters have different hashes for the same index and version.
 fn has_diverged(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
     let mut seen = BTreeSet::new();
-    tally(own, others)
+    count_by_checkpoint(own, others)
         .into_keys()
         .any(|(index, version, _)| !seen.insert((index, version)))
 }
 
 fn majority_checkpoint(own: &MemberReport, others: &[Option<MemberReport>]) -> Option<Checkpoint> {
     let voters = others.len() + 1;
-    let ((index, version, hash), _) = tally(own, others)
+    let ((index, version, hash), _) = count_by_checkpoint(own, others)
         .into_iter()
         .find(|(_, members)| *members > voters / 2)?;
     Some(Checkpoint {

@@ -30,8 +30,8 @@ struct Inner {
     dir: PathBuf,
     /// Bytes to keep free.
     reserve: u64,
-    free: AtomicU64,
-    total: AtomicU64,
+    free_bytes: AtomicU64,
+    total_bytes: AtomicU64,
     is_low: AtomicBool,
     /// Set on the leader while no majority of voters has enough space.
     quorum_is_low: AtomicBool,
@@ -47,8 +47,8 @@ impl DiskSpace {
             inner: Arc::new(Inner {
                 dir: dir.to_owned(),
                 reserve,
-                free: AtomicU64::new(0),
-                total: AtomicU64::new(0),
+                free_bytes: AtomicU64::new(0),
+                total_bytes: AtomicU64::new(0),
                 is_low: AtomicBool::new(false),
                 quorum_is_low: AtomicBool::new(false),
             }),
@@ -69,34 +69,37 @@ impl DiskSpace {
 
     /// As of the last measurement.
     pub fn free_bytes(&self) -> u64 {
-        self.inner.free.load(Ordering::Relaxed)
+        self.inner.free_bytes.load(Ordering::Relaxed)
     }
 
     pub fn total_bytes(&self) -> u64 {
-        self.inner.total.load(Ordering::Relaxed)
+        self.inner.total_bytes.load(Ordering::Relaxed)
     }
 
     /// Records the other voters' free space. A node stops when its volume is full, which must not happen to a majority.
-    pub(crate) fn record_voters(&self, others: &[Option<MemberReport>]) {
+    pub(crate) fn record_voter_reports(&self, others: &[Option<MemberReport>]) {
         let was_low = self.inner.quorum_is_low.load(Ordering::Relaxed);
-        let is_short = |report: &MemberReport| {
+        let is_low = |report: &MemberReport| {
             let reserve = effective_reserve(report.total_bytes, self.inner.reserve);
             is_below_reserve(was_low, report.free_bytes, reserve)
         };
-        let low = others.iter().flatten().filter(|report| is_short(report)).count();
+        let low = others.iter().flatten().filter(|report| is_low(report)).count();
         let unreachable = others.iter().filter(|report| report.is_none()).count();
-        let are_short = is_quorum_at_risk(low, unreachable, others.len() + 1);
-        if self.inner.quorum_is_low.swap(are_short, Ordering::Relaxed) != are_short {
-            tracing::warn!(are_short, "whether a quorum of nodes has free disk space has changed");
+        let quorum_is_low = is_quorum_at_risk(low, unreachable, others.len() + 1);
+        if self.inner.quorum_is_low.swap(quorum_is_low, Ordering::Relaxed) != quorum_is_low {
+            tracing::warn!(
+                are_short = quorum_is_low,
+                "whether a quorum of nodes has free disk space has changed"
+            );
         }
     }
 
     /// The voters among `others` that would accept writes as the leader while this node stays short.
-    pub(crate) fn successors(&self, others: &[Option<MemberReport>]) -> Vec<NodeId> {
-        successors(others, self.inner.reserve)
+    pub(crate) fn eligible_successors(&self, others: &[Option<MemberReport>]) -> Vec<NodeId> {
+        eligible_successors(others, self.inner.reserve)
     }
 
-    pub async fn watch(self, stop: CancellationToken) {
+    pub async fn poll_local_volume(self, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
@@ -114,27 +117,27 @@ impl DiskSpace {
         let free = volume.f_bavail.saturating_mul(volume.f_frsize);
         let total = volume.f_blocks.saturating_mul(volume.f_frsize);
         let reserve = effective_reserve(total, self.inner.reserve);
-        self.inner.free.store(free, Ordering::Relaxed);
-        self.inner.total.store(total, Ordering::Relaxed);
-        let was_short = self.is_low_locally();
-        let is_short = is_below_reserve(was_short, free, reserve);
-        self.inner.is_low.store(is_short, Ordering::Relaxed);
-        if is_short && !was_short {
+        self.inner.free_bytes.store(free, Ordering::Relaxed);
+        self.inner.total_bytes.store(total, Ordering::Relaxed);
+        let was_low = self.is_low_locally();
+        let is_low = is_below_reserve(was_low, free, reserve);
+        self.inner.is_low.store(is_low, Ordering::Relaxed);
+        if is_low && !was_low {
             tracing::error!(
                 free,
                 reserve,
                 "the volume is almost full: writes are refused until space is freed"
             );
-            self.reclaim_space();
-        } else if was_short && !is_short {
+            self.remove_pre_recovery_data();
+        } else if was_low && !is_low {
             tracing::info!(free, reserve, "the volume has free space again: writes resume");
         }
         Ok(())
     }
 
     /// Deletes the data that a recovery set aside. It is only a last resort, and keeping the node working matters more.
-    fn reclaim_space(&self) {
-        match confman_store::remove_set_aside(&self.inner.dir) {
+    fn remove_pre_recovery_data(&self) {
+        match confman_store::remove_set_aside_data(&self.inner.dir) {
             Ok(true) => tracing::warn!("removing pre-recovery data to free space"),
             Ok(false) => {}
             Err(error) => tracing::warn!(%error, "cannot remove pre-recovery data"),
@@ -148,7 +151,7 @@ fn effective_reserve(volume_bytes: u64, configured: u64) -> u64 {
 
 /// Returns the voters with space, if they form a majority. Each must have enough for writes to resume, so that none
 /// would transfer leadership straight back.
-fn successors(others: &[Option<MemberReport>], configured_reserve: u64) -> Vec<NodeId> {
+fn eligible_successors(others: &[Option<MemberReport>], configured_reserve: u64) -> Vec<NodeId> {
     let has_space = |report: &&MemberReport| {
         let reserve = effective_reserve(report.total_bytes, configured_reserve);
         !is_below_reserve(true, report.free_bytes, reserve)
@@ -218,7 +221,7 @@ mod tests {
                 })
             };
             let others: Vec<_> = free.iter().zip(1..).map(report).collect();
-            assert_eq!(successors(&others, 800), expected, "{free:?}");
+            assert_eq!(eligible_successors(&others, 800), expected, "{free:?}");
         }
     }
 

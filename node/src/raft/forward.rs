@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use confman_api::limits;
-use confman_replication::write::{FORWARD_GRACE, ForwardWait, Timeouts, WriteAttempt};
+use confman_replication::write::{FORWARD_GRACE, ForwardWait, WriteAttempt, WriteTimeouts};
 use confman_store::Member;
 use confman_store::types::NodeId;
 use parking_lot::Mutex;
@@ -20,10 +20,10 @@ use super::peers::Peers;
 use super::wire::ForwardedWrite;
 
 /// The write timeouts, from the API's documented limits.
-pub(crate) fn timeouts() -> Timeouts {
-    Timeouts {
-        leader_wait: limits::LEADER_WAIT.duration(),
-        commit: limits::WRITE_TIME.duration(),
+pub(crate) fn write_timeouts() -> WriteTimeouts {
+    WriteTimeouts {
+        leader_wait: limits::LEADER_WAIT_TIMEOUT.duration(),
+        commit: limits::WRITE_TIMEOUT.duration(),
     }
 }
 
@@ -79,7 +79,7 @@ impl Forwarder {
         if queue.send(queued).await.is_err() {
             return WriteAttempt::NotLeader;
         }
-        let mut forwarding = ForwardWait::new(timeouts());
+        let mut forwarding = ForwardWait::new(write_timeouts());
         loop {
             if let Ok(result) = tokio::time::timeout(FORWARD_GRACE, &mut receiver).await {
                 return result.unwrap_or_else(|_| WriteAttempt::Unknown("the node is stopping".to_owned()));
@@ -96,8 +96,8 @@ impl Forwarder {
         if let Some(existing) = queues.get(&key) {
             return Some(existing.clone());
         }
-        let client = self.peers.member(id, member)?.forward;
-        let (sender, queue) = mpsc::channel(limits::WRITES.value);
+        let client = self.peers.clients_for(id, member)?.forward;
+        let (sender, queue) = mpsc::channel(limits::PENDING_WRITES.value);
         self.tasks.spawn(leader_stream::run(client, queue, self.stop.clone()));
         queues.insert(key, sender.clone());
         Some(sender)

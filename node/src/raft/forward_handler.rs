@@ -46,7 +46,7 @@ pub(crate) fn serve(
     let (responses, outgoing) = mpsc::channel(FRAME_QUEUE_LEN);
     tokio::spawn(async move {
         while let Some(Some(Ok(frame))) = handler.stop.run_until_cancelled(frames.next()).await {
-            let request: ForwardRequest = match frame.read() {
+            let request: ForwardRequest = match frame.into_message() {
                 Ok(request) => request,
                 Err(status) => {
                     // A failed send means that the follower has disconnected.
@@ -84,7 +84,7 @@ async fn handle_frame(
     let mut rejected = Vec::new();
     for item in request.items {
         let id = item.id;
-        let parent = item.traceparent.as_deref().and_then(trace::parse);
+        let parent = item.traceparent.as_deref().and_then(trace::parse_traceparent);
         match handler.authenticate(item).await {
             Ok(proposal) => {
                 ids.push(id);
@@ -111,7 +111,9 @@ impl ForwardHandler {
         let credential = item.credential();
         let decoded = EncodedProposal::from_bytes(item.proposal).and_then(|encoded| encoded.decode());
         let proposal = decoded.map_err(|error| (ForwardFailure::Unspecified, error.to_string()))?;
-        let command = credential.authenticate(&self.authenticator, proposal.command).await;
+        let command = credential
+            .authenticate_command(&self.authenticator, proposal.command)
+            .await;
         let command = command.map_err(|error| {
             tracing::warn!(%error, "a node forwarded a write that this one does not accept");
             (ForwardFailure::Unauthorized, error.to_string())

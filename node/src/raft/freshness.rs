@@ -41,7 +41,7 @@ impl Freshness {
     }
 
     /// The highest commit index reported by any leader, or 0.
-    pub fn committed(&self) -> u64 {
+    pub fn max_commit_index(&self) -> u64 {
         self.state.lock().max_commit
     }
 

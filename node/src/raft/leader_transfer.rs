@@ -36,7 +36,7 @@ const MAX_QUEUED_BYTES: u64 = 128 << 20;
 /// Transfers leadership to the best eligible voter, and returns the new leader. Returns `None` if this node does not
 /// lead, there is no candidate, or the transfer times out.
 pub async fn transfer_leadership(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
-    transfer_leadership_to(raft, best_voter(raft, is_eligible)?).await
+    transfer_leadership_to(raft, best_successor(raft, is_eligible)?).await
 }
 
 /// Transfers leadership to `successor`, and returns the node that actually became leader.
@@ -76,7 +76,7 @@ pub fn is_disk_behind(stats: &StoreStats) -> bool {
 
 /// Transfers leadership whenever the disk queue stays over its limit, until `stop` is cancelled. Heartbeats need no
 /// disk, so this node would otherwise keep leading while it rejects writes.
-pub async fn when_disk_hangs(raft: Raft, stats: StoreStats, stop: CancellationToken) {
+pub async fn transfer_on_stalled_disk(raft: Raft, stats: StoreStats, stop: CancellationToken) {
     let mut was_behind = false;
     while stop.run_until_cancelled(sleep(LIVENESS_WINDOW)).await.is_some() {
         let is_behind = is_disk_behind(&stats);
@@ -90,13 +90,18 @@ pub async fn when_disk_hangs(raft: Raft, stats: StoreStats, stop: CancellationTo
 
 /// Transfers leadership while this node's volume is almost full and a majority has space, until `stop` is cancelled.
 /// Without such a majority no leader would accept writes, so this one stays.
-pub(crate) async fn when_disk_is_low(raft: Raft, disk_space: DiskSpace, reporter: Reporter, stop: CancellationToken) {
+pub(crate) async fn transfer_on_low_disk_space(
+    raft: Raft,
+    disk_space: DiskSpace,
+    reporter: Reporter,
+    stop: CancellationToken,
+) {
     while stop.run_until_cancelled(sleep(LIVENESS_WINDOW)).await.is_some() {
         if !disk_space.is_low_locally() || !raft.server_metrics().borrow_watched().state.is_leader() {
             continue;
         }
-        let successors = disk_space.successors(&reporter.other_voters().await);
-        if let Some(successor) = best_voter(&raft, |id| successors.contains(&id)) {
+        let successors = disk_space.eligible_successors(&reporter.fetch_other_voter_reports().await);
+        if let Some(successor) = best_successor(&raft, |id| successors.contains(&id)) {
             tracing::warn!(successor, "the leader is short of disk space, and a majority is not");
             transfer_leadership_to(&raft, successor).await;
             stop.run_until_cancelled(sleep(TRANSFER_COOLDOWN)).await;
@@ -106,7 +111,7 @@ pub(crate) async fn when_disk_is_low(raft: Raft, disk_space: DiskSpace, reporter
 
 /// Transfers leadership whenever this node's snapshot is `unreadable`, since no member could join under it. The node
 /// keeps running: the member that needs the snapshot is already missing, so the others need this vote.
-pub async fn when_snapshot_is_unreadable(raft: Raft, unreadable: Arc<Notify>, stop: CancellationToken) {
+pub async fn transfer_on_unreadable_snapshot(raft: Raft, unreadable: Arc<Notify>, stop: CancellationToken) {
     while stop.run_until_cancelled(unreadable.notified()).await.is_some() {
         transfer_leadership(&raft, |_| true).await;
         stop.run_until_cancelled(sleep(TRANSFER_COOLDOWN)).await;
@@ -138,11 +143,11 @@ fn responded_recently(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> bool {
 
 /// Returns the eligible, recently responsive voter with the highest matched index. Returns `None` if there is none, or
 /// if this node does not lead.
-pub fn best_voter(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
-    best_voter_in(&raft.metrics().borrow_watched(), is_eligible)
+pub fn best_successor(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+    best_successor_in(&raft.metrics().borrow_watched(), is_eligible)
 }
 
-fn best_voter_in(metrics: &RaftMetrics<TypeConfig>, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+fn best_successor_in(metrics: &RaftMetrics<TypeConfig>, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
     if !metrics.state.is_leader() {
         return None;
     }
@@ -185,7 +190,7 @@ mod tests {
         metrics.heartbeat = Some([(2, Some(heard.into()))].into());
         for (matched, expected) in [(None, None), (Some(99), None), (Some(100), Some(2))] {
             metrics.replication = Some([(2, matched.map(log_id))].into());
-            assert_eq!(best_voter_in(&metrics, |_| true), expected, "matched {matched:?}");
+            assert_eq!(best_successor_in(&metrics, |_| true), expected, "matched {matched:?}");
         }
     }
 }

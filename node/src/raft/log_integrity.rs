@@ -100,7 +100,7 @@ impl PersistedRaftState {
     ///
     /// # Errors
     /// Fails if a member knows of entries that this node has lost.
-    pub async fn check(&self, peers: &Peers) -> Result<bool, LogLossError> {
+    pub async fn confirm_log_intact(&self, peers: &Peers) -> Result<bool, LogLossError> {
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
         loop {
             let responses = self.query_members(peers).await;
@@ -114,7 +114,7 @@ impl PersistedRaftState {
         }
     }
 
-    /// Keeps checking after [`Self::check`] found no majority. Meanwhile the node accepts entries from a leader, but
+    /// Keeps checking after [`Self::confirm_log_intact`] found no majority. Meanwhile the node accepts entries from a leader, but
     /// neither votes nor campaigns. Shuts Raft down if entries turn out to be lost.
     pub fn check_before_voting(
         mut self,
@@ -136,8 +136,8 @@ impl PersistedRaftState {
                 match self.is_confirmed(peers.local_node().node_id, &responses) {
                     Ok(true) => break,
                     Ok(false) => tokio::time::sleep(RETRY_DELAY).await,
-                    Err(forgotten) => {
-                        tracing::error!(%forgotten, "this node cannot continue");
+                    Err(log_loss) => {
+                        tracing::error!(forgotten = %log_loss, "this node cannot continue");
                         // An error means that Raft has already stopped.
                         let _ = raft.shutdown().await;
                         return;
@@ -189,25 +189,26 @@ impl PersistedRaftState {
         }
         // A non-empty node that has replaced a member counts for it; otherwise a member that missed the change could
         // never vote.
-        let vouches = |id: NodeId| id == own || responses.get(&id).is_some_and(|it| it.node_id == id || !it.empty);
+        let has_confirmed =
+            |id: NodeId| id == own || responses.get(&id).is_some_and(|it| it.node_id == id || !it.empty);
         let has_majority =
-            |voters: &BTreeSet<NodeId>| voters.iter().filter(|id| vouches(**id)).count() > voters.len() / 2;
+            |voters: &BTreeSet<NodeId>| voters.iter().filter(|id| has_confirmed(**id)).count() > voters.len() / 2;
         Ok(self.member_count() == 0 || self.membership.get_joint_config().iter().any(has_majority))
     }
 
     fn check_response(&self, member: &Member, response: &HelloResponse) -> Result<(), LogLossError> {
-        let by_leader = if response.term >= self.term {
+        let matched_index = if response.term >= self.term {
             response.matched_index
         } else {
             0
         };
-        let known = by_leader.max(response.kept_index);
-        if known <= self.last_index {
+        let acked_index = matched_index.max(response.kept_index);
+        if acked_index <= self.last_index {
             return Ok(());
         }
         Err(LogLossError {
             member: member.address.clone(),
-            known,
+            known: acked_index,
             own: self.last_index,
         })
     }

@@ -18,7 +18,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use confman_api::limits;
 use confman_core::principal::Principal;
-use confman_replication::leader::retry_after;
+use confman_replication::leader::leader_retry_delay;
 use confman_replication::membership::{
     self as plan, CHANGE_TIMEOUT, JoinDecision, MembershipAction, QUORUM_TIMEOUT, RemovalPlan, VolumeInfo,
 };
@@ -36,13 +36,13 @@ pub use self::error::{MembershipError, MembershipOutcome};
 use self::error::{from_raft_error, from_status};
 use super::Raft;
 use super::leader_transfer;
-use super::leadership::{is_member, leader};
+use super::leadership::{current_leader, is_member};
 use super::peers::{Peers, send_hello};
 use super::wire::{Frame, HelloResponse, MembershipAsk, MembershipRequest, MembershipResponse};
 pub use crate::compat::raft_membership::*;
 
 /// Timeout for a change that is forwarded to the leader.
-const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(15);
 
 type MembershipSnapshot = plan::ObservedMembership<LogId>;
 
@@ -81,12 +81,15 @@ impl MembershipManager {
         let by = by.to_string();
         let began = Instant::now();
         loop {
-            let result = match leader(&self.inner.raft) {
+            let result = match current_leader(&self.inner.raft) {
                 Some((id, _)) if id == *self.inner.raft.node_id() => self.change_as_leader(change, &by).await,
                 Some((id, member)) => self.forward_change(id, &member, change, &by).await,
                 None => Err(MembershipError::NoLeader),
             };
-            match (result, retry_after(began.elapsed(), limits::LEADER_WAIT.duration())) {
+            match (
+                result,
+                leader_retry_delay(began.elapsed(), limits::LEADER_WAIT_TIMEOUT.duration()),
+            ) {
                 (Err(MembershipError::NoLeader), Some(delay)) => tokio::time::sleep(delay).await,
                 (result, _) => return result,
             }
@@ -97,32 +100,41 @@ impl MembershipManager {
         &self,
         id: NodeId,
         member: &Member,
-        ask: &MembershipAsk,
+        change: &MembershipAsk,
         by: &str,
     ) -> Result<MembershipOutcome, MembershipError> {
-        let clients = self.inner.peers.member(id, member).ok_or(MembershipError::NoLeader)?;
+        let clients = self
+            .inner
+            .peers
+            .clients_for(id, member)
+            .ok_or(MembershipError::NoLeader)?;
         let mut control = clients.control;
         let request = MembershipRequest {
-            ask: Some(ask.clone()),
+            ask: Some(change.clone()),
             by: by.to_owned(),
         };
-        let result = tokio::time::timeout(CALL_TIMEOUT, control.membership(Frame::from_message(&request))).await;
+        let result = tokio::time::timeout(FORWARD_TIMEOUT, control.membership(Frame::from_message(&request))).await;
         let result = result.map_err(|_| MembershipError::Unknown("the leader does not answer".to_owned()))?;
-        let response: Result<MembershipResponse, Status> = result.and_then(|frame| frame.into_inner().read());
-        response.map_err(|status| from_status(&status))?.read()
+        let response: Result<MembershipResponse, Status> = result.and_then(|frame| frame.into_inner().into_message());
+        response.map_err(|status| from_status(&status))?.into_outcome()
     }
 
     /// Performs a change requested by `by`, if this node leads.
-    pub async fn change_as_leader(&self, ask: &MembershipAsk, by: &str) -> Result<MembershipOutcome, MembershipError> {
+    pub async fn change_as_leader(
+        &self,
+        change: &MembershipAsk,
+        by: &str,
+    ) -> Result<MembershipOutcome, MembershipError> {
         let _guard = self.inner.change_lock.lock().await;
-        let mut view = self.view().ok_or(MembershipError::NoLeader)?;
+        let mut view = self.observe_membership().ok_or(MembershipError::NoLeader)?;
         if let MembershipAction::FinishJoint { voters } = view.next_action() {
             // First complete a joint change that an earlier leader began, so that the membership is unambiguous.
-            self.submit(&view, ChangeMembers::ReplaceAllVoters(voters)).await?;
-            view = self.view().ok_or(MembershipError::NoLeader)?;
+            self.commit_change(&view, ChangeMembers::ReplaceAllVoters(voters))
+                .await?;
+            view = self.observe_membership().ok_or(MembershipError::NoLeader)?;
         }
-        tracing::info!(by, ?ask, "a change of the cluster is asked for");
-        match ask {
+        tracing::info!(by, ask = ?change, "a change of the cluster is asked for");
+        match change {
             MembershipAsk::Add(address) => self.add(&view, address).await,
             MembershipAsk::Remove(id) => self.remove(&view, *id).await,
             MembershipAsk::Transfer(to) => self.transfer(&view, *to).await,
@@ -135,10 +147,10 @@ impl MembershipManager {
     }
 
     async fn add(&self, view: &MembershipSnapshot, address: &str) -> Result<MembershipOutcome, MembershipError> {
-        let found = self.probe_node(view, address).await;
-        let found = found.map_err(|reason| MembershipError::Refused(format!("{address} cannot join: {reason}")))?;
-        let id = found.node_id;
-        match view.check_join(id, address, found.empty, limits::MEMBERS.value) {
+        let node = self.probe_node(view, address).await;
+        let node = node.map_err(|reason| MembershipError::Refused(format!("{address} cannot join: {reason}")))?;
+        let id = node.node_id;
+        match view.check_join(id, address, node.empty, limits::MEMBERS.value) {
             JoinDecision::Add => self.add_learner(view, id, address).await,
             JoinDecision::Voter => Ok(MembershipOutcome::Voter(id)),
             JoinDecision::Learner => Ok(MembershipOutcome::Learner(id)),
@@ -156,7 +168,7 @@ impl MembershipManager {
         let member = Member {
             address: address.to_owned(),
         };
-        self.submit(view, ChangeMembers::AddNodes([(id, member)].into()))
+        self.commit_change(view, ChangeMembers::AddNodes([(id, member)].into()))
             .await?;
         Ok(MembershipOutcome::Learner(id))
     }
@@ -176,7 +188,7 @@ impl MembershipManager {
                 return Err(MembershipError::NoLeader);
             }
         };
-        self.submit(view, change).await?;
+        self.commit_change(view, change).await?;
         Ok(MembershipOutcome::Removed(id))
     }
 
@@ -198,17 +210,17 @@ impl MembershipManager {
         match leader_transfer::transfer_leadership_to(&self.inner.raft, to).await {
             Some(new_leader) if new_leader == to => Ok(MembershipOutcome::Leads(to)),
             Some(new_leader) => Err(MembershipError::Refused(format!("node {new_leader} leads instead"))),
-            None => Err(transfer_incomplete()),
+            None => Err(incomplete_transfer_error()),
         }
     }
 
     async fn transfer_to_best_voter(&self) -> Result<NodeId, MembershipError> {
-        let Some(successor) = leader_transfer::best_voter(&self.inner.raft, |_| true) else {
+        let Some(successor) = leader_transfer::best_successor(&self.inner.raft, |_| true) else {
             let detail = "no other voter that answers could lead".to_owned();
             return Err(MembershipError::Refused(detail));
         };
         let new_leader = leader_transfer::transfer_leadership_to(&self.inner.raft, successor).await;
-        new_leader.ok_or_else(transfer_incomplete)
+        new_leader.ok_or_else(incomplete_transfer_error)
     }
 
     /// Rejects a change that could never complete, because no majority of the new `voters` responds. Sends a fresh
@@ -232,32 +244,32 @@ impl MembershipManager {
 
     /// Queries the node at `address`. In the result, `empty` says whether its volume allows it to join.
     async fn probe_node(&self, view: &MembershipSnapshot, address: &str) -> Result<HelloResponse, String> {
-        let found = send_hello(&self.inner.peers, address, Bytes::new()).await?;
+        let hello = send_hello(&self.inner.peers, address, Bytes::new()).await?;
         let needed = self.inner.state.cluster_version();
-        if found.supported_version() < needed {
+        if hello.supported_version() < needed {
             return Err(format!(
                 "its binary supports cluster version {}, and the cluster is at {needed}; run the same version \
                  as the members",
-                found.supported_version()
+                hello.supported_version()
             ));
         }
         let volume = VolumeInfo {
-            id: found.node_id,
-            is_empty: found.empty,
-            voted_for: found.voted_for,
+            id: hello.node_id,
+            is_empty: hello.empty,
+            voted_for: hello.voted_for,
         };
         let empty = view.counts_as_empty(volume, |id| self.inner.state.was_removed(id));
-        Ok(HelloResponse { empty, ..found })
+        Ok(HelloResponse { empty, ..hello })
     }
 
     /// `None` if this node does not lead.
-    fn view(&self) -> Option<MembershipSnapshot> {
+    fn observe_membership(&self) -> Option<MembershipSnapshot> {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
         plan::observe(&metrics, |member| member.address.clone())
     }
 
     /// Applies `change`, provided that the membership still matches `view`.
-    async fn submit(
+    async fn commit_change(
         &self,
         view: &MembershipSnapshot,
         change: ChangeMembers<NodeId, Member>,
@@ -283,6 +295,6 @@ impl MembershipManager {
     }
 }
 
-fn transfer_incomplete() -> MembershipError {
+fn incomplete_transfer_error() -> MembershipError {
     MembershipError::Unknown("the leadership transfer has not completed yet".to_owned())
 }

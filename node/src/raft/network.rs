@@ -37,19 +37,19 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
 
     async fn new_client(&mut self, target: NodeId, node: &Member) -> PeerNetwork {
         PeerNetwork {
-            clients: self.member(target, node),
-            unreadable_snapshot: self.unreadable_snapshot(),
+            clients: self.clients_for(target, node),
+            unreadable_snapshot: self.unreadable_snapshot_signal(),
         }
     }
 
     async fn new_heartbeat_client(&mut self, target: NodeId, node: &Member) -> PeerNetwork {
-        let clients = self.member(target, node).map(|clients| MemberClients {
+        let clients = self.clients_for(target, node).map(|clients| MemberClients {
             append: clients.control.clone(),
             ..clients
         });
         PeerNetwork {
             clients,
-            unreadable_snapshot: self.unreadable_snapshot(),
+            unreadable_snapshot: self.unreadable_snapshot_signal(),
         }
     }
 }
@@ -150,7 +150,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         let offer = Frame::new(wire::encode_snapshot_manifest(snapshot.snapshot.manifest()));
         let existing = with_timeout(SETUP_TIMEOUT, client.offer_snapshot(offer)).await;
         let existing = existing.inspect_err(|error| health.record_failure(error))?.into_inner();
-        let SnapshotFilesThere { numbers: existing } = existing.read().map_err(PeerCallError::from)?;
+        let SnapshotFilesThere { numbers: existing } = existing.into_message().map_err(PeerCallError::from)?;
         let (frames, reading) = snapshot_frames(vote, snapshot.snapshot, existing);
         let sending = client.snapshot(tokio_stream::wrappers::ReceiverStream::new(frames));
         let result = tokio::select! {

@@ -15,7 +15,7 @@ use tonic::{Request, Status};
 use super::Raft;
 use super::channel::without_brackets;
 use super::freshness::Freshness;
-use super::wire::sender;
+use super::wire::sender_id;
 pub use crate::compat::raft_peer_auth::*;
 use crate::net::remote::PeerCertificates;
 use crate::net::tls::is_for_host;
@@ -93,7 +93,7 @@ impl Interceptor for PeerAuthInterceptor {
         let Some(leaf) = certificates.and_then(|PeerCertificates(chain)| chain.first()) else {
             return Ok(request);
         };
-        let rejection = sender(request.metadata()).and_then(|from| self.rejection_reason(from, leaf));
+        let rejection = sender_id(request.metadata()).and_then(|from| self.rejection_reason(from, leaf));
         let Some(rejection) = rejection else {
             return Ok(request);
         };

@@ -71,13 +71,13 @@ impl Peers {
     }
 
     /// Notified whenever this node's snapshot cannot be read for a peer that needs it.
-    pub fn unreadable_snapshot(&self) -> Arc<Notify> {
+    pub fn unreadable_snapshot_signal(&self) -> Arc<Notify> {
         Arc::clone(&self.unreadable_snapshot)
     }
 
     /// `None` if the member's address is invalid.
-    pub fn member(&self, id: NodeId, member: &Member) -> Option<MemberClients> {
-        let PeerEntry { channels, health } = self.entry(id, member)?;
+    pub fn clients_for(&self, id: NodeId, member: &Member) -> Option<MemberClients> {
+        let PeerEntry { channels, health } = self.get_or_create_entry(id, member)?;
         let headers = CallHeaders::new(&self.local_node, id);
         let client = |channel| {
             PeerClient::with_interceptor(channel, headers.clone())
@@ -101,7 +101,7 @@ impl Peers {
         acked.max().unwrap_or(0)
     }
 
-    fn entry(&self, id: NodeId, member: &Member) -> Option<PeerEntry> {
+    fn get_or_create_entry(&self, id: NodeId, member: &Member) -> Option<PeerEntry> {
         let mut entries = self.entries.lock();
         let key = (id, member.address.clone());
         if let Some(found) = entries.get(&key) {
@@ -128,7 +128,7 @@ pub struct PeerHealth {
     node_id: NodeId,
     address: String,
     /// The `PeerCallError::kind` of the last failure; 0 while the peer responds.
-    failing: AtomicU8,
+    failure_kind: AtomicU8,
     /// Index of the last committed entry that the peer is known to have.
     acked_index: AtomicU64,
 }
@@ -144,7 +144,7 @@ pub(super) async fn send_hello(peers: &Peers, address: &str, token_sha256: Bytes
     });
     let result = tokio::time::timeout(HELLO_TIMEOUT, client.hello(frame)).await;
     let result = result.map_err(|_| format!("no answer within {} ms", HELLO_TIMEOUT.as_millis()))?;
-    let response = result.and_then(|frame| frame.into_inner().read());
+    let response = result.and_then(|frame| frame.into_inner().into_message());
     response.map_err(|status| status.message().to_owned())
 }
 
@@ -153,14 +153,14 @@ impl PeerHealth {
         Self {
             node_id,
             address: address.to_owned(),
-            failing: AtomicU8::new(0),
+            failure_kind: AtomicU8::new(0),
             acked_index: AtomicU64::new(0),
         }
     }
 
     pub fn record_success(&self) {
         // Usually already 0; a plain load avoids taking the cache line from other threads.
-        if self.failing.load(Ordering::Relaxed) != 0 && self.failing.swap(0, Ordering::Relaxed) != 0 {
+        if self.failure_kind.load(Ordering::Relaxed) != 0 && self.failure_kind.swap(0, Ordering::Relaxed) != 0 {
             tracing::info!(peer = self.node_id, address = self.address, "a peer answers again");
         }
     }
@@ -173,7 +173,7 @@ impl PeerHealth {
 
     pub fn record_failure(&self, error: &PeerCallError) {
         let kind = error.kind();
-        if self.failing.swap(kind, Ordering::Relaxed) != kind {
+        if self.failure_kind.swap(kind, Ordering::Relaxed) != kind {
             tracing::warn!(peer = self.node_id, address = self.address, %error, "a peer does not answer");
         }
     }

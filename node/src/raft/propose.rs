@@ -15,7 +15,7 @@ use std::time::Instant;
 use confman_api::limits;
 use confman_core::idempotency::Idempotency;
 use confman_core::proposal::{Command, Proposal};
-use confman_replication::leader::{Leader, await_change};
+use confman_replication::leader::{Leader, wait_for_metrics_change};
 pub use confman_replication::write::ProposeError;
 use confman_replication::write::{RetryAction, RetryPolicy, WriteAttempt, WriteResult};
 use confman_store::types::NodeId;
@@ -32,13 +32,13 @@ use super::clock_skew::CheckedClock;
 use super::disk_space::DiskSpace;
 use crate::auth::credential::Credential;
 pub use crate::compat::raft_propose::*;
-use crate::raft::forward::{Forwarder, timeouts};
+use crate::raft::forward::{Forwarder, write_timeouts};
 use crate::raft::wire::ForwardedWrite;
 use crate::raft::{Raft, leadership};
 use crate::telemetry::applies::ApplyTimings;
 use crate::telemetry::metrics::{self, Metrics};
 use crate::telemetry::spans::Span;
-use crate::telemetry::trace::{Trace, traceparent};
+use crate::telemetry::trace::{Trace, format_traceparent};
 use crate::time::now;
 use crate::validate::Validator;
 
@@ -69,7 +69,7 @@ struct Inner {
     /// Limits the number of writes in flight.
     write_permits: Arc<Semaphore>,
     metrics: Metrics,
-    applies: ApplyTimings,
+    apply_timings: ApplyTimings,
 }
 
 /// The checks that the leader runs before it appends a write.
@@ -112,9 +112,9 @@ impl Proposer {
         forwarder: Forwarder,
         checks: LeaderChecks,
         metrics: Metrics,
-        applies: ApplyTimings,
+        apply_timings: ApplyTimings,
     ) -> Self {
-        let write_permits = Arc::new(Semaphore::new(limits::WRITES.value));
+        let write_permits = Arc::new(Semaphore::new(limits::PENDING_WRITES.value));
         Self {
             inner: Arc::new(Inner {
                 group_commit: GroupCommit::new(raft.clone()),
@@ -125,18 +125,18 @@ impl Proposer {
                 checks,
                 write_permits,
                 metrics,
-                applies,
+                apply_timings,
             }),
         }
     }
 
-    pub(crate) fn in_flight(&self) -> u64 {
-        limits::WRITES
+    pub(crate) fn writes_in_flight(&self) -> u64 {
+        limits::PENDING_WRITES
             .value
             .saturating_sub(self.inner.write_permits.available_permits()) as u64
     }
 
-    fn write_permit(&self) -> Result<SemaphorePermit<'_>, ProposeError> {
+    fn try_acquire_write_permit(&self) -> Result<SemaphorePermit<'_>, ProposeError> {
         let permit = self.inner.write_permits.try_acquire();
         permit.map_err(|_| ProposeError::Overloaded)
     }
@@ -146,11 +146,11 @@ impl Proposer {
     pub async fn propose(&self, command: Command, origin: WriteOrigin) -> Result<WriteResult, ProposeError> {
         let name = metrics::command_name(&command);
         let span = Trace::current_span().child("propose", SpanKind::Internal);
-        span.set("confman.command", name);
+        span.set_attribute("confman.command", name);
         let started = Instant::now();
         let result = self.send_to_leader(command, origin, &span).await;
         let outcome_label = self.inner.metrics.record_proposal(name, &result, started.elapsed());
-        span.set("confman.result", outcome_label);
+        span.set_attribute("confman.result", outcome_label);
         result
     }
 
@@ -169,10 +169,10 @@ impl Proposer {
         // Check before forwarding, because a leader on an older release might not be able to decode the command.
         let validator = self.inner.checks.validator();
         if let Err(rejection) = validator.check_cluster_version(&command) {
-            let (position, verdict) = (validator.applied(), Err(rejection));
+            let (position, verdict) = (validator.applied_position(), Err(rejection));
             return Ok(WriteResult { position, verdict });
         }
-        let _permit = self.write_permit()?;
+        let _permit = self.try_acquire_write_permit()?;
         let proposal = Proposal {
             proposed_at: now(),
             trace_id,
@@ -180,7 +180,7 @@ impl Proposer {
             command,
         };
         let started = Instant::now();
-        let mut retries = RetryPolicy::new(timeouts());
+        let mut retries = RetryPolicy::new(write_timeouts());
         loop {
             let leader = Leader::for_write(&self.inner.raft.server_metrics().borrow_watched());
             let result = match leader {
@@ -191,7 +191,7 @@ impl Proposer {
             match retries.next_action(&result, started.elapsed()) {
                 RetryAction::Backoff(delay) => sleep(delay).await,
                 RetryAction::AwaitLeader(limit) => {
-                    await_change::<TypeConfig>(self.inner.raft.server_metrics(), limit).await;
+                    wait_for_metrics_change::<TypeConfig>(self.inner.raft.server_metrics(), limit).await;
                 }
                 RetryAction::Finish => return result.into_result(),
             }
@@ -208,7 +208,7 @@ impl Proposer {
     }
 
     async fn append_internal(&self, command: Command) -> Result<WriteResult, ProposeError> {
-        let _permit = self.write_permit()?;
+        let _permit = self.try_acquire_write_permit()?;
         let proposal = Proposal {
             proposed_at: now(),
             trace_id: None,
@@ -251,10 +251,10 @@ impl Proposer {
         let write = ForwardedWrite {
             proposal,
             credential: credential.clone(),
-            traceparent: span.ids().map(traceparent),
+            traceparent: span.ids().map(format_traceparent),
         };
         let started = Instant::now();
-        let is_replaced = || leadership::leader(&self.inner.raft).is_some_and(|(leader, _)| leader != id);
+        let is_replaced = || leadership::current_leader(&self.inner.raft).is_some_and(|(leader, _)| leader != id);
         let result = self.inner.forwarder.send(id, member, write, is_replaced).await;
         self.inner.metrics.record_forward(started.elapsed());
         result

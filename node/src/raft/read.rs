@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use confman_api::limits;
 use confman_api::reading::Consistency;
-use confman_replication::leader::{Leader, await_change, retry_after};
+use confman_replication::leader::{Leader, leader_retry_delay, wait_for_metrics_change};
 use confman_replication::read::{INDEX_TIMEOUT, POLICY, can_serve};
 use confman_store::{StateReader, TypeConfig};
 use openraft::Instant as _;
@@ -26,16 +26,16 @@ use crate::raft::wire::Frame;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// No leader confirmed a read index in time.
-    #[error("no leader confirmed the read within {} ms", limits::LEADER_WAIT.value)]
+    #[error("no leader confirmed the read within {} ms", limits::LEADER_WAIT_TIMEOUT.value)]
     NoLeader,
     /// This node did not apply the index in time.
-    #[error("index {index} was not applied here within {} ms", limits::INDEX_WAIT.value)]
+    #[error("index {index} was not applied here within {} ms", limits::INDEX_WAIT_TIMEOUT.value)]
     Lagging { index: u64 },
     /// The entry was lost when the cluster was recovered.
     #[error("log index {index} was lost when this cluster was recovered from an older one: read the current state")]
     Lost { index: u64 },
     /// The local state is older than `max_age`.
-    #[error("{}", too_stale(.age.as_ref(), .max_age))]
+    #[error("{}", too_stale_message(.age.as_ref(), .max_age))]
     TooStale {
         /// `None` if no leader has been heard from since startup.
         age: Option<Duration>,
@@ -43,7 +43,7 @@ pub enum ReadError {
     },
 }
 
-fn too_stale(age: Option<&Duration>, max_age: &Duration) -> String {
+fn too_stale_message(age: Option<&Duration>, max_age: &Duration) -> String {
     let allowed = max_age.as_millis();
     match age.map(Duration::as_millis) {
         Some(age) => format!("the state of this node is {age} ms old, maxAge allows {allowed} ms"),
@@ -91,7 +91,7 @@ impl Reader {
         peers: Peers,
         stop: CancellationToken,
     ) -> (Self, impl Future<Output = ()> + Send + 'static) {
-        let (read_index_requests, receiver) = mpsc::channel(limits::REQUESTS.value);
+        let (read_index_requests, receiver) = mpsc::channel(limits::CONCURRENT_REQUESTS.value);
         let task = serve_read_indexes(raft.clone(), peers, receiver, stop);
         let reader = Self {
             raft,
@@ -113,7 +113,11 @@ impl Reader {
             Consistency::Stale => Ok(self.read_point()),
             Consistency::AtLeast(index) => {
                 self.wait_until_applied(index).await?;
-                if self.state.cluster().is_some_and(|cluster| cluster.has_lost(index)) {
+                if self
+                    .state
+                    .cluster()
+                    .is_some_and(|cluster| cluster.has_lost_entry(index))
+                {
                     return Err(ReadError::Lost { index });
                 }
                 Ok(self.read_point())
@@ -137,17 +141,17 @@ impl Reader {
     }
 
     /// The highest commit index known to this node, as a follower or as the leader.
-    pub fn committed(&self) -> u64 {
+    pub fn committed_index(&self) -> u64 {
         let metrics = self.raft.metrics();
         let known = metrics
             .borrow_watched()
             .cluster_committed
             .map_or(0, |log_id| log_id.index);
-        known.max(self.freshness.committed())
+        known.max(self.freshness.max_commit_index())
     }
 
     fn read_point(&self) -> ReadPoint {
-        let index = self.state.applied().map_or(0, |position| position.index);
+        let index = self.state.applied_position().map_or(0, |position| position.index);
         ReadPoint {
             index,
             age: self.age(index),
@@ -159,7 +163,10 @@ impl Reader {
         let metrics = metrics.borrow_watched();
         // Until it has applied an entry of its own term, a new leader may lack writes that its predecessor
         // acknowledged.
-        let is_caught_up = self.state.applied().is_some_and(|at| at.term == metrics.current_term);
+        let is_caught_up = self
+            .state
+            .applied_position()
+            .is_some_and(|at| at.term == metrics.current_term);
         if metrics.state.is_leader() && is_caught_up {
             // A sole voter needs no acknowledgements.
             let is_alone = metrics.membership_config.voter_ids().count() == 1;
@@ -177,8 +184,9 @@ impl Reader {
             if let Some(index) = self.request_read_index().await {
                 return Ok(index);
             }
-            let delay = retry_after(began.elapsed(), limits::LEADER_WAIT.duration()).ok_or(ReadError::NoLeader)?;
-            await_change::<TypeConfig>(self.raft.server_metrics(), delay).await;
+            let delay = leader_retry_delay(began.elapsed(), limits::LEADER_WAIT_TIMEOUT.duration())
+                .ok_or(ReadError::NoLeader)?;
+            wait_for_metrics_change::<TypeConfig>(self.raft.server_metrics(), delay).await;
         }
     }
 
@@ -192,11 +200,11 @@ impl Reader {
         let reached = |position: &Option<confman_core::ids::LogPosition>| {
             can_serve(position.map(|position| position.index), index)
         };
-        if reached(&self.state.applied()) {
+        if reached(&self.state.applied_position()) {
             return Ok(());
         }
-        let mut applied = self.state.watch_applied();
-        let limit = limits::INDEX_WAIT.duration();
+        let mut applied = self.state.watch_applied_position();
+        let limit = limits::INDEX_WAIT_TIMEOUT.duration();
         match timeout(limit, applied.wait_for(reached)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) | Err(_) => Err(ReadError::Lagging { index }),
@@ -222,7 +230,7 @@ async fn serve_read_indexes(
     let mut waiting = Vec::new();
     loop {
         let count = tokio::select! {
-            count = requests.recv_many(&mut waiting, limits::REQUESTS.value) => count,
+            count = requests.recv_many(&mut waiting, limits::CONCURRENT_REQUESTS.value) => count,
             () = stop.cancelled() => return,
         };
         if count == 0 {
@@ -240,7 +248,7 @@ async fn fetch_read_index(raft: &Raft, peers: &Peers) -> Option<u64> {
     let leader = Leader::for_read(&raft.server_metrics().borrow_watched());
     let mut clients = match leader {
         Leader::Here => return local_read_index(raft).await,
-        Leader::There(id, member) => peers.member(id, &member)?,
+        Leader::There(id, member) => peers.clients_for(id, &member)?,
         Leader::Unknown => return None,
     };
     let response = timeout(INDEX_TIMEOUT, clients.control.read_index(Frame::default()));

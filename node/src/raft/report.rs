@@ -16,15 +16,15 @@ use tokio_util::sync::CancellationToken;
 use super::Raft;
 use super::disk_space::DiskSpace;
 use super::peers::Peers;
-use super::status::role_of;
+use super::status::member_role;
 use super::wire::{Frame, MemberReport};
-use crate::secrets::{Secrets, Voters};
+use crate::secrets::{Secrets, VoterKeySource};
 use crate::time::now;
 
 /// A member that does not respond in time has no report.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often a leader asks the others for their free space.
-const FREE_SPACE_INTERVAL: Duration = Duration::from_secs(2);
+const FREE_SPACE_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Produces this node's report, and fetches those of other members. Cheap to clone.
 #[derive(Clone)]
@@ -50,7 +50,7 @@ impl Reporter {
     pub fn local_report(&self) -> MemberReport {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let checkpoint = self.stats.checkpoint();
+        let checkpoint = self.stats.replica_checkpoint();
         MemberReport {
             checkpoint_index: checkpoint.as_ref().map_or(0, |recorded| recorded.index),
             checkpoint_hash: checkpoint
@@ -67,7 +67,7 @@ impl Reporter {
             state_bytes: self.stats.state_disk_bytes(),
             free_bytes: self.disk_space.free_bytes(),
             total_bytes: self.disk_space.total_bytes(),
-            sealing_keys: self.secrets.names(),
+            sealing_keys: self.secrets.key_names(),
             time: now().as_millis(),
             node_id: metrics.id,
         }
@@ -76,7 +76,7 @@ impl Reporter {
     /// Returns the highest committed index that each voter is known to have on disk, from this leader or, through
     /// `state`, an earlier one.
     pub fn acked_indexes(&self, state: &StateReader) -> BTreeMap<NodeId, u64> {
-        let applied = state.applied().map_or(0, |position| position.index);
+        let applied = state.applied_position().map_or(0, |position| position.index);
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let observed = |id| {
@@ -94,7 +94,7 @@ impl Reporter {
     }
 
     /// Returns the cluster's status, with a report for each member that responds.
-    pub async fn cluster(&self, cluster: &ClusterRecord) -> ClusterStatusView {
+    pub async fn cluster_status(&self, cluster: &ClusterRecord) -> ClusterStatusView {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let membership = metrics.membership_config.membership();
         let reports = membership.nodes().map(|(id, member)| self.fetch_report(*id, member));
@@ -103,8 +103,8 @@ impl Reporter {
         let member = |((id, member), report): ((&NodeId, &Member), Option<MemberReport>)| ClusterMemberView {
             node_id: id.to_string(),
             address: member.address.clone(),
-            role: role_of(&metrics, *id),
-            report: report.map(|report| report_view(report, committed_index)),
+            role: member_role(&metrics, *id),
+            report: report.map(|report| to_report_view(report, committed_index)),
         };
         ClusterStatusView {
             cluster_id: cluster.cluster_id.clone(),
@@ -118,7 +118,7 @@ impl Reporter {
     }
 
     /// Fetches the reports of the other voters; `None` for each that does not respond.
-    pub async fn other_voters(&self) -> Vec<Option<MemberReport>> {
+    pub async fn fetch_other_voter_reports(&self) -> Vec<Option<MemberReport>> {
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
         let voters = membership.voter_ids().filter(|id| id != self.raft.node_id());
         let members = voters.filter_map(|id| Some((id, membership.get_node(&id)?)));
@@ -126,7 +126,7 @@ impl Reporter {
     }
 
     /// Fetches the reports of all members, including this node and learners; `None` for each that does not respond.
-    pub async fn members(&self) -> Vec<Option<MemberReport>> {
+    pub async fn fetch_member_reports(&self) -> Vec<Option<MemberReport>> {
         let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
         futures::future::join_all(membership.nodes().map(|(id, member)| self.fetch_report(*id, member))).await
     }
@@ -135,15 +135,15 @@ impl Reporter {
         if id == *self.raft.node_id() {
             return Some(self.local_report());
         }
-        let mut client = self.peers.member(id, member)?.control;
+        let mut client = self.peers.clients_for(id, member)?.control;
         let response = timeout(REPORT_TIMEOUT, client.report(Frame::default())).await;
-        response.ok()?.ok()?.into_inner().read().ok()
+        response.ok()?.ok()?.into_inner().into_message().ok()
     }
 }
 
-impl Voters for Reporter {
+impl VoterKeySource for Reporter {
     async fn key_names(&self) -> Vec<Vec<String>> {
-        let reports = self.other_voters().await.into_iter().flatten();
+        let reports = self.fetch_other_voter_reports().await.into_iter().flatten();
         reports.map(|report| report.sealing_keys).collect()
     }
 }
@@ -151,20 +151,20 @@ impl Voters for Reporter {
 impl DiskSpace {
     /// Polls the other voters' free space while this node leads, until `stop` is cancelled.
     pub async fn poll_voters(self, reporter: Reporter, leading: watch::Receiver<bool>, stop: CancellationToken) {
-        let mut ticks = tokio::time::interval(FREE_SPACE_INTERVAL);
+        let mut ticks = tokio::time::interval(FREE_SPACE_POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         while stop.run_until_cancelled(ticks.tick()).await.is_some() {
             let others = if *leading.borrow() {
-                reporter.other_voters().await
+                reporter.fetch_other_voter_reports().await
             } else {
                 Vec::new()
             };
-            self.record_voters(&others);
+            self.record_voter_reports(&others);
         }
     }
 }
 
-fn report_view(report: MemberReport, committed_index: u64) -> MemberReportView {
+fn to_report_view(report: MemberReport, committed_index: u64) -> MemberReportView {
     MemberReportView {
         cluster_version: report.supported_version(),
         version: report.version,

@@ -30,7 +30,7 @@ use super::membership::MembershipManager;
 use super::propose::Proposer;
 use super::report::Reporter;
 use super::service::peer_server::Peer;
-use super::wire::{Frame, MembershipRequest, MembershipResponse, SnapshotFilesThere, sender};
+use super::wire::{Frame, MembershipRequest, MembershipResponse, SnapshotFilesThere, sender_id};
 use crate::auth::authenticator::Authenticator;
 use crate::shares::Shares;
 use confman_store::types::NodeId;
@@ -55,24 +55,24 @@ pub struct PeerService {
     pub stop: CancellationToken,
 }
 
-type Frames = Pin<Box<dyn Stream<Item = Result<Frame, Status>> + Send>>;
+type FrameStream = Pin<Box<dyn Stream<Item = Result<Frame, Status>> + Send>>;
 
 #[tonic::async_trait]
 impl Peer for PeerService {
-    type AppendStream = Frames;
-    type ForwardStream = Frames;
+    type AppendStream = FrameStream;
+    type ForwardStream = FrameStream;
 
-    async fn append(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frames>, Status> {
+    async fn append(&self, request: Request<Streaming<Frame>>) -> Result<Response<FrameStream>, Status> {
         let pending: Arc<Mutex<VecDeque<PendingAppend>>> = Arc::default();
         // A leader keeps its stream open for its whole term, and sends nothing on it without writes, so shutdown must
         // end it.
         let stopped = || self.stop.clone().cancelled_owned();
         let (reader, freshness) = (self.reader.clone(), self.freshness.clone());
         let requests =
-            decoded_appends(request.into_inner(), Arc::clone(&pending), freshness.clone()).take_until(stopped());
+            decode_append_stream(request.into_inner(), Arc::clone(&pending), freshness.clone()).take_until(stopped());
         let responses = self.raft.stream_append(requests).map(move |response| {
             let message = pending.lock().pop_front();
-            let result = response.map_err(unavailable)?;
+            let result = response.map_err(unavailable_status)?;
             if let (Ok(_), Some(message)) = (&result, message) {
                 freshness.record_accepted(message.commit, message.received_at, applied_index(&reader));
             }
@@ -84,29 +84,34 @@ impl Peer for PeerService {
 
     async fn vote(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         self.check_may_vote()?;
-        let request = wire::decode_vote_request(request.into_inner().body).map_err(undecodable)?;
-        let response = self.raft.vote(request).await.map_err(unavailable)?;
+        let request = wire::decode_vote_request(request.into_inner().body).map_err(decode_error_status)?;
+        let response = self.raft.vote(request).await.map_err(unavailable_status)?;
         Ok(Response::new(Frame::new(wire::encode_vote_response(&response))))
     }
 
     async fn pre_vote(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         self.check_may_vote()?;
-        let request = wire::decode_vote_request(request.into_inner().body).map_err(undecodable)?;
-        let response = self.raft.pre_vote(request).await.map_err(unavailable)?;
+        let request = wire::decode_vote_request(request.into_inner().body).map_err(decode_error_status)?;
+        let response = self.raft.pre_vote(request).await.map_err(unavailable_status)?;
         Ok(Response::new(Frame::new(wire::encode_vote_response(&response))))
     }
 
     async fn transfer_leader(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         self.check_may_vote()?;
-        let request = wire::decode_transfer_request(request.into_inner().body).map_err(undecodable)?;
-        match self.raft.handle_transfer_leader(request).await.map_err(unavailable)? {
+        let request = wire::decode_transfer_request(request.into_inner().body).map_err(decode_error_status)?;
+        match self
+            .raft
+            .handle_transfer_leader(request)
+            .await
+            .map_err(unavailable_status)?
+        {
             Ok(()) => Ok(Response::new(Frame::default())),
             Err(rejection) => Err(Status::aborted(rejection.to_string())),
         }
     }
 
     async fn offer_snapshot(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        let manifest = wire::decode_snapshot_manifest(request.into_inner().body).map_err(undecodable)?;
+        let manifest = wire::decode_snapshot_manifest(request.into_inner().body).map_err(decode_error_status)?;
         let numbers = self.inbox.existing_files(&manifest);
         let missing = (0..)
             .zip(&manifest.files)
@@ -127,11 +132,11 @@ impl Peer for PeerService {
         let received = self
             .stop
             .run_until_cancelled(self.install_snapshot(request.into_inner()));
-        received.await.unwrap_or_else(|| Err(stopping()))
+        received.await.unwrap_or_else(|| Err(stopping_status()))
     }
 
-    async fn forward(&self, request: Request<Streaming<Frame>>) -> Result<Response<Frames>, Status> {
-        let from = sender(request.metadata()).ok_or_else(|| Status::invalid_argument("the sender is missing"))?;
+    async fn forward(&self, request: Request<Streaming<Frame>>) -> Result<Response<FrameStream>, Status> {
+        let from = sender_id(request.metadata()).ok_or_else(|| Status::invalid_argument("the sender is missing"))?;
         let handler = ForwardHandler {
             proposer: self.proposer.clone(),
             authenticator: Arc::clone(&self.authenticator),
@@ -144,22 +149,28 @@ impl Peer for PeerService {
     }
 
     async fn read_index(&self, _request: Request<Frame>) -> Result<Response<Frame>, Status> {
-        let linearizer = self.raft.get_read_linearizer(read::POLICY).await.map_err(unavailable)?;
+        let linearizer = self
+            .raft
+            .get_read_linearizer(read::POLICY)
+            .await
+            .map_err(unavailable_status)?;
         let body = wire::encode_log_id(linearizer.read_log_id().log_id());
         Ok(Response::new(Frame::new(body)))
     }
 
     async fn membership(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         // A member that was removed still has its certificate.
-        if !sender(request.metadata()).is_some_and(|from| self.membership.contains(from)) {
+        if !sender_id(request.metadata()).is_some_and(|from| self.membership.contains(from)) {
             return Err(Status::permission_denied("only members change the cluster"));
         }
-        let request: MembershipRequest = request.into_inner().read()?;
+        let request: MembershipRequest = request.into_inner().into_message()?;
         let change = request
             .ask
             .ok_or_else(|| Status::invalid_argument("nothing that this node knows is asked"))?;
         let outcome = self.membership.change_as_leader(&change, &request.by).await?;
-        Ok(Response::new(Frame::from_message(&MembershipResponse::of(outcome))))
+        Ok(Response::new(Frame::from_message(&MembershipResponse::from_outcome(
+            outcome,
+        ))))
     }
 
     async fn report(&self, _request: Request<Frame>) -> Result<Response<Frame>, Status> {
@@ -174,16 +185,16 @@ impl PeerService {
     }
 
     async fn install_snapshot(&self, mut frames: Streaming<Frame>) -> Result<Response<Frame>, Status> {
-        let vote = wire::decode_vote(next_body(&mut frames).await?).map_err(undecodable)?;
+        let vote = wire::decode_vote(next_body(&mut frames).await?).map_err(decode_error_status)?;
         if let Some(higher) = self.higher_vote(&vote) {
             return Ok(Response::new(Frame::new(wire::encode_vote(&higher))));
         }
-        let manifest = wire::decode_snapshot_manifest(next_body(&mut frames).await?).map_err(undecodable)?;
+        let manifest = wire::decode_snapshot_manifest(next_body(&mut frames).await?).map_err(decode_error_status)?;
         let meta = manifest.meta.clone();
         tracing::info!(snapshot = %meta, "receiving a snapshot");
         let files = receive_snapshot_files(&self.inbox, manifest, frames).await?;
         let snapshot = Snapshot { meta, snapshot: files };
-        let response: SnapshotResponse<_> = install(&self.raft, vote, snapshot).await.map_err(unavailable)?;
+        let response: SnapshotResponse<_> = install(&self.raft, vote, snapshot).await.map_err(unavailable_status)?;
         Ok(Response::new(Frame::new(wire::encode_vote(&response.vote))))
     }
 
@@ -212,7 +223,7 @@ struct PendingAppend {
 
 /// Decodes append requests, and reports their commit indexes to `freshness`. Ends at the first that cannot be decoded,
 /// because entries after a gap must not be appended.
-fn decoded_appends(
+fn decode_append_stream(
     frames: Streaming<Frame>,
     pending: Arc<Mutex<VecDeque<PendingAppend>>>,
     freshness: Freshness,
@@ -244,12 +255,12 @@ async fn receive_snapshot_files(
     mut frames: Streaming<Frame>,
 ) -> Result<confman_store::SnapshotDir, Status> {
     let inbox = inbox.clone();
-    let mut receiver = blocking(move || inbox.begin(manifest)).await?;
+    let mut receiver = run_blocking(move || inbox.begin(manifest)).await?;
     while let Some(frame) = frames.next().await {
-        let chunk = wire::decode_snapshot_chunk(frame?.body).map_err(undecodable)?;
-        receiver = blocking(move || write_chunk(receiver, &chunk)).await?;
+        let chunk = wire::decode_snapshot_chunk(frame?.body).map_err(decode_error_status)?;
+        receiver = run_blocking(move || write_chunk(receiver, &chunk)).await?;
     }
-    blocking(move || receiver.finish()).await
+    run_blocking(move || receiver.finish()).await
 }
 
 fn write_chunk(
@@ -261,7 +272,7 @@ fn write_chunk(
 }
 
 /// Runs file I/O on a blocking thread.
-async fn blocking<T: Send + 'static, E: std::error::Error + Send + 'static>(
+async fn run_blocking<T: Send + 'static, E: std::error::Error + Send + 'static>(
     work: impl FnOnce() -> Result<T, E> + Send + 'static,
 ) -> Result<T, Status> {
     match tokio::task::spawn_blocking(work).await {
@@ -271,7 +282,7 @@ async fn blocking<T: Send + 'static, E: std::error::Error + Send + 'static>(
             tracing::error!(error, "a snapshot cannot be received");
             Err(Status::aborted(error))
         }
-        Err(_) => Err(stopping()),
+        Err(_) => Err(stopping_status()),
     }
 }
 
@@ -283,18 +294,18 @@ async fn next_body(frames: &mut Streaming<Frame>) -> Result<bytes::Bytes, Status
 }
 
 fn applied_index(reader: &StateReader) -> u64 {
-    reader.applied().map_or(0, |position| position.index)
+    reader.applied_position().map_or(0, |position| position.index)
 }
 
-fn stopping() -> Status {
+fn stopping_status() -> Status {
     Status::aborted("the node is stopping")
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
-fn undecodable(error: CodecError) -> Status {
+fn decode_error_status(error: CodecError) -> Status {
     Status::invalid_argument(format!("cannot decode the message: {error}"))
 }
 
-fn unavailable(error: impl std::fmt::Display) -> Status {
+fn unavailable_status(error: impl std::fmt::Display) -> Status {
     Status::unavailable(error.to_string())
 }

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Raft;
 
-const INTERVAL: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Number of snapshot intervals of log retained for lagging followers.
 const RETAINED_INTERVALS: usize = 4;
@@ -23,7 +23,7 @@ pub struct SnapshotOptions {
 }
 
 pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: CancellationToken) {
-    let mut ticks = tokio::time::interval(INTERVAL);
+    let mut ticks = tokio::time::interval(CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     // The applied index at the last trigger. No new snapshot is triggered until it advances.
     let mut triggered_at = None;

@@ -48,7 +48,7 @@ pub async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStat
             .map(|(id, member)| MemberStatus {
                 node_id: id.to_string(),
                 address: member.address.clone(),
-                role: role_of(&metrics, *id),
+                role: member_role(&metrics, *id),
                 matched_index: matched_index(&metrics, *id),
             })
             .collect(),
@@ -67,7 +67,7 @@ fn own_role(state: ServerState) -> MemberRole {
     }
 }
 
-pub(super) fn role_of(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> MemberRole {
+pub(super) fn member_role(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> MemberRole {
     let votes = metrics.membership_config.voter_ids().any(|voter| voter == id);
     match (id == metrics.id, metrics.current_leader == Some(id), votes) {
         (true, _, _) => own_role(metrics.state),

@@ -16,7 +16,7 @@ use super::wire::MemberReport;
 pub use crate::compat::raft_upgrade::*;
 
 /// How often members are polled while the cluster version is below what the leader supports.
-const INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Raises the cluster version once this leader has seen all members support a newer one for `rollback_window`. Runs
 /// until `stop` is cancelled.
@@ -28,7 +28,7 @@ pub async fn raise_version(
     leading: watch::Receiver<bool>,
     stop: CancellationToken,
 ) {
-    let mut ticks = tokio::time::interval(INTERVAL);
+    let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     // The version that every member supports, and since when.
     let mut supported: Option<(u16, Instant)> = None;
@@ -39,7 +39,7 @@ pub async fn raise_version(
             supported = None;
             continue;
         };
-        let Some(common) = common_version(&reporter.members().await) else {
+        let Some(common) = common_version(&reporter.fetch_member_reports().await) else {
             // A member is down, perhaps for an upgrade or a downgrade.
             continue;
         };

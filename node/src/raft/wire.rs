@@ -14,7 +14,7 @@ use confman_core::ids::Timestamp;
 use tonic::Status;
 
 pub(crate) use self::forward::ForwardedWrite;
-pub use self::headers::{CallHeaders, CheckHeaders, LocalPeer, PROTOCOL, sender};
+pub use self::headers::{CallHeaders, CheckHeaders, LocalPeer, PROTOCOL_VERSION, sender_id};
 pub use self::proto::membership_request::Ask as MembershipAsk;
 pub use self::proto::{
     ForwardAnswer, ForwardFailure, ForwardItem, ForwardRequest, ForwardResponse, Frame, HelloRequest, HelloResponse,
@@ -34,7 +34,7 @@ impl Frame {
         Self::new(message.encode_to_vec().into())
     }
 
-    pub fn read<M: prost::Message + Default>(self) -> Result<M, Status> {
+    pub fn into_message<M: prost::Message + Default>(self) -> Result<M, Status> {
         M::decode(self.body).map_err(|error| Status::invalid_argument(format!("cannot decode the message: {error}")))
     }
 }
@@ -42,7 +42,7 @@ impl Frame {
 impl HelloResponse {
     /// The highest cluster version that the peer's binary supports.
     pub fn supported_version(&self) -> u16 {
-        supported_version(self.cluster_version)
+        to_supported_version(self.cluster_version)
     }
 }
 
@@ -53,11 +53,11 @@ impl MemberReport {
 
     /// The highest cluster version that the member's binary supports.
     pub fn supported_version(&self) -> u16 {
-        supported_version(self.cluster_version)
+        to_supported_version(self.cluster_version)
     }
 }
 
 /// Converts a reported cluster version. A peer that reports none (0) supports only the first version.
-fn supported_version(reported: u32) -> u16 {
+fn to_supported_version(reported: u32) -> u16 {
     u16::try_from(reported).unwrap_or(u16::MAX).max(FIRST_VERSION)
 }

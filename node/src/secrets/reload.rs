@@ -17,7 +17,7 @@ use super::{EncryptionKeySet, Secrets};
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Queries the other voters in the cluster for their encryption keys.
-pub trait Voters: Send + Sync {
+pub trait VoterKeySource: Send + Sync {
     /// Returns the key names held by each reachable voter.
     fn key_names(&self) -> impl Future<Output = Vec<Vec<String>>> + Send;
 }
@@ -34,7 +34,7 @@ impl Secrets {
     }
 
     /// Reloads the key file periodically until `stop` is cancelled. On error, logs it and keeps the previous keys.
-    pub async fn reload_periodically(self, path: PathBuf, voters: impl Voters, stop: CancellationToken) {
+    pub async fn reload_periodically(self, path: PathBuf, voters: impl VoterKeySource, stop: CancellationToken) {
         let mut last_error = None;
         while stop.run_until_cancelled(sleep(RELOAD_INTERVAL)).await.is_some() {
             let file = path.clone();
@@ -57,8 +57,8 @@ impl Secrets {
         }
     }
 
-    async fn install_keys(&self, mut keys: EncryptionKeySet, voters: &impl Voters) {
-        let before = self.current_name();
+    async fn install_keys(&self, mut keys: EncryptionKeySet, voters: &impl VoterKeySource) {
+        let before = self.current_key_name();
         if let Some(before) = before.as_ref().filter(|before| keys.is_demoted(before)) {
             let others = voters.key_names().await;
             if !keys.is_known_to_all(others.iter().map(Vec::as_slice)) {

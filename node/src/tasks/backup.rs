@@ -114,23 +114,23 @@ impl Backups {
         let destination = self.destination()?;
         let _guard = self.inner.run_lock.try_lock().map_err(|_| TakeBackupError::Busy)?;
         let mut upload_dir = None;
-        let log = self.inner.options.scratch.join("backup-log");
+        let log_path = self.inner.options.scratch.join("backup-log");
         // Clean up first, since incomplete backups may occupy the space that this one needs.
         let cleanup = match self.inner.state.cluster() {
-            Some(cluster) => remove_incomplete(destination, &cluster.cluster_id).await,
+            Some(cluster) => remove_incomplete_backups(destination, &cluster.cluster_id).await,
             None => Ok(()),
         };
-        let outcome = self.upload_backup(destination, &log, &mut upload_dir).await;
-        if let Err(error) = tokio::fs::remove_file(&log).await
+        let outcome = self.upload_backup(destination, &log_path, &mut upload_dir).await;
+        if let Err(error) = tokio::fs::remove_file(&log_path).await
             && error.kind() != std::io::ErrorKind::NotFound
         {
-            tracing::warn!(path = %log.display(), %error, "a file that is no longer needed cannot be removed");
+            tracing::warn!(path = %log_path.display(), %error, "a file that is no longer needed cannot be removed");
         }
-        if let (Err(_), Some(place)) = (&outcome, upload_dir)
-            && let Err(error) = destination.delete_dir(&place).await
+        if let (Err(_), Some(dir)) = (&outcome, upload_dir)
+            && let Err(error) = destination.delete_dir(&dir).await
         {
             tracing::warn!(
-                place,
+                place = dir,
                 error = with_causes(&error),
                 "cannot remove the files of a failed backup"
             );
@@ -249,17 +249,17 @@ impl Backups {
     async fn upload_backup(
         &self,
         destination: &Destination,
-        log: &Path,
+        log_path: &Path,
         upload_dir: &mut Option<String>,
     ) -> Result<BackupView, TakeBackupError> {
         let cluster = self.inner.state.cluster().ok_or(TakeBackupError::NotInitialised)?;
         let taken_at = now();
         let source = self.inner.source.clone();
-        let path = log.to_owned();
+        let path = log_path.to_owned();
         // `gathered` keeps the snapshot's files from being deleted until it is dropped.
-        let gathered = tokio::task::spawn_blocking(move || source.gather(&path));
+        let gathered = tokio::task::spawn_blocking(move || source.collect_backup(&path));
         let gathered = gathered.await.map_err(|_| TakeBackupError::Stopping)??;
-        let mut files = vec![(LOG_FILE.to_owned(), log.to_owned(), None)];
+        let mut files = vec![(LOG_FILE.to_owned(), log_path.to_owned(), None)];
         files.extend(gathered.snapshot.iter().flat_map(snapshot_files));
         let snapshot_log_id = gathered.snapshot.as_ref();
         let snapshot_log_id = snapshot_log_id.and_then(|snapshot| snapshot.manifest().meta.last_log_id);
@@ -315,7 +315,7 @@ impl Backups {
 }
 
 /// Deletes backups of `cluster` that are over a day old and still have no manifest.
-async fn remove_incomplete(destination: &Destination, cluster: &ClusterId) -> Result<(), DestinationError> {
+async fn remove_incomplete_backups(destination: &Destination, cluster: &ClusterId) -> Result<(), DestinationError> {
     let cutoff = manifest::backup_name(Timestamp::from_millis(now().as_millis() - 24 * 3_600_000), 0);
     let mut result = Ok(());
     for name in destination.list_dirs(cluster.as_str()).await? {
@@ -331,11 +331,11 @@ async fn remove_incomplete(destination: &Destination, cluster: &ClusterId) -> Re
 
 /// Lists a snapshot's files as (name in the backup, local path, CRC-32C if known).
 fn snapshot_files(snapshot: &SnapshotDir) -> Vec<(String, PathBuf, Option<u32>)> {
-    let manifest = format!("{SNAPSHOT_DIR}/{}", snapshot::MANIFEST);
+    let manifest = format!("{SNAPSHOT_DIR}/{}", snapshot::MANIFEST_FILE_NAME);
     let mut files = vec![(manifest, snapshot.manifest_path(), None)];
     let listed = snapshot.manifest().files.iter();
     files.extend(listed.map(|SnapshotFile { name, crc32c, .. }| {
-        let backup_name = format!("{SNAPSHOT_DIR}/{}/{name}", snapshot::FILES);
+        let backup_name = format!("{SNAPSHOT_DIR}/{}/{name}", snapshot::FILES_DIR_NAME);
         (backup_name, snapshot.file_path(name), Some(*crc32c))
     }));
     files

@@ -11,7 +11,7 @@ use confman_core::causes::with_causes;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{iter_lineage, schema_lineage};
-use confman_core::proposal::{Command, NoteRotation};
+use confman_core::proposal::{Command, MarkRotationDue};
 use confman_core::state::StateView as _;
 use confman_schema::{SchemaCache, SchemaSet};
 use confman_store::{LiveRange, NamespaceMap, PageBudget, ReadError, StateReader};
@@ -21,6 +21,7 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
 use crate::auth::access::lineage;
+pub use crate::compat::tasks_rotation::*;
 use crate::raft::propose::Proposer;
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
@@ -43,24 +44,24 @@ type OverdueKeys = BTreeMap<ConfigKey, OverdueVersion>;
 
 /// Tracks which values are overdue for rotation. Cheap to clone.
 #[derive(Clone)]
-pub struct Rotation {
+pub struct RotationTracker {
     inner: Arc<Inner>,
 }
 
 struct Inner {
     state: StateReader,
     schemas: SchemaCache,
-    due: RwLock<BTreeMap<NamespacePath, OverdueKeys>>,
+    overdue: RwLock<BTreeMap<NamespacePath, OverdueKeys>>,
     metrics: Metrics,
 }
 
-impl Rotation {
+impl RotationTracker {
     /// Reports nothing as overdue until the first scan.
     pub fn new(state: StateReader, metrics: Metrics) -> Self {
         let inner = Inner {
             state,
             schemas: SchemaCache::new(SCHEMA_CACHE_SIZE),
-            due: RwLock::default(),
+            overdue: RwLock::default(),
             metrics,
         };
         Self { inner: Arc::new(inner) }
@@ -68,7 +69,7 @@ impl Rotation {
 
     /// Returns when `version` became overdue, or `None` if it was not overdue at the last scan.
     pub fn due_since(&self, version: &Version) -> Option<Timestamp> {
-        let due = self.inner.due.read();
+        let due = self.inner.overdue.read();
         let due = due.get(&version.namespace)?.get(&version.key)?;
         (due.version == version.number).then_some(due.since)
     }
@@ -78,7 +79,7 @@ impl Rotation {
     /// # Errors
     /// Fails if the state cannot be read.
     pub fn due_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
-        let due = self.inner.due.read().get(namespace).cloned().unwrap_or_default();
+        let due = self.inner.overdue.read().get(namespace).cloned().unwrap_or_default();
         let mut keys = Vec::new();
         for (key, due) in due {
             let entry = self.inner.state.read(|view| view.entry(namespace, &key))?;
@@ -133,13 +134,15 @@ impl Rotation {
         let namespaces = self.inner.state.namespaces();
         let mut found = BTreeMap::new();
         for path in namespaces.keys() {
-            let schema_set = self.schema_set(&namespaces, path)?;
+            let schema_set = self.load_schema_set(&namespaces, path)?;
             if schema_set.has_rotation_rules() {
                 found.insert(path.clone(), self.overdue_keys_in(path, &schema_set, at)?);
             }
         }
-        self.inner.metrics.rotation_due(found.values().map(BTreeMap::len).sum());
-        *self.inner.due.write() = found;
+        self.inner
+            .metrics
+            .set_rotation_due(found.values().map(BTreeMap::len).sum());
+        *self.inner.overdue.write() = found;
         Ok(())
     }
 
@@ -167,14 +170,14 @@ impl Rotation {
             };
             let mut budget = PageBudget::for_items(PAGE_SIZE);
             let state = &self.inner.state;
-            after = state.read(|view| view.live_versions(range, &mut budget, collect))?;
+            after = state.read(|view| view.visit_live_versions(range, &mut budget, collect))?;
             if after.is_none() {
                 return Ok(found);
             }
         }
     }
 
-    fn schema_set(&self, namespaces: &NamespaceMap, path: &NamespacePath) -> Result<SchemaSet, ReadError> {
+    fn load_schema_set(&self, namespaces: &NamespaceMap, path: &NamespacePath) -> Result<SchemaSet, ReadError> {
         let lineage = lineage(namespaces, path);
         let (state, mut schemas) = (&self.inner.state, Vec::new());
         for namespace in schema_lineage(iter_lineage(&lineage)) {
@@ -192,7 +195,7 @@ impl Rotation {
     /// Proposes a `NoteRotation` for each overdue version that has not been reported yet. Call only on the leader.
     pub async fn report_overdue(&self, proposer: &Proposer) {
         let rotation = self.clone();
-        let commands = tokio::task::spawn_blocking(move || rotation.unreported()).await;
+        let commands = tokio::task::spawn_blocking(move || rotation.unreported_overdue()).await;
         let commands = match commands {
             Ok(Ok(commands)) => commands,
             Ok(Err(error)) => {
@@ -211,14 +214,14 @@ impl Rotation {
         }
     }
 
-    fn unreported(&self) -> Result<Vec<NoteRotation>, ReadError> {
-        let due = self.inner.due.read().clone();
+    fn unreported_overdue(&self) -> Result<Vec<MarkRotationDue>, ReadError> {
+        let due = self.inner.overdue.read().clone();
         let mut commands = Vec::new();
         for (namespace, keys) in due {
             for (key, OverdueVersion { version, since: _ }) in keys {
                 let entry = self.inner.state.read(|view| view.entry(&namespace, &key))?;
                 if entry.is_some_and(|entry| entry.live == Some(version) && entry.rotation_noted != version) {
-                    commands.push(NoteRotation {
+                    commands.push(MarkRotationDue {
                         namespace: namespace.clone(),
                         key,
                         version,
@@ -233,8 +236,8 @@ impl Rotation {
 /// `None` if the schemas of `version` set no rotation period.
 fn rotation_deadline(version: &Version, schema_set: &SchemaSet) -> Option<Timestamp> {
     let days = schema_set.key_rules(version.key.as_str()).rotation_days?;
-    let age = i64::from(days) * MS_PER_DAY;
+    let period_ms = i64::from(days) * MS_PER_DAY;
     Some(Timestamp::from_millis(
-        version.published_at.as_millis().saturating_add(age),
+        version.published_at.as_millis().saturating_add(period_ms),
     ))
 }

@@ -27,9 +27,9 @@ use crate::time::now;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Delay before rechecking a request that failed to publish or is not held for scheduled publishing.
-const BACKOFF: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// Number of namespaces published concurrently. Requests within a namespace are published in order.
-const CONCURRENCY: usize = 64;
+const MAX_CONCURRENT_NAMESPACES: usize = 64;
 
 /// The immutable fields of an approved request, cached so that it is not reread on every check, and its retry time.
 struct WaitingRequest {
@@ -62,7 +62,7 @@ impl Schedule {
     /// Refreshes the cache and returns the requests to publish now, grouped by namespace, earliest first.
     fn due_requests(&mut self, view: &SnapshotView<'_>) -> Result<Vec<Vec<RequestId>>, ReadError> {
         let mut cached = std::mem::take(&mut self.0);
-        for id in view.request_ids(RequestState::Approved)? {
+        for id in view.list_request_ids(RequestState::Approved)? {
             let waiting = match cached.remove(&id) {
                 Some(waiting) => Some(waiting),
                 None => view.request(&id)?.map(WaitingRequest::new),
@@ -86,7 +86,7 @@ impl Schedule {
                     .or_default()
                     .push((order, id.clone()));
             } else {
-                waiting.retry_at = Some(instant + BACKOFF);
+                waiting.retry_at = Some(instant + RETRY_DELAY);
             }
         }
         let in_order = due.into_values().map(|mut requests| {
@@ -107,10 +107,10 @@ impl Schedule {
             tracing::error!(error = with_causes(&error), "cannot read the scheduled requests");
             Vec::new()
         });
-        let publishing = futures::stream::iter(due).map(|requests| publish(proposer, requests));
-        for id in publishing.buffer_unordered(CONCURRENCY).concat().await {
+        let publishing = futures::stream::iter(due).map(|requests| publish_in_order(proposer, requests));
+        for id in publishing.buffer_unordered(MAX_CONCURRENT_NAMESPACES).concat().await {
             if let Some(waiting) = schedule.0.get_mut(&id) {
-                waiting.retry_at = Some(Instant::now() + BACKOFF);
+                waiting.retry_at = Some(Instant::now() + RETRY_DELAY);
             }
         }
         schedule
@@ -123,13 +123,13 @@ fn changes_frozen_values(
     lineage: &[Arc<ConfigNamespace>],
     time: Timestamp,
 ) -> Result<bool, ReadError> {
-    let found = request.effect(view, lineage)?.zip(view.cluster()?);
-    Ok(found.is_some_and(|(effect, cluster)| effect.freeze(&cluster, time).is_some()))
+    let found = request.compute_effect(view, lineage)?.zip(view.cluster()?);
+    Ok(found.is_some_and(|(effect, cluster)| effect.longest_freeze(&cluster, time).is_some()))
 }
 
 /// Publishes `requests` in order and returns those that need a backoff. Stops early on a transient error, leaving the
 /// rest for the next check.
-async fn publish(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId> {
+async fn publish_in_order(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId> {
     let mut failed = Vec::new();
     for id in requests {
         let command = Command::PublishHeld(PublishHeld {

@@ -35,9 +35,9 @@ use crate::time::now;
 use self::address::AddressRules;
 use self::outbox::{Outbox, OutboxError};
 use self::resolve::DnsResolver;
-use self::scheduler::{DeliveryScheduler, Target, target_of};
+use self::scheduler::{DeliveryScheduler, TargetId, target_id};
 use self::secret::{WebhookSecretError, WebhookSecrets};
-use self::send::{Message, Sender, trusted_roots};
+use self::send::{Message, Sender, load_trusted_roots};
 pub use crate::compat::tasks_webhooks::*;
 
 /// Minimum delay between outbox scans, however high the write rate.
@@ -97,7 +97,7 @@ impl WebhookDispatcher {
         outbox: Outbox,
         metrics: Metrics,
     ) -> Result<Self, TlsError> {
-        let roots = trusted_roots(options.ca_file.as_deref())?;
+        let roots = load_trusted_roots(options.ca_file.as_deref())?;
         let inner = Inner {
             secrets_dir: options.secrets_folder,
             console_url: options.console_url,
@@ -121,7 +121,7 @@ impl WebhookDispatcher {
                 following = is_leader.wait_for(|is_leader| !*is_leader) => if following.is_err() { return },
                 () = stop.cancelled() => return,
             }
-            self.inner.metrics.webhook_outbox(0, 0);
+            self.inner.metrics.set_webhook_outbox(0, 0);
         }
     }
 
@@ -131,15 +131,15 @@ impl WebhookDispatcher {
         let mut applied = self.inner.outbox.watch_applied();
         let mut scheduler = DeliveryScheduler::default();
         let mut attempts = JoinSet::new();
-        let mut targets: HashMap<Id, Target> = HashMap::new();
+        let mut targets: HashMap<Id, TargetId> = HashMap::new();
         loop {
             applied.mark_unchanged();
             let scan_started = Instant::now();
             let due = self.start_due_deliveries(&mut scheduler).await;
             let delay = MIN_SCAN_DELAY.max(scan_started.elapsed() * SCAN_DELAY_FACTOR);
             for delivery in due {
-                let target = target_of(&delivery);
-                let attempt = self.clone().attempt(delivery);
+                let target = target_id(&delivery);
+                let attempt = self.clone().attempt_delivery(delivery);
                 targets.insert(attempts.spawn(attempt).id(), target);
             }
             tokio::select! {
@@ -155,7 +155,7 @@ impl WebhookDispatcher {
     }
 
     async fn start_due_deliveries(&self, scheduler: &mut DeliveryScheduler) -> Vec<Delivery> {
-        let pending = match self.inner.outbox.pending().await {
+        let pending = match self.inner.outbox.read_pending().await {
             Ok(pending) => pending,
             Err(error) => {
                 tracing::error!(error = with_causes(&error), "the webhook outbox cannot be read");
@@ -163,13 +163,15 @@ impl WebhookDispatcher {
             }
         };
         let instant = Instant::now();
-        scheduler.forget_all_but(&pending.first, instant);
-        self.inner.metrics.webhook_outbox(pending.count, scheduler.failing());
-        scheduler.start(pending.due(now()), instant)
+        scheduler.prune_backoffs(&pending.first, instant);
+        self.inner
+            .metrics
+            .set_webhook_outbox(pending.count, scheduler.failing_target_count());
+        scheduler.start_eligible(pending.into_due(now()), instant)
     }
 
     /// Makes one attempt and records its result. Returns `false` if the target should back off or recording failed.
-    async fn attempt(self, delivery: Delivery) -> bool {
+    async fn attempt_delivery(self, delivery: Delivery) -> bool {
         let result = match self.send(&delivery).await {
             Ok(result) => result,
             Err(PrepareError::Failed(cause)) => DeliveryResult::Failed { cause },
@@ -182,9 +184,9 @@ impl WebhookDispatcher {
                 return false;
             }
         };
-        self.inner.metrics.webhook_attempt(result);
+        self.inner.metrics.record_webhook_attempt(result);
         tracing::debug!(delivery = delivery.id, %result, "webhook attempt");
-        match self.inner.outbox.record(&delivery, result).await {
+        match self.inner.outbox.record_result(&delivery, result).await {
             // A removed target needs no backoff, so its remaining deliveries drain without delay.
             Ok(()) => matches!(
                 result,
@@ -207,15 +209,15 @@ impl WebhookDispatcher {
     async fn send(&self, delivery: &Delivery) -> Result<DeliveryResult, PrepareError> {
         let outbox = &self.inner.outbox;
         let target = outbox
-            .target(delivery)
+            .find_target(delivery)
             .ok_or(PrepareError::Failed(FailureCause::TargetRemoved))?;
-        let facts = outbox.facts(delivery)?;
+        let details = outbox.load_event_details(delivery)?;
         let dir = self.inner.secrets_dir.as_deref();
         let loaded = WebhookSecrets::load(dir, &target.secret, &delivery.namespace).await;
         let usable = loaded.and_then(|secrets| match target.format {
             WebhookFormat::Generic if !secrets.can_sign() => Err(WebhookSecretError::NoKey),
             WebhookFormat::Generic | WebhookFormat::Slack | WebhookFormat::Teams
-                if target.has_secret() && secrets.token().is_none() =>
+                if target.has_secret_placeholder() && secrets.token().is_none() =>
             {
                 Err(WebhookSecretError::NoToken)
             }
@@ -226,7 +228,7 @@ impl WebhookDispatcher {
             tracing::warn!(%namespace, webhook = %delivery.target, error = with_causes(&error), "a webhook secret cannot be used");
             PrepareError::Failed(FailureCause::SecretUnusable)
         })?;
-        let body = facts.body_with_link(target.format, self.inner.console_url.as_deref());
+        let body = details.body_with_link(target.format, self.inner.console_url.as_deref());
         let timestamp_s = now().as_millis() / 1000;
         let message = Message {
             url: &target.url,
@@ -245,7 +247,7 @@ impl WebhookDispatcher {
 /// A panic counts as a failure.
 fn record_finished_attempt(
     finished: Result<(Id, bool), JoinError>,
-    targets: &mut HashMap<Id, Target>,
+    targets: &mut HashMap<Id, TargetId>,
     scheduler: &mut DeliveryScheduler,
 ) {
     let (id, succeeded) = match finished {
@@ -256,6 +258,6 @@ fn record_finished_attempt(
         }
     };
     if let Some(target) = targets.remove(&id) {
-        scheduler.ended(&target, succeeded, Instant::now());
+        scheduler.finish_attempt(&target, succeeded, Instant::now());
     }
 }

@@ -7,7 +7,7 @@ use std::time::Instant;
 use confman_core::apply::Transition;
 use confman_core::audit::AuditEvent;
 use confman_core::state::Change;
-use confman_store::ApplyStep;
+use confman_store::ApplyEvent;
 use parking_lot::Mutex;
 
 use super::metrics::{Metrics, command_name};
@@ -42,7 +42,7 @@ struct State {
     unwritten: Vec<u64>,
 }
 
-fn slot(index: u64) -> usize {
+fn ring_index(index: u64) -> usize {
     usize::try_from(index % CAPACITY as u64).unwrap_or(0)
 }
 
@@ -54,10 +54,10 @@ impl ApplyTimings {
         }
     }
 
-    pub fn observe(&self, step: ApplyStep<'_>) {
+    pub fn observe(&self, step: ApplyEvent<'_>) {
         let now = Instant::now();
         match step {
-            ApplyStep::Decided {
+            ApplyEvent::Decided {
                 position,
                 command,
                 applied,
@@ -65,7 +65,7 @@ impl ApplyTimings {
             } => {
                 self.metrics
                     .record_apply(command_name(command), now.duration_since(started));
-                let events = self.count_events(applied);
+                let events = self.record_audit_events(applied);
                 self.state.lock().insert(EntryTiming {
                     index: position.index,
                     started,
@@ -73,14 +73,14 @@ impl ApplyTimings {
                     events,
                 });
             }
-            ApplyStep::Written { started } => {
+            ApplyEvent::Written { started } => {
                 self.metrics.record_apply_batch(now.duration_since(started));
                 self.state.lock().mark_written(now);
             }
         }
     }
 
-    fn count_events(&self, transition: &Transition) -> u32 {
+    fn record_audit_events(&self, transition: &Transition) -> u32 {
         let mut count = 0;
         for change in &transition.changes {
             if let Change::AppendAudit(event) = change {
@@ -106,7 +106,9 @@ impl ApplyTimings {
                 timing.started,
                 vec![position.clone()],
             );
-            let ids: Vec<_> = (0..timing.events).map(|seq| AuditEvent::id_of(index, seq)).collect();
+            let ids: Vec<_> = (0..timing.events)
+                .map(|seq| AuditEvent::format_id(index, seq))
+                .collect();
             let mut attributes = vec![position];
             if !ids.is_empty() {
                 attributes.push(("confman.audit.event_id", ids.join(",")));
@@ -119,20 +121,20 @@ impl ApplyTimings {
 impl State {
     fn insert(&mut self, timing: EntryTiming) {
         self.timings.resize(CAPACITY, None);
-        self.timings[slot(timing.index)] = Some(timing);
+        self.timings[ring_index(timing.index)] = Some(timing);
         self.unwritten.push(timing.index);
     }
 
     fn mark_written(&mut self, now: Instant) {
         for index in std::mem::take(&mut self.unwritten) {
-            if let Some(timing) = &mut self.timings[slot(index)] {
+            if let Some(timing) = &mut self.timings[ring_index(index)] {
                 timing.ended = now;
             }
         }
     }
 
     fn find(&self, index: u64) -> Option<EntryTiming> {
-        let timing = self.timings.get(slot(index)).copied().flatten();
+        let timing = self.timings.get(ring_index(index)).copied().flatten();
         timing.filter(|timing| timing.index == index)
     }
 }

@@ -51,7 +51,7 @@ pub struct Metrics {
 
 struct Inner {
     registry: Registry,
-    rows: Vec<MetricDescription>,
+    descriptions: Vec<MetricDescription>,
     http: http::HttpMetrics,
     writes: writes::WriteMetrics,
     raft: raft::RaftMetrics,
@@ -75,11 +75,11 @@ impl Default for Metrics {
         let webhooks = webhooks::WebhookMetrics::new(&mut builder);
         let backup = backup::BackupMetrics::new(&mut builder);
         let tls = tls::TlsMetrics::new(&mut builder);
-        let RegistryBuilder { registry, rows } = builder;
+        let RegistryBuilder { registry, descriptions } = builder;
         Self {
             inner: Arc::new(Inner {
                 registry,
-                rows,
+                descriptions,
                 http,
                 writes,
                 raft,
@@ -100,12 +100,12 @@ impl Metrics {
     }
 
     /// Describes every metric, for the generated reference page.
-    pub fn rows(&self) -> &[MetricDescription] {
-        &self.inner.rows
+    pub fn descriptions(&self) -> &[MetricDescription] {
+        &self.inner.descriptions
     }
 
-    pub fn table(&self) -> String {
-        register::markdown(&self.inner.rows)
+    pub fn markdown_table(&self) -> String {
+        register::render_markdown(&self.inner.descriptions)
     }
 
     /// Renders the current values without refreshing the scrape-time gauges.

@@ -36,7 +36,7 @@ pub struct Exporter(Option<SdkTracerProvider>);
 
 /// Starts exporting spans if an OTLP endpoint is configured. Call once, on the runtime that lives until shutdown.
 pub fn start(instance: &str) -> Result<Exporter, SpansError> {
-    let Some(endpoint) = endpoint() else {
+    let Some(endpoint) = otlp_endpoint() else {
         return Ok(Exporter(None));
     };
     for variable in PROTOCOL_ENV_VARS {
@@ -71,7 +71,7 @@ pub fn start(instance: &str) -> Result<Exporter, SpansError> {
 }
 
 /// `None` if tracing is off.
-fn endpoint() -> Option<String> {
+fn otlp_endpoint() -> Option<String> {
     let disabled = env_var("OTEL_SDK_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true"))
         || env_var("OTEL_TRACES_EXPORTER").is_some_and(|value| value == "none");
     ENDPOINT_ENV_VARS.into_iter().find_map(env_var).filter(|_| !disabled)
@@ -176,14 +176,14 @@ impl Span {
         })
     }
 
-    pub fn set(&self, key: &'static str, value: impl Into<Value>) {
+    pub fn set_attribute(&self, key: &'static str, value: impl Into<Value>) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new(key, value));
         }
     }
 
     /// `error_type` is a fixed string, so that it cannot contain a config value.
-    pub fn fail(&self, error_type: &'static str) {
+    pub fn set_error(&self, error_type: &'static str) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new("error.type", error_type));
             context.span().set_status(Status::error(error_type));

@@ -9,6 +9,7 @@ use confman_api::limits;
 use http::{HeaderMap, HeaderName, HeaderValue};
 
 use super::spans::{Span, TraceIds};
+pub use crate::compat::telemetry_trace::*;
 
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 const CORRELATION_ID: HeaderName = HeaderName::from_static("x-correlation-id");
@@ -28,7 +29,9 @@ pub struct Trace {
 impl Trace {
     /// Continues the caller's trace or starts a new one. `route` is a route pattern, never a concrete path.
     pub fn from_headers(headers: &HeaderMap, method: &'static str, route: &'static str) -> Self {
-        let caller_ids = headers.get(TRACEPARENT).and_then(|value| parse(value.to_str().ok()?));
+        let caller_ids = headers
+            .get(TRACEPARENT)
+            .and_then(|value| parse_traceparent(value.to_str().ok()?));
         let correlation_id = headers
             .get(CORRELATION_ID)
             .filter(|value| is_valid_correlation_id(value))
@@ -40,13 +43,13 @@ impl Trace {
         );
         let ids = span.ids().unwrap_or_else(|| TraceIds {
             trace: caller_ids.map_or_else(
-                || u128::from(next_random()) << 64 | u128::from(next_random()),
+                || u128::from(next_random_id()) << 64 | u128::from(next_random_id()),
                 |ids| ids.trace,
             ),
-            span: next_random(),
+            span: next_random_id(),
             flags: caller_ids.map_or(0, |ids| ids.flags),
         });
-        let traceparent = traceparent(ids);
+        let traceparent = format_traceparent(ids);
         Self {
             traceparent,
             correlation_id,
@@ -93,12 +96,12 @@ impl Trace {
     }
 }
 
-pub fn traceparent(ids: TraceIds) -> String {
+pub fn format_traceparent(ids: TraceIds) -> String {
     format!("00-{:032x}-{:016x}-{:02x}", ids.trace, ids.span, ids.flags)
 }
 
 /// Returns `None` for a malformed `traceparent`, which the standard says to ignore.
-pub fn parse(text: &str) -> Option<TraceIds> {
+pub fn parse_traceparent(text: &str) -> Option<TraceIds> {
     let mut parts = text.split('-');
     let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
     let is_hex = |text: &str, length: usize| {
@@ -127,7 +130,7 @@ fn is_valid_correlation_id(value: &HeaderValue) -> bool {
 
 /// Returns an ID that is unique in this process and, thanks to a random seed, very likely globally. IDs are not secret,
 /// so a PRNG avoids a system call for each.
-fn next_random() -> u64 {
+fn next_random_id() -> u64 {
     static STATE: AtomicU64 = AtomicU64::new(0);
     const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
     if STATE.load(Ordering::Relaxed) == 0 {
@@ -182,8 +185,8 @@ mod tests {
 
     #[test]
     fn traceparent_round_trips() {
-        let ids = parse(PARENT).expect("well formed");
-        assert_eq!(traceparent(ids), PARENT);
+        let ids = parse_traceparent(PARENT).expect("well formed");
+        assert_eq!(format_traceparent(ids), PARENT);
     }
 
     #[test]
@@ -198,7 +201,7 @@ mod tests {
             &long,
         ];
         for text in bad {
-            assert_eq!(parse(text), None, "{text:?}");
+            assert_eq!(parse_traceparent(text), None, "{text:?}");
         }
         let first = Trace::from_headers(&HeaderMap::new(), "GET", "/");
         let second = Trace::from_headers(&HeaderMap::new(), "GET", "/");

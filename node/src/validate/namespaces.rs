@@ -17,9 +17,9 @@ use super::plain_secrets::{self, PlainSecret};
 use super::verdict::validates_effective_views;
 use super::view_object::ViewObject;
 use super::view_schemas::ViewSchemas;
-use super::violations::{Purpose, ViolationFinder};
+use super::violations::{ValidationPurpose, ViolationFinder};
 use super::{MAX_REQUESTS_CHECKED, ValidationError, Validator};
-use crate::auth::access::{layers, lineage};
+use crate::auth::access::{inheritance_layers, lineage};
 
 /// The live values and open requests that a proposed schema would invalidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,35 +40,35 @@ impl Validator {
             let lineage = lineage_with_schema(view, path, schema)?;
             Ok(SchemaImpact {
                 live: self.live_violations(view, path, &self.compile_schema_set(view, &lineage)?)?,
-                requests: self.broken_requests(view, path, &lineage)?,
+                requests: self.invalidated_requests(view, path, &lineage)?,
             })
         })
     }
 
     /// Returns the open requests that would add a violation to the namespace's own view under `lineage`.
-    fn broken_requests(
+    fn invalidated_requests(
         &self,
         view: &SnapshotView<'_>,
         path: &NamespacePath,
         lineage: &[Arc<ConfigNamespace>],
     ) -> Result<Vec<(RequestId, ConfigKey, Vec<Violation>)>, ValidationError> {
         let mut broken = Vec::new();
-        for request in view.open_requests(path, MAX_REQUESTS_CHECKED)? {
+        for request in view.list_open_requests(path, MAX_REQUESTS_CHECKED)? {
             let Some(first) = request.changes().next() else {
                 continue;
             };
-            let edit = request.value_edit();
-            let Some(effect) = Effect::on_own_view(view, lineage, &edit, validates_effective_views(view)?)? else {
+            let edit = request.to_value_edit();
+            let Some(effect) = Effect::compute_own_view(view, lineage, &edit, validates_effective_views(view)?)? else {
                 continue;
             };
             let schemas = ViewSchemas::new(self, view, &effect)?;
-            let mut violations = ViolationFinder::new(self, view, &edit, Purpose::Write)
+            let mut violations = ViolationFinder::new(self, view, &edit, ValidationPurpose::Write)
                 .run(&schemas, &|_| false)?
                 .violations;
             let plain = edit
                 .new_values()
                 .filter(|(key, value)| !schemas.own_rules(key).is_protected(value));
-            let changed = plain.filter(|(key, _)| effect.own().key(key).is_some_and(KeyEffect::changes_value));
+            let changed = plain.filter(|(key, _)| effect.own_view().key(key).is_some_and(KeyEffect::changes_value));
             violations.extend(changed.map(|(key, _)| plain_secrets::request_violation(key)));
             if !violations.is_empty() {
                 broken.push((request.id.clone(), first.key.clone(), limit_violations(violations)));
@@ -88,7 +88,7 @@ impl Validator {
         let mut violations = schema_set.violations(ViewObject::new(self, view).load(layers.iter())?);
         let remaining = MAX_VIOLATIONS.saturating_sub(violations.len());
         let plain = plain_secrets::find(view, &layers, schema_set)?;
-        violations.extend(plain.iter().take(remaining).map(PlainSecret::violation));
+        violations.extend(plain.iter().take(remaining).map(PlainSecret::to_violation));
         Ok(violations)
     }
 
@@ -102,12 +102,12 @@ impl Validator {
         let lineage = lineage_with_schema(view, path, schema)?;
         let layers = validated_layers(view, path)?;
         let plain = plain_secrets::find(view, &layers, &self.compile_schema_set(view, &lineage)?)?;
-        Ok(plain.iter().map(PlainSecret::warning).collect())
+        Ok(plain.iter().map(PlainSecret::to_warning).collect())
     }
 
     /// Rejects a new namespace that would reveal to new subjects a secret stored before a schema marked it as one. The
     /// state machine requires a second admin for values stored as secrets, but cannot recognise these.
-    pub(super) fn check_new_readers(
+    pub(super) fn check_secret_exposure(
         &self,
         view: &SnapshotView<'_>,
         command: &Command,
@@ -124,11 +124,11 @@ impl Validator {
         {
             return Ok(());
         }
-        let schema_set = self.schemas_in(view, &parent.path)?;
+        let schema_set = self.schema_set_in(view, &parent.path)?;
         self.defer_if(schema_set.has_secrets())?;
-        let layers = layers(view.namespaces(), &parent.path);
+        let layers = inheritance_layers(view.namespaces(), &parent.path);
         if let Some((owner, key)) =
-            plain_secrets::find_unprotected(view, &layers, &schema_set, KeyRules::is_hidden)?.first()
+            plain_secrets::find_unprotected(view, &layers, &schema_set, KeyRules::is_masked)?.first()
             && let Ok(Outcome::NamespaceDeclared { .. }) = self.dry_run(view, command.clone())?
         {
             Err(Rejection::LooseningNeedsApproval {
@@ -141,11 +141,11 @@ impl Validator {
         Ok(())
     }
 
-    pub fn schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
-        self.state.read(|view| self.schemas_in(view, namespace))
+    pub fn schema_set(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
+        self.state.read(|view| self.schema_set_in(view, namespace))
     }
 
-    pub(crate) fn schemas_in(
+    pub(crate) fn schema_set_in(
         &self,
         view: &SnapshotView<'_>,
         namespace: &NamespacePath,
@@ -154,9 +154,9 @@ impl Validator {
     }
 
     /// Returns the schema violations of the namespace's effective values, or `None` if no schema applies.
-    pub fn violations(&self, namespace: &NamespacePath) -> Result<Option<Vec<Violation>>, ValidationError> {
+    pub fn find_violations(&self, namespace: &NamespacePath) -> Result<Option<Vec<Violation>>, ValidationError> {
         self.state.read(|view| {
-            let schema_set = self.schemas_in(view, namespace)?;
+            let schema_set = self.schema_set_in(view, namespace)?;
             if schema_set.is_empty() {
                 return Ok(None);
             }
@@ -182,7 +182,7 @@ fn lineage_with_schema(
 /// Returns the namespaces whose values the schemas of `path` validate, nearest first.
 fn validated_layers(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Vec<NamespacePath>, ValidationError> {
     Ok(if validates_effective_views(view)? {
-        layers(view.namespaces(), path)
+        inheritance_layers(view.namespaces(), path)
     } else {
         vec![path.clone()]
     })

@@ -11,11 +11,11 @@ use confman_store::{ReadError, SnapshotView};
 /// Maximum versions checked per key, newest first.
 const MAX_VERSIONS: usize = 20;
 
-pub(super) fn is_plain(value: &ConfigValue) -> bool {
-    !value.is_sealed() && value.value_type() != ValueType::SecretRef
+pub(super) fn is_plain_text(value: &ConfigValue) -> bool {
+    !value.is_encrypted() && value.value_type() != ValueType::SecretRef
 }
 
-fn advice(owner: &NamespacePath, versions: &[u64]) -> String {
+fn remediation_message(owner: &NamespacePath, versions: &[u64]) -> String {
     let numbers = versions.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
     let noun = if versions.len() == 1 { "version" } else { "versions" };
     format!(
@@ -24,8 +24,8 @@ fn advice(owner: &NamespacePath, versions: &[u64]) -> String {
     )
 }
 
-pub(super) fn violation(key: &ConfigKey, owner: &NamespacePath, versions: &[u64]) -> Violation {
-    key_violation(key.as_str(), ENCRYPTED, advice(owner, versions))
+pub(super) fn stored_value_violation(key: &ConfigKey, owner: &NamespacePath, versions: &[u64]) -> Violation {
+    key_violation(key.as_str(), ENCRYPTED, remediation_message(owner, versions))
 }
 
 /// Builds the violation for an open request that has a secret in plain text, and so can no longer be published.
@@ -43,12 +43,12 @@ pub(super) struct PlainSecret {
 }
 
 impl PlainSecret {
-    pub(super) fn violation(&self) -> Violation {
-        violation(&self.key, &self.owner, &self.versions)
+    pub(super) fn to_violation(&self) -> Violation {
+        stored_value_violation(&self.key, &self.owner, &self.versions)
     }
 
-    pub(super) fn warning(&self) -> Warning {
-        let message = format!("the value {}", advice(&self.owner, &self.versions));
+    pub(super) fn to_warning(&self) -> Warning {
+        let message = format!("the value {}", remediation_message(&self.owner, &self.versions));
         Warning::new(Warning::PLAIN_SECRET, &self.key, message)
     }
 }
@@ -85,8 +85,8 @@ pub(super) fn find(
 ) -> Result<Vec<PlainSecret>, ReadError> {
     let found = find_unprotected(state, layers, schema_set, |rules| rules.encrypted)?;
     let described = found.into_iter().take(Warning::MAX_LISTED).map(|(owner, key)| {
-        let history = state.versions(&owner, &key, None, MAX_VERSIONS)?.items.into_iter();
-        let plain = history.rev().filter(|it| it.value.as_ref().is_some_and(is_plain));
+        let history = state.list_versions(&owner, &key, None, MAX_VERSIONS)?.items.into_iter();
+        let plain = history.rev().filter(|it| it.value.as_ref().is_some_and(is_plain_text));
         let versions = plain.map(|version| version.number).collect();
         Ok(PlainSecret { key, owner, versions })
     });

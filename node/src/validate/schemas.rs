@@ -8,7 +8,7 @@ use confman_core::digest::Digest;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, DeclareNamespace, PutNamespace};
-use confman_core::schema_text::{load_referenced, references};
+use confman_core::schema_text::{find_references, load_referenced};
 use confman_core::state::StateView as _;
 use confman_schema::{CompiledSchema, SchemaCache};
 use confman_store::{ReadError, SnapshotView};
@@ -26,7 +26,7 @@ impl Validator {
             let ready = self.schemas.get_cached(Digest::of(text.as_bytes()));
             ready
                 .ok_or(ValidationError::TakesLong)?
-                .map_err(|error| invalid_schema(&error))?
+                .map_err(|error| invalid_schema_rejection(&error))?
         } else {
             compile_with_references(&self.schemas, view, text)??
         };
@@ -44,7 +44,7 @@ impl Validator {
             return Ok(());
         };
         let compiled = self.compile_supported(view, text);
-        if matches!(compiled, Err(ValidationError::Refused(_))) && !references(text).is_empty() {
+        if matches!(compiled, Err(ValidationError::Refused(_))) && !find_references(text).is_empty() {
             // The compiler's error describes stored schemas. Dry-run first, so that a caller who may not read them gets
             // the state machine's rejection instead.
             self.dry_run(view, command.clone())??;
@@ -63,7 +63,7 @@ fn schema_text(command: &Command) -> Option<&str> {
     match command {
         Command::PutSchema(put) => Some(&put.text),
         Command::DeclareNamespace(DeclareNamespace { settings, .. })
-        | Command::PutNamespace(PutNamespace { settings, .. }) => settings.governance.newly_inlined(None),
+        | Command::PutNamespace(PutNamespace { settings, .. }) => settings.governance.new_inline_schema(None),
         _ => None,
     }
 }
@@ -77,23 +77,27 @@ pub fn compile_with_references(
 ) -> Result<Result<Arc<CompiledSchema>, Rejection>, ReadError> {
     let digest = Digest::of(text.as_bytes());
     if let Some(ready) = cache.get_cached(digest) {
-        return Ok(ready.map_err(|error| invalid_schema(&error)));
+        return Ok(ready.map_err(|error| invalid_schema_rejection(&error)));
     }
     // Release 0.1.0 accepts such a `$ref` where it is only data, as in `examples`; that schema needs no stored one.
-    if !references(text).is_empty() && CompiledSchema::compile(text).is_ok_and(|schema| schema.cluster_version() == 1) {
-        return Ok(cache.get(digest, text).map_err(|error| invalid_schema(&error)));
+    if !find_references(text).is_empty()
+        && CompiledSchema::compile(text).is_ok_and(|schema| schema.cluster_version() == 1)
+    {
+        return Ok(cache
+            .get(digest, text)
+            .map_err(|error| invalid_schema_rejection(&error)));
     }
     let stored = load_referenced(text, |reference| {
         view.schema(reference).map(|found| found.map(|stored| stored.text))
     })?;
     Ok(stored.and_then(|stored| {
         cache
-            .get_with(digest, text, &stored)
-            .map_err(|error| invalid_schema(&error))
+            .get_with_stored(digest, text, &stored)
+            .map_err(|error| invalid_schema_rejection(&error))
     }))
 }
 
-fn invalid_schema(error: &dyn std::error::Error) -> Rejection {
+fn invalid_schema_rejection(error: &dyn std::error::Error) -> Rejection {
     Rejection::InvalidField {
         field: "schema".to_owned(),
         detail: error.to_string(),

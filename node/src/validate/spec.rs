@@ -13,8 +13,8 @@ use confman_schema::SchemaSet;
 use confman_store::{ReadError, SnapshotView};
 
 use super::verdict::validates_effective_views;
-use super::violations::Purpose;
-use super::{MAX_INLINE_KEYS, ValidationError, Validator, may_read};
+use super::violations::ValidationPurpose;
+use super::{MAX_INLINE_KEYS, ValidationError, Validator, can_read_namespace};
 
 impl Validator {
     pub(super) fn validate_submission(
@@ -25,7 +25,9 @@ impl Validator {
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, ValidationError> {
         self.defer_if(spec.change_refs().filter(|change| change.value.is_none()).count() > MAX_INLINE_KEYS)?;
-        let stored = spec.change_refs().map(|change| stored_value(view, namespace, &change));
+        let stored = spec
+            .change_refs()
+            .map(|change| load_stored_value(view, namespace, &change));
         let stored = stored.collect::<Result<Vec<_>, _>>()?;
         let values = spec.change_refs().zip(&stored).map(|(change, stored)| {
             let given = change.value.filter(|_| change.operation == Operation::Put);
@@ -45,7 +47,7 @@ impl Validator {
         };
         let is_validated = request.spec().is_some() || validates_effective_views(view)?;
         let namespace = view.namespace(&request.namespace)?.filter(|_| is_validated);
-        match namespace.and_then(|namespace| request.edit(&namespace)) {
+        match namespace.and_then(|namespace| request.to_edit(&namespace)) {
             Some(edit) => self.validate_write(view, &request.namespace, &edit, actor),
             None => Ok(None),
         }
@@ -64,8 +66,8 @@ impl Validator {
         self.defer_if(request.effective_changes().count() > MAX_INLINE_KEYS)?;
         let replaced = request.replaced_values(view)?;
         let edit = Edit::Values(replaced.iter().map(|(key, value)| (*key, value.as_ref())).collect());
-        let may_read = |path: &NamespacePath| may_read(view, actor, path);
-        let mut verdict = self.build_verdict(view, &request.namespace, &edit, Purpose::Undo, &may_read)?;
+        let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
+        let mut verdict = self.build_verdict(view, &request.namespace, &edit, ValidationPurpose::Undo, &may_read)?;
         if let Some(verdict) = verdict.as_mut().filter(|verdict| verdict.views.is_none()) {
             // No version check is needed, because an undo is void once one of its keys has changed. Before cluster
             // version 3, it may change immutable keys.
@@ -85,7 +87,7 @@ pub(super) const fn http_reviewer(review: &Review) -> Option<&Actor> {
 }
 
 /// Loads the draft or earlier version that a change would publish. Returns `None` if it names none that exists.
-fn stored_value(
+fn load_stored_value(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
     change: &KeyChangeRef<'_>,
@@ -109,7 +111,7 @@ fn stored_value(
 pub(super) fn reject_plain_secrets(spec: &RequestSpec, verdict: Option<&Verdict>) -> Result<(), Rejection> {
     let is_plain = |value: &ConfigValue| value.value_type() != ValueType::SecretRef && value.protection().is_none();
     let is_exposed = |change: &KeyChangeRef<'_>| {
-        verdict.is_some_and(|verdict| verdict.rules_for(change.key).is_hidden()) && change.value.is_some_and(is_plain)
+        verdict.is_some_and(|verdict| verdict.rules_for(change.key).is_masked()) && change.value.is_some_and(is_plain)
     };
     match spec.change_refs().find(is_exposed) {
         Some(change) => Err(Rejection::PlainSecretInObject {

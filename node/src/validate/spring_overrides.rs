@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use confman_core::effect::{Edit, Effect, may_merge};
+use confman_core::effect::{Edit, Effect, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use confman_formats::spring::{ChangedProperties, FinalLocks};
@@ -27,18 +27,18 @@ impl Validator {
         edit: &Edit<'_>,
         started: Instant,
     ) -> Result<Option<BTreeSet<NamespacePath>>, ValidationError> {
-        let namespace = effect.own().path();
+        let namespace = effect.own_view().path();
         let keys: BTreeSet<&ConfigKey> = effect.final_keys().iter().collect();
         self.defer_if(!keys.is_empty())?;
         if keys.is_empty() {
             return Ok(None);
         }
-        let stored = self.locks(state, namespace, keys.iter().copied())?;
+        let stored = self.load_final_locks(state, namespace, keys.iter().copied())?;
         let (wider, narrower) = match edit {
             Edit::Values(_) => {
                 let mut new = FinalLocks::default();
                 for (key, value) in edit.new_values().filter(|(key, _)| keys.contains(key)) {
-                    new.add_key(key, &self.secrets.reveal(namespace, key, value));
+                    new.add_key(key, &self.secrets.decrypt_or_original(namespace, key, value));
                 }
                 (new, stored)
             }
@@ -50,7 +50,7 @@ impl Validator {
         let mut overridden = BTreeSet::new();
         for descendant in effect.descendants() {
             check_deadline(started)?;
-            if self.overrides_in(state, descendant.path(), &wider, &narrower)? {
+            if self.has_locked_property(state, descendant.path(), &wider, &narrower)? {
                 overridden.insert(descendant.path().clone());
             }
         }
@@ -71,11 +71,11 @@ impl Validator {
         if effect.merged_keys().is_empty() {
             return Ok(merged);
         }
-        let (namespace, new_values) = (effect.own().path(), edit.new_values().collect::<BTreeMap<_, _>>());
+        let (namespace, new_values) = (effect.own_view().path(), edit.new_values().collect::<BTreeMap<_, _>>());
         for key in effect.merged_keys() {
-            let old = state.live(namespace, key)?.and_then(|live| live.value);
-            let [old, new] =
-                [old.as_ref(), new_values.get(key).copied()].map(|it| Some(self.secrets.reveal(namespace, key, it?)));
+            let old = state.get_live_version(namespace, key)?.and_then(|live| live.value);
+            let [old, new] = [old.as_ref(), new_values.get(key).copied()]
+                .map(|it| Some(self.secrets.decrypt_or_original(namespace, key, it?)));
             let changed = ChangedProperties::between(key, old.as_deref(), new.as_deref());
             for view in effect.descendants() {
                 let unchanged = view.key(key).filter(|it| !it.changes_origin());
@@ -89,9 +89,12 @@ impl Validator {
                 let overriding = state
                     .version(&origin.namespace, key, origin.version)?
                     .and_then(|it| it.value);
-                if overriding
-                    .is_some_and(|it| changed.affects(view.path(), &self.secrets.reveal(&origin.namespace, key, &it)))
-                {
+                if overriding.is_some_and(|it| {
+                    changed.affects(
+                        view.path(),
+                        &self.secrets.decrypt_or_original(&origin.namespace, key, &it),
+                    )
+                }) {
                     merged.insert(view.path().clone());
                 }
             }
@@ -100,7 +103,7 @@ impl Validator {
     }
 
     /// Returns the Spring properties that the live values of `keys` lock if those keys are final.
-    pub(super) fn locks<'k>(
+    pub(super) fn load_final_locks<'k>(
         &self,
         state: &SnapshotView<'_>,
         namespace: &NamespacePath,
@@ -108,14 +111,14 @@ impl Validator {
     ) -> Result<FinalLocks, ReadError> {
         let mut locks = FinalLocks::default();
         for key in keys {
-            if let Some(value) = state.live(namespace, key)?.and_then(|live| live.value) {
-                locks.add_key(key, &self.secrets.reveal(namespace, key, &value));
+            if let Some(value) = state.get_live_version(namespace, key)?.and_then(|live| live.value) {
+                locks.add_key(key, &self.secrets.decrypt_or_original(namespace, key, &value));
             }
         }
         Ok(locks)
     }
 
-    fn overrides_in(
+    fn has_locked_property(
         &self,
         state: &SnapshotView<'_>,
         namespace: &NamespacePath,
@@ -129,11 +132,11 @@ impl Validator {
                 prefix: "",
                 after: after.as_ref(),
             };
-            let next = state.live_versions(range, &mut PageBudget::for_items(super::MAX_KEYS), |version| {
+            let next = state.visit_live_versions(range, &mut PageBudget::for_items(super::MAX_KEYS), |version| {
                 if let Some(value) = version.value.as_ref().filter(|_| !overrides) {
                     // Any other value is a single property regardless of its contents, so it need not be decrypted.
-                    let value = if may_merge(&version.key, value) {
-                        self.secrets.reveal(namespace, &version.key, value)
+                    let value = if spring_may_merge(&version.key, value) {
+                        self.secrets.decrypt_or_original(namespace, &version.key, value)
                     } else {
                         Cow::Borrowed(value)
                     };

@@ -4,18 +4,18 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use confman_core::cluster_version::EFFECTIVE_VIEWS;
-use confman_core::effect::{self, Edit, Effect, MAX_DESCENDANTS, inheriting_descendants, may_merge};
+use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use confman_core::effect::{self, Edit, Effect, MAX_DESCENDANTS, inheriting_descendants, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::schema::KeyRules;
 use confman_core::state::StateView as _;
 use confman_core::verdict::{OverrideImpact, ReadSet, ValidatedViews, Verdict};
-use confman_schema::{NamespaceObject, SchemaSet};
+use confman_schema::{NamespaceDocument, SchemaSet};
 use confman_store::SnapshotView;
 
 use super::view_schemas::ViewSchemas;
-use super::violations::{Purpose, ViolationFinder};
+use super::violations::{ValidationPurpose, ViolationFinder};
 use super::{MAX_INLINE_KEYS, MayRead, ValidationError, Validator};
 use crate::auth::access::lineage;
 
@@ -25,7 +25,7 @@ const MAX_INLINE_DESCENDANTS: usize = 8;
 /// Returns `true` if the cluster version validates effective views, rather than only a namespace's own values.
 pub(super) fn validates_effective_views(state: &SnapshotView<'_>) -> Result<bool, ValidationError> {
     let version = state.cluster()?.map(|cluster| cluster.version);
-    Ok(version >= Some(EFFECTIVE_VIEWS))
+    Ok(version >= Some(EFFECTIVE_VIEWS_VERSION))
 }
 
 impl Validator {
@@ -35,7 +35,7 @@ impl Validator {
         state: &SnapshotView<'_>,
         namespace: &NamespacePath,
         edit: &Edit<'_>,
-        purpose: Purpose,
+        purpose: ValidationPurpose,
         may_read: MayRead<'_>,
     ) -> Result<Option<Verdict>, ValidationError> {
         let is_effective = validates_effective_views(state)?;
@@ -61,7 +61,7 @@ impl Validator {
             }
             if self.is_valid_from_any_state(schema_set, namespace, edit)? {
                 let rules = values.iter().map(|(key, _)| (*key, schema_set.key_rules(key.as_str())));
-                set_rules(&mut verdict, rules.collect());
+                set_key_rules(&mut verdict, rules.collect());
                 return Ok(Some(verdict));
             }
         }
@@ -70,7 +70,7 @@ impl Validator {
         let lineage = lineage(state.namespaces(), namespace);
         let effect = match lineage.first().filter(|nearest| nearest.path == *namespace) {
             Some(_) if is_effective => Effect::compute(state, &lineage, edit)?,
-            Some(_) => Effect::on_own_view(state, &lineage, edit, false)?,
+            Some(_) => Effect::compute_own_view(state, &lineage, edit, false)?,
             None => None,
         };
         let Some(effect) = effect else {
@@ -81,29 +81,29 @@ impl Validator {
         let schemas = ViewSchemas::new(self, state, &effect)?;
         if let Edit::Values(values) = edit {
             let rules = schemas.key_rules(values.iter().map(|(key, _)| *key));
-            set_rules(&mut verdict, rules.collect());
+            set_key_rules(&mut verdict, rules.collect());
         }
         let started = Instant::now();
-        let found = ViolationFinder::new(self, state, edit, purpose).run(&schemas, may_read)?;
-        verdict.violations = found.violations;
+        let report = ViolationFinder::new(self, state, edit, purpose).run(&schemas, may_read)?;
+        verdict.violations = report.violations;
         if is_effective {
             let overridden = self.overridden_descendants(state, &effect, edit, started)?;
-            let read = ReadSet {
+            let read_set = ReadSet {
                 cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
                 all_descendants: overridden.is_some(),
             };
             verdict.views = Some(Box::new(ValidatedViews {
-                fingerprint: effect.fingerprint(state, &read)?,
-                read,
+                fingerprint: effect.fingerprint(state, &read_set)?,
+                read: read_set,
                 reach: OverrideImpact {
                     overridden: overridden.unwrap_or_default(),
                     merged: self.merged_descendants(state, &effect, edit, started)?,
                 },
-                forbids_undo: found.forbids_undo,
+                forbids_undo: report.forbids_undo,
             }));
         } else {
             // A change set records no versions: if its keys have changed, it is superseded before its verdict is used.
-            let keys: Vec<_> = effect.own().keys().collect();
+            let keys: Vec<_> = effect.own_view().keys().collect();
             if let [only] = keys.as_slice() {
                 verdict.live_version = Some(only.before().map_or(0, |origin| origin.version));
             }
@@ -132,8 +132,8 @@ impl Validator {
         let Edit::Values(values) = edit else { return Ok(true) };
         self.defer_if(values.len() > MAX_INLINE_KEYS)?;
         for &(key, new) in values {
-            let old = state.live(namespace, key)?.and_then(|live| live.value);
-            if old.iter().chain(new).any(|value| may_merge(key, value))
+            let old = state.get_live_version(namespace, key)?.and_then(|live| live.value);
+            if old.iter().chain(new).any(|value| spring_may_merge(key, value))
                 || state
                     .described_entry(namespace, key)?
                     .is_some_and(|it| it.meta.is_final)
@@ -157,13 +157,13 @@ impl Validator {
         let ([(key, Some(value))], true) = (values.as_slice(), schema_set.is_property_only()) else {
             return Ok(false);
         };
-        let after = NamespaceObject::default().with_change(key, Some(self.schema_value(namespace, key, value)));
+        let after = NamespaceDocument::default().with_change(key, Some(self.schema_value(namespace, key, value)));
         self.defer_if_slow(schema_set, &after)?;
         Ok(schema_set.is_valid_for_any_previous(&after, key))
     }
 }
 
-fn set_rules(verdict: &mut Verdict, mut rules: Vec<(&ConfigKey, KeyRules)>) {
+fn set_key_rules(verdict: &mut Verdict, mut rules: Vec<(&ConfigKey, KeyRules)>) {
     if rules.len() == 1 {
         verdict.rules = rules.pop().map(|(_, rules)| rules).unwrap_or_default();
         return;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::outcome::Rejection;
-use confman_schema::{NamespaceObject, SchemaValue};
+use confman_schema::{NamespaceDocument, SchemaValue};
 use confman_store::{LiveRange, PageBudget, SnapshotView};
 
 use super::{MAX_INLINE_KEYS, MAX_KEYS, ValidationError, Validator};
@@ -24,7 +24,7 @@ struct Layer {
 pub(super) struct ViewObject<'a, 'v> {
     validator: &'a Validator,
     state: &'a SnapshotView<'v>,
-    object: NamespaceObject,
+    object: NamespaceDocument,
     /// Ordered from the root down.
     layers: Vec<Layer>,
 }
@@ -34,7 +34,7 @@ impl<'a, 'v> ViewObject<'a, 'v> {
         Self {
             validator,
             state,
-            object: NamespaceObject::default(),
+            object: NamespaceDocument::default(),
             layers: Vec::new(),
         }
     }
@@ -44,7 +44,7 @@ impl<'a, 'v> ViewObject<'a, 'v> {
     pub(super) fn load<'p>(
         &mut self,
         layers: impl DoubleEndedIterator<Item = &'p NamespacePath>,
-    ) -> Result<&mut NamespaceObject, ValidationError> {
+    ) -> Result<&mut NamespaceDocument, ValidationError> {
         let target: Vec<_> = layers.rev().collect();
         let pairs = self.layers.iter().zip(&target);
         let shared = pairs.take_while(|(layer, path)| layer.namespace == ***path).count();
@@ -53,11 +53,14 @@ impl<'a, 'v> ViewObject<'a, 'v> {
                 self.object.replace(&key, value);
             }
         }
-        target.into_iter().skip(shared).try_for_each(|path| self.push(path))?;
+        target
+            .into_iter()
+            .skip(shared)
+            .try_for_each(|path| self.push_layer(path))?;
         Ok(&mut self.object)
     }
 
-    fn push(&mut self, namespace: &NamespacePath) -> Result<(), ValidationError> {
+    fn push_layer(&mut self, namespace: &NamespacePath) -> Result<(), ValidationError> {
         if let Some(top) = self.layers.last_mut().filter(|top| top.final_keys.is_none()) {
             top.final_keys = Some(self.state.final_keys(&top.namespace)?.into_iter().collect());
         }
@@ -72,7 +75,7 @@ impl<'a, 'v> ViewObject<'a, 'v> {
             MAX_KEYS
         });
         let mut replaced = Vec::new();
-        let more = self.state.live_versions(range, &mut budget, |version| {
+        let more = self.state.visit_live_versions(range, &mut budget, |version| {
             let mut finals = self.layers.iter().filter_map(|layer| layer.final_keys.as_ref());
             if let Some(value) = &version.value
                 && !finals.any(|keys| keys.contains(&version.key))
@@ -95,7 +98,7 @@ impl<'a, 'v> ViewObject<'a, 'v> {
                 detail: format!(
                     "a namespace of the effective view has more than {MAX_KEYS} keys or {} bytes, too much for a schema \
                      about all of them",
-                    PageBudget::BYTES
+                    PageBudget::DEFAULT_BYTES
                 ),
             })?,
         }

@@ -50,7 +50,7 @@ impl<'e> ViewSchemas<'e> {
                     members.push(*index);
                     continue;
                 }
-                let index = match by_binding.entry(binding(owner)) {
+                let index = match by_binding.entry(schema_binding(owner)) {
                     Entry::Occupied(occupied) => *occupied.get(),
                     Entry::Vacant(vacant) => {
                         let Some(text) = own_schema_text(state, owner)? else {
@@ -93,10 +93,10 @@ impl<'e> ViewSchemas<'e> {
         &self,
         keys: impl Iterator<Item = &'k ConfigKey>,
     ) -> impl Iterator<Item = (&'k ConfigKey, KeyRules)> {
-        let below: Vec<_> = self.sets.iter().skip(1).filter(|set| set.has_secrets()).collect();
+        let descendant_sets: Vec<_> = self.sets.iter().skip(1).filter(|set| set.has_secrets()).collect();
         keys.map(move |key| {
             let mut rules = self.own_rules(key);
-            for other in below.iter().map(|set| set.key_rules(key.as_str())) {
+            for other in descendant_sets.iter().map(|set| set.key_rules(key.as_str())) {
                 rules.encrypted |= other.encrypted;
                 rules.sensitive |= other.sensitive;
             }
@@ -105,7 +105,7 @@ impl<'e> ViewSchemas<'e> {
     }
 }
 
-fn binding(owner: &ConfigNamespace) -> Option<Binding<'_>> {
+fn schema_binding(owner: &ConfigNamespace) -> Option<Binding<'_>> {
     owner.settings.governance.schema.as_ref().map(|binding| match binding {
         SchemaBinding::Inline(text) => Binding::Inline(text),
         SchemaBinding::Stored(reference) => Binding::Stored(reference),

@@ -10,7 +10,7 @@ use confman_core::outcome::Rejection;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, Violation};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
-use confman_schema::{DEPRECATED, ENCRYPTED, IMMUTABLE, NamespaceObject, SchemaSet, SchemaValue, limit_violations};
+use confman_schema::{DEPRECATED, ENCRYPTED, IMMUTABLE, NamespaceDocument, SchemaSet, SchemaValue, limit_violations};
 use confman_store::SnapshotView;
 
 use super::plain_secrets;
@@ -23,7 +23,7 @@ const DESCENDANT_SCHEMA: &str = "descendant-schema";
 
 /// Which transition is being validated.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum ValidationPurpose {
     /// The edit, which writes new values.
     Write,
     /// The edit, which restores earlier values. Deprecated keys allow this.
@@ -51,7 +51,7 @@ struct ViewValue {
 pub(super) struct ViolationFinder<'a, 'v> {
     validator: &'a Validator,
     state: &'a SnapshotView<'v>,
-    purpose: Purpose,
+    purpose: ValidationPurpose,
     new_values: BTreeMap<&'a ConfigKey, &'a ConfigValue>,
     /// Caches values, so that each is parsed and decrypted once however many views include it.
     value_cache: BTreeMap<(&'a NamespacePath, &'a ConfigKey, u64), Option<ViewValue>>,
@@ -63,7 +63,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         validator: &'a Validator,
         state: &'a SnapshotView<'v>,
         edit: &Edit<'a>,
-        purpose: Purpose,
+        purpose: ValidationPurpose,
     ) -> Self {
         Self {
             validator,
@@ -113,7 +113,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
                 continue;
             }
             if may_read(view.path()) {
-                let named = violations.into_iter().map(|it| in_descendant(it, view.path()));
+                let named = violations.into_iter().map(|it| prefix_with_namespace(it, view.path()));
                 report.violations.extend(named);
             } else {
                 has_hidden = true;
@@ -134,7 +134,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
     /// Returns `true` if `violation` concerns a key that gets a new value in `view`.
     fn is_written(&self, view: &ViewEffect, violation: &Violation) -> bool {
         let mut written = view.keys().filter(|key| key.after().is_some_and(Origin::is_new));
-        self.purpose == Purpose::Write
+        self.purpose == ValidationPurpose::Write
             && written.any(|key| confman_core::json::pointer_token(key.key().as_str()) == violation.pointer)
     }
 
@@ -148,12 +148,16 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         }
         let (mut before, mut after, mut violations) = (Vec::new(), Vec::new(), Vec::new());
         for change in view.keys().filter(|key| key.changes_origin()) {
-            let (key, (old, new)) = (change.key(), self.sides(change));
+            let (key, (old, new)) = (change.key(), self.old_and_new_origins(change));
             let new_value = self.load_value(key, new)?;
             if let Some(origin) = new.filter(|_| new_value.as_ref().is_some_and(|it| it.is_plain))
                 && schema_set.key_rules(key.as_str()).encrypted
             {
-                violations.push(plain_secrets::violation(key, &origin.namespace, &[origin.version]));
+                violations.push(plain_secrets::stored_value_violation(
+                    key,
+                    &origin.namespace,
+                    &[origin.version],
+                ));
             }
             after.push((key, new_value.map(|it| it.parsed)));
             before.push((key, self.load_value(key, old)?.map(|it| it.parsed)));
@@ -162,10 +166,10 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             return Ok(violations);
         }
         let keys: Vec<_> = before.iter().map(|(key, _)| *key).collect();
-        let only = |values: &[(&ConfigKey, Option<SchemaValue>)]| {
-            NamespaceObject::default().with_changes(values.iter().cloned())
+        let object_with = |values: &[(&ConfigKey, Option<SchemaValue>)]| {
+            NamespaceDocument::default().with_changes(values.iter().cloned())
         };
-        let (only_before, only_after) = (only(&before), only(&after));
+        let (only_before, only_after) = (object_with(&before), object_with(&after));
         if schema_set.is_property_only() {
             violations.extend(
                 self.validator
@@ -193,10 +197,10 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
     }
 
     /// Returns the origins of the old and the new value, swapped when validating a later undo.
-    fn sides(&self, change: &'a KeyEffect) -> (Option<&'a Origin>, Option<&'a Origin>) {
+    fn old_and_new_origins(&self, change: &'a KeyEffect) -> (Option<&'a Origin>, Option<&'a Origin>) {
         match self.purpose {
-            Purpose::Write | Purpose::Undo => (change.before(), change.after()),
-            Purpose::LaterUndo => (change.after(), change.before()),
+            ValidationPurpose::Write | ValidationPurpose::Undo => (change.before(), change.after()),
+            ValidationPurpose::LaterUndo => (change.after(), change.before()),
         }
     }
 
@@ -214,7 +218,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         }
         let parse = |value: &ConfigValue| ViewValue {
             parsed: self.validator.schema_value(&origin.namespace, key, value),
-            is_plain: !origin.is_new() && plain_secrets::is_plain(value),
+            is_plain: !origin.is_new() && plain_secrets::is_plain_text(value),
         };
         let loaded = if origin.is_new() {
             self.new_values.get(key).copied().map(parse)
@@ -231,8 +235,8 @@ impl Validator {
     fn new_violations(
         &self,
         schema_set: &SchemaSet,
-        before: &NamespaceObject,
-        after: &NamespaceObject,
+        before: &NamespaceDocument,
+        after: &NamespaceDocument,
         keys: &[&ConfigKey],
     ) -> Result<Vec<Violation>, ValidationError> {
         self.defer_if_slow(schema_set, after)?;
@@ -245,7 +249,7 @@ pub(super) fn forbids_undo(violation: &Violation) -> bool {
     [IMMUTABLE, ENCRYPTED].contains(&violation.keyword.as_str())
 }
 
-fn in_descendant(violation: Violation, path: &NamespacePath) -> Violation {
+fn prefix_with_namespace(violation: Violation, path: &NamespacePath) -> Violation {
     let mut message = format!("in {path}: {}", violation.message);
     message.truncate(message.floor_char_boundary(NamespacePath::MAX_BYTES + MAX_VIOLATION_TEXT_BYTES));
     Violation { message, ..violation }
@@ -265,7 +269,7 @@ fn hidden_descendant_violation() -> Violation {
 
 /// Rejects a change whose validation, begun at `started`, has exceeded its time limit.
 pub(super) fn check_deadline(started: Instant) -> Result<(), Rejection> {
-    if started.elapsed() <= limits::VALIDATION_TIME.duration() {
+    if started.elapsed() <= limits::VALIDATION_TIMEOUT.duration() {
         return Ok(());
     }
     Err(Rejection::InvalidField {
@@ -273,7 +277,7 @@ pub(super) fn check_deadline(started: Instant) -> Result<(), Rejection> {
         detail: format!(
             "validating the namespaces that inherit the change takes more than {}; change fewer keys at once, or set them \
              further down",
-            limits::VALIDATION_TIME.text()
+            limits::VALIDATION_TIMEOUT.format_value()
         ),
     })
 }

@@ -19,13 +19,13 @@ use confman_core::warning::Warning;
 use confman_formats::check_syntax;
 use confman_store::{ReadError, SnapshotView};
 
-pub use self::rendering::layout;
+pub use self::rendering::projection_layout;
 use super::verdict::validates_effective_views;
 use super::{MayRead, ValidationError, Validator};
 use crate::auth::access::lineage;
 
 /// Maximum namespaces or outputs that a message names; the rest are counted.
-const MAX_NAMED: usize = 3;
+const MAX_LISTED_NAMES: usize = 3;
 
 struct WrittenValue<'a> {
     key: &'a ConfigKey,
@@ -46,7 +46,7 @@ impl Validator {
         if request.state.is_final() {
             return Ok(Vec::new());
         }
-        let effect = request.effect(view, &lineage(view.namespaces(), &request.namespace))?;
+        let effect = request.compute_effect(view, &lineage(view.namespaces(), &request.namespace))?;
         self.warnings_for_effect(view, request, effect.as_ref(), may_read)
     }
 
@@ -65,8 +65,8 @@ impl Validator {
         }
         let advisory = match (&request.subject, effect) {
             (Subject::Key(_), Some(effect)) => {
-                let edit = request.value_edit();
-                warnings.extend(self.deniable_warnings(view, &edit, effect, may_read)?);
+                let edit = request.to_value_edit();
+                warnings.extend(self.blocking_warnings(view, &edit, effect, may_read)?);
                 self.advisory_warnings(view, request, &edit, effect, may_read)
             }
             (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
@@ -103,7 +103,7 @@ impl Validator {
             return Ok(());
         };
         let verdict = verdict.get_or_insert_default();
-        let mut warnings = self.deniable_warnings(view, edit, &effect, may_read)?;
+        let mut warnings = self.blocking_warnings(view, edit, &effect, may_read)?;
         if !validates_effective_views(view)? {
             // Before effective views are validated, a deletion is not compared with the value that it reveals.
             let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
@@ -123,14 +123,14 @@ impl Validator {
     }
 
     /// Returns the warnings that `workflow.warnings: deny` rejects.
-    fn deniable_warnings(
+    fn blocking_warnings(
         &self,
         view: &SnapshotView<'_>,
         edit: &Edit<'_>,
         effect: &Effect,
         may_read: MayRead<'_>,
     ) -> Result<Vec<Warning>, ReadError> {
-        let (Edit::Values(values), namespace) = (edit, effect.own().path()) else {
+        let (Edit::Values(values), namespace) = (edit, effect.own_view().path()) else {
             return Ok(Vec::new());
         };
         let active = self.active_schemas(view, namespace).ok();
@@ -140,10 +140,10 @@ impl Validator {
                 Some(origin) => view.version(&origin.namespace, key, origin.version),
                 None => Ok(None),
             };
-            let change = effect.own().key(key);
+            let change = effect.own_view().key(key);
             let before = stored(change.and_then(KeyEffect::before))?;
             let rules = active.as_ref().map(|found| found.schema_set.key_rules(key.as_str()));
-            let is_secret_key = rules.is_none_or(|rules| rules.is_hidden());
+            let is_secret_key = rules.is_none_or(|rules| rules.is_masked());
             let is_secret = is_secret_key || before.as_ref().is_some_and(Version::is_secret);
             let old = before
                 .as_ref()
@@ -152,17 +152,18 @@ impl Validator {
                 let after = stored(change.and_then(KeyEffect::after))?;
                 let is_hidden = is_secret || after.as_ref().is_some_and(Version::is_secret);
                 let sides = old.zip(after.as_ref().and_then(|it| ComparedValue::from_version(it, namespace)));
-                warnings.extend(sides.and_then(|(old, new)| changed_type(key, old, new, is_hidden)));
+                warnings.extend(sides.and_then(|(old, new)| type_change_warning(key, old, new, is_hidden)));
                 deleted.push(key);
                 continue;
             };
             let put = WrittenValue {
                 key,
-                value: self.secrets.reveal(namespace, key, value),
+                value: self.secrets.decrypt_or_original(namespace, key, value),
                 is_hidden: value.protection().is_some() || is_secret_key,
             };
             if let Some(old) = old {
-                if old.origin.is_none() && has_same_content(&self.secrets.reveal(namespace, key, old.value), &put.value)
+                if old.origin.is_none()
+                    && has_same_content(&self.secrets.decrypt_or_original(namespace, key, old.value), &put.value)
                 {
                     continue;
                 }
@@ -170,19 +171,21 @@ impl Validator {
                     value: &put.value,
                     origin: None,
                 };
-                warnings.extend(changed_type(key, old, new, is_secret || put.is_hidden));
+                warnings.extend(type_change_warning(key, old, new, is_secret || put.is_hidden));
             }
-            warnings.extend(invalid_syntax(&put));
+            warnings.extend(invalid_syntax_warning(&put));
             puts.push(put);
         }
-        warnings.extend(rendering::warnings(view, effect, &puts, &deleted, may_read)?);
+        warnings.extend(rendering::render_warnings(view, effect, &puts, &deleted, may_read)?);
         Ok(warnings)
     }
 }
 
 fn denies_warnings(view: &SnapshotView<'_>, namespace: &NamespacePath) -> bool {
     let namespaces = view.namespaces();
-    let lineage = namespace.lineage().filter_map(|path| namespaces.get(path));
+    let lineage = namespace
+        .self_and_ancestor_strs()
+        .filter_map(|path| namespaces.get(path));
     effective_workflow(lineage.map(AsRef::as_ref)).denies_warnings()
 }
 
@@ -190,7 +193,7 @@ fn denies_warnings(view: &SnapshotView<'_>, namespace: &NamespacePath) -> bool {
 fn summarise_names(names: impl IntoIterator<Item = String>) -> String {
     let mut seen = BTreeSet::new();
     let mut distinct = names.into_iter().filter(|name| seen.insert(name.clone()));
-    let first = distinct.by_ref().take(MAX_NAMED).collect::<Vec<_>>().join(", ");
+    let first = distinct.by_ref().take(MAX_LISTED_NAMES).collect::<Vec<_>>().join(", ");
     match distinct.count() {
         0 => first,
         more => format!("{first} and {more} more"),
@@ -202,10 +205,10 @@ fn has_same_content(one: &ConfigValue, other: &ConfigValue) -> bool {
     one.value_type() == other.value_type() && one.canonical_bytes() == other.canonical_bytes()
 }
 
-fn invalid_syntax(put: &WrittenValue<'_>) -> Option<Warning> {
+fn invalid_syntax_warning(put: &WrittenValue<'_>) -> Option<Warning> {
     let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
     let text = std::str::from_utf8(put.value.canonical_bytes()).ok();
-    let text = text.filter(|_| is_file && !put.value.is_sealed())?;
+    let text = text.filter(|_| is_file && !put.value.is_encrypted())?;
     let error = check_syntax(put.key.as_str(), text).err()?;
     let (_, extension) = put.key.as_str().rsplit_once('.')?;
     let format = extension.to_ascii_uppercase().replace("YML", "YAML");
@@ -233,7 +236,12 @@ impl<'a> ComparedValue<'a> {
     }
 }
 
-fn changed_type(key: &ConfigKey, old: ComparedValue<'_>, new: ComparedValue<'_>, is_hidden: bool) -> Option<Warning> {
+fn type_change_warning(
+    key: &ConfigKey,
+    old: ComparedValue<'_>,
+    new: ComparedValue<'_>,
+    is_hidden: bool,
+) -> Option<Warning> {
     let name = |ComparedValue { value, .. }: ComparedValue<'_>| match value.canonical_bytes().first() {
         _ if is_hidden || value.value_type() != ValueType::Json => value.value_type().to_string(),
         Some(b'[') => "array".to_owned(),

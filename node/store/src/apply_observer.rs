@@ -8,7 +8,7 @@ use confman_core::ids::LogPosition;
 use confman_core::proposal::Command;
 
 #[derive(Clone, Copy, Debug)]
-pub enum ApplyStep<'a> {
+pub enum ApplyEvent<'a> {
     /// The rules have evaluated one command. Its changes are not written yet.
     Decided {
         position: LogPosition,
@@ -24,7 +24,7 @@ pub enum ApplyStep<'a> {
 }
 
 /// A callback that runs on the applying thread, so it must be quick and must not block.
-pub type ApplyObserver = Box<dyn Fn(ApplyStep<'_>) + Send + Sync>;
+pub type ApplyObserver = Box<dyn Fn(ApplyEvent<'_>) + Send + Sync>;
 
 #[derive(Default)]
 pub(crate) struct ObserverSlot(OnceLock<ApplyObserver>);
@@ -35,9 +35,9 @@ impl ObserverSlot {
         drop(self.0.set(observer));
     }
 
-    pub(crate) fn notify(&self, step: ApplyStep<'_>) {
+    pub(crate) fn notify(&self, event: ApplyEvent<'_>) {
         if let Some(observer) = self.0.get() {
-            observer(step);
+            observer(event);
         }
     }
 }

@@ -62,8 +62,13 @@ impl BackupSource {
     ///
     /// # Errors
     /// If the state is empty, or on an I/O error.
-    pub fn gather(&self, log: &Path) -> Result<BackupContents, BackupError> {
-        let last = self.state.visible().applied.last_applied.ok_or(BackupError::Empty)?;
+    pub fn collect_backup(&self, log: &Path) -> Result<BackupContents, BackupError> {
+        let last = self
+            .state
+            .visible_state()
+            .applied
+            .last_applied
+            .ok_or(BackupError::Empty)?;
         let snapshot = self.state.snapshot.lock().clone();
         let last = last_log_id_of(snapshot.as_ref()).map_or(last, |covered| covered.max(last));
         match self.write_entries(log, snapshot.as_ref(), last) {
@@ -110,22 +115,22 @@ fn write_entry(file: &mut impl io::Write, entry: &Entry) -> io::Result<()> {
     file.write_all(&bytes)
 }
 
-/// Reads the entries from a file written by [`BackupSource::gather`].
+/// Reads the entries from a file written by [`BackupSource::collect_backup`].
 ///
 /// # Errors
 /// If the file cannot be opened. A read or decode error is yielded as the iterator's last item.
 pub fn read_entries(path: &Path) -> Result<impl Iterator<Item = Result<Entry, BackupError>> + use<>, BackupError> {
     let mut remaining = fs::metadata(path).map_err(BackupError::File)?.len();
     let mut file = BufReader::new(File::open(path).map_err(BackupError::File)?);
-    let mut after = 0;
+    let mut previous_index = 0;
     Ok(std::iter::from_fn(move || {
         if remaining == 0 {
             return None;
         }
-        let entry = read_entry(&mut file, after);
+        let entry = read_entry(&mut file, previous_index);
         match &entry {
             Ok((entry, bytes)) => {
-                after = entry.log_id.index;
+                previous_index = entry.log_id.index;
                 remaining = remaining.saturating_sub(*bytes);
             }
             Err(_) => remaining = 0,
@@ -135,16 +140,19 @@ pub fn read_entries(path: &Path) -> Result<impl Iterator<Item = Result<Entry, Ba
 }
 
 /// Reads the next entry, and returns it with the number of bytes consumed.
-fn read_entry(file: &mut impl Read, after: u64) -> Result<(Entry, u64), BackupError> {
+fn read_entry(file: &mut impl Read, previous_index: u64) -> Result<(Entry, u64), BackupError> {
     let mut length = [0; 4];
     file.read_exact(&mut length).map_err(BackupError::File)?;
     let length = u32::from_le_bytes(length);
     if length > MAX_ENTRY_BYTES {
-        let detail = format!("an entry of {length} bytes after index {after}");
+        let detail = format!("an entry of {length} bytes after index {previous_index}");
         return Err(BackupError::File(io::Error::new(io::ErrorKind::InvalidData, detail)));
     }
     let mut bytes = vec![0; length as usize];
     file.read_exact(&mut bytes).map_err(BackupError::File)?;
-    let entry = codec::decode_slice(&bytes).map_err(|source| BackupError::Entry { after, source })?;
+    let entry = codec::decode_slice(&bytes).map_err(|source| BackupError::Entry {
+        after: previous_index,
+        source,
+    })?;
     Ok((entry, u64::from(length) + 4))
 }

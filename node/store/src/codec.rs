@@ -167,7 +167,7 @@ pub fn encode<R: Record>(record: &R) -> Vec<u8> {
     bytes.extend_from_slice(&record.min_cluster_version().to_le_bytes());
     bytes.extend_from_slice(&[0; 4]);
     body.encode_raw(&mut bytes);
-    let checksum = checksum(&bytes).to_le_bytes();
+    let checksum = envelope_checksum(&bytes).to_le_bytes();
     bytes[5..HEADER_BYTES].copy_from_slice(&checksum);
     bytes
 }
@@ -204,7 +204,7 @@ fn check_envelope(expected: Kind, bytes: &[u8]) -> Result<(), CodecError> {
     if *format != FORMAT {
         return Err(CodecError::UnknownFormat { found: *format });
     }
-    if checksum(bytes) != u32::from_le_bytes(*crc) {
+    if envelope_checksum(bytes) != u32::from_le_bytes(*crc) {
         return Err(CodecError::Damaged { expected });
     }
     let found = u16::from_le_bytes([*kind_low, *kind_high]);
@@ -218,7 +218,7 @@ fn check_envelope(expected: Kind, bytes: &[u8]) -> Result<(), CodecError> {
     Ok(())
 }
 
-fn checksum(bytes: &[u8]) -> u32 {
+fn envelope_checksum(bytes: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&bytes[..5]), &bytes[HEADER_BYTES..])
 }
 
@@ -253,7 +253,7 @@ mod tests {
     fn decode_patched(offset: usize, value: u16) -> Result<Vote, CodecError> {
         let mut bytes = vote();
         bytes[offset..offset + 2].copy_from_slice(&value.to_le_bytes());
-        let crc = checksum(&bytes).to_le_bytes();
+        let crc = envelope_checksum(&bytes).to_le_bytes();
         bytes[5..9].copy_from_slice(&crc);
         decode_slice(&bytes)
     }

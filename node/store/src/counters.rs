@@ -11,7 +11,7 @@ pub(crate) struct Counters {
     pub(crate) appended_entries: AtomicU64,
     pub(crate) flushed_entries: AtomicU64,
     pub(crate) queued_bytes: AtomicU64,
-    pub(crate) tail_bytes: AtomicU64,
+    pub(crate) tail_cache_bytes: AtomicU64,
     /// Total bytes of log entries. Only grows while the process runs; a purge does not reduce it.
     pub(crate) log_bytes: AtomicU64,
     pub(crate) log_bytes_at_snapshot: AtomicU64,

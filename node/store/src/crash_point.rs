@@ -4,13 +4,13 @@
 #[cfg(test)]
 pub(crate) fn reach(step: &str) {
     use std::sync::atomic::{AtomicU64, Ordering};
-    static REACHED: AtomicU64 = AtomicU64::new(0);
+    static HIT_COUNT: AtomicU64 = AtomicU64::new(0);
 
     let Ok(target) = std::env::var("CONFMAN_STORE_CRASH_AT") else {
         return;
     };
     let (name, hit) = target.split_once(':').unwrap_or((&target, "1"));
-    if name == step && hit.parse() == Ok(REACHED.fetch_add(1, Ordering::SeqCst) + 1) {
+    if name == step && hit.parse() == Ok(HIT_COUNT.fetch_add(1, Ordering::SeqCst) + 1) {
         std::process::abort();
     }
 }

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use rocksdb::{Cache, ColumnFamily, DB, ReadOptions, WriteBatch, WriteOptions};
 
-use self::database::{families, options};
+use self::database::{column_family_descriptors, db_options};
 use self::live_values::LiveValueCache;
 use self::queue::QueueHead;
 use self::row_cache::RowCache;
@@ -67,7 +67,7 @@ impl From<rocksdb::Error> for ReadError {
 
 impl ReadError {
     /// Returns false if the cause is a system resource limit rather than corrupt data.
-    pub(crate) fn is_damage(&self) -> bool {
+    pub(crate) fn is_corruption(&self) -> bool {
         match self {
             Self::TooManyFiles(_) => false,
             Self::Access(_) | Self::Decode { .. } | Self::Missing { .. } => true,
@@ -125,7 +125,7 @@ pub(crate) struct Generation {
     /// Row cache for the state machine, which is the only writer.
     row_cache: Mutex<RowCache>,
     /// Where the state machine starts its search for expired idempotency keys.
-    idempotency_by_end: Mutex<QueueHead>,
+    idempotency_expiry_head: Mutex<QueueHead>,
     /// Cache of decoded live values, for readers.
     live_values: LiveValueCache,
 }
@@ -139,31 +139,31 @@ pub(crate) const LARGE_VALUE_BYTES: usize = 4 << 10;
 impl Generation {
     /// Creates an empty state if `dir` has none.
     pub(crate) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<Self, GenerationError> {
-        record_headers::check(dir)?;
-        let database = DB::open_cf_descriptors(&options(settings), dir, families(settings, cache));
+        record_headers::check_record_headers(dir)?;
+        let database = DB::open_cf_descriptors(&db_options(settings), dir, column_family_descriptors(settings, cache));
         let opened = Self::new(database, dir)?;
-        if let Some(bytes) = opened.row(Family::State, keys::STATE_FORMAT)? {
+        if let Some(bytes) = opened.get_row(Family::State, keys::STATE_FORMAT_KEY)? {
             check_format(&bytes)?;
         } else {
             let mut batch = WriteBatch::default();
             let format = keys::FORMAT.to_le_bytes();
-            batch.put_cf(opened.family(Family::State), keys::STATE_FORMAT, format);
-            opened.write(batch).map_err(GenerationError::Write)?;
+            batch.put_cf(opened.column_family(Family::State), keys::STATE_FORMAT_KEY, format);
+            opened.write_without_wal(batch).map_err(GenerationError::Write)?;
         }
         Ok(opened)
     }
 
     /// Opens the state in `dir` read-only and returns its applied position.
-    pub(crate) fn peek_applied(dir: &Path) -> Result<AppliedRow, GenerationError> {
-        record_headers::check(dir)?;
+    pub(crate) fn peek_applied_row(dir: &Path) -> Result<AppliedRow, GenerationError> {
+        record_headers::check_record_headers(dir)?;
         let names = Family::ALL.map(Family::name);
         let options = rocksdb::Options::default();
         let database = DB::open_cf_for_read_only(&options, dir, names, false);
         let opened = Self::new(database, dir)?;
-        if let Some(bytes) = opened.row(Family::State, keys::STATE_FORMAT)? {
+        if let Some(bytes) = opened.get_row(Family::State, keys::STATE_FORMAT_KEY)? {
             check_format(&bytes)?;
         }
-        Ok(opened.applied()?)
+        Ok(opened.read_applied_row()?)
     }
 
     fn new(opened: Result<DB, rocksdb::Error>, dir: &Path) -> Result<Self, GenerationError> {
@@ -178,7 +178,7 @@ impl Generation {
                 replaced: AtomicBool::new(false),
             },
             row_cache: Mutex::default(),
-            idempotency_by_end: Mutex::new(QueueHead::new(keys::IDEMPOTENCY_BY_END)),
+            idempotency_expiry_head: Mutex::new(QueueHead::new(keys::IDEMPOTENCY_BY_EXPIRY_PREFIX)),
             live_values: LiveValueCache::default(),
         })
     }
@@ -192,7 +192,7 @@ impl Generation {
         &self.database
     }
 
-    pub(crate) fn family(&self, family: Family) -> &ColumnFamily {
+    pub(crate) fn column_family(&self, family: Family) -> &ColumnFamily {
         self.database.cf_handle(family.name()).expect("opened with this family")
     }
 
@@ -200,29 +200,31 @@ impl Generation {
         &self.live_values
     }
 
-    pub(crate) fn applied(&self) -> Result<AppliedRow, ReadError> {
-        Ok(self.record(Family::State, keys::APPLIED)?.unwrap_or_default())
+    pub(crate) fn read_applied_row(&self) -> Result<AppliedRow, ReadError> {
+        Ok(self
+            .get_record(Family::State, keys::APPLIED_ROW_KEY)?
+            .unwrap_or_default())
     }
 
-    pub(crate) fn row(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
-        Ok(self.database.get_cf(self.family(family), key)?)
+    pub(crate) fn get_row(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(self.database.get_cf(self.column_family(family), key)?)
     }
 
-    pub(crate) fn record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
-        let row = self.database.get_pinned_cf(self.family(family), key)?;
+    pub(crate) fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+        let row = self.database.get_pinned_cf(self.column_family(family), key)?;
         row.map(|bytes| decode_row(key, &bytes)).transpose()
     }
 
     /// Like `record`, but through the row cache. For the state machine, which reads the same few rows repeatedly.
-    pub(crate) fn cached_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+    pub(crate) fn get_cached_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         if !is_cached_family(family) {
-            return self.record(family, key);
+            return self.get_record(family, key);
         }
         let mut cache = self.row_cache.lock();
         if let Some(cached) = cache.get(key) {
             return cached.map(|bytes| decode_row(key, bytes)).transpose();
         }
-        let bytes = self.row(family, key)?;
+        let bytes = self.get_row(family, key)?;
         let record = bytes.as_deref().map(|bytes| decode_row(key, bytes)).transpose();
         cache.set(key.to_vec(), bytes);
         record
@@ -236,16 +238,16 @@ impl Generation {
         let mut batch =
             WriteBatch::with_capacity_bytes(BATCH_ROW_OVERHEAD_BYTES + rows.iter().map(row_bytes).sum::<usize>());
         for (key, row) in &rows {
-            let family = self.family(Family::for_key(key));
+            let family = self.column_family(Family::for_key(key));
             match row {
                 Some(bytes) => batch.put_cf(family, key, bytes),
                 None => batch.delete_cf(family, key),
             }
         }
-        self.idempotency_by_end.lock().record_writes(&rows);
-        let live = rows.keys().filter(|key| key.first() == Some(&keys::LIVE));
+        self.idempotency_expiry_head.lock().record_writes(&rows);
+        let live = rows.keys().filter(|key| key.first() == Some(&keys::LIVE_VALUES_PREFIX));
         self.live_values
-            .invalidate_during(live.map(Vec::as_slice), || self.write(batch))?;
+            .invalidate_during(live.map(Vec::as_slice), || self.write_without_wal(batch))?;
         let mut cache = self.row_cache.lock();
         for (key, row) in rows {
             if is_cached_family(Family::for_key(&key)) {
@@ -255,17 +257,17 @@ impl Generation {
         Ok(())
     }
 
-    pub(crate) fn keys(
+    pub(crate) fn list_row_keys(
         &self,
         family: Family,
         prefix: &[u8],
         limit: usize,
         mut options: ReadOptions,
     ) -> Result<Vec<Vec<u8>>, ReadError> {
-        if let Some(end) = keys::end_of_prefix(prefix) {
+        if let Some(end) = keys::prefix_upper_bound(prefix) {
             options.set_iterate_upper_bound(end);
         }
-        let mut rows = self.database.raw_iterator_cf_opt(self.family(family), options);
+        let mut rows = self.database.raw_iterator_cf_opt(self.column_family(family), options);
         rows.seek(prefix);
         let mut found = Vec::new();
         while found.len() < limit
@@ -279,19 +281,19 @@ impl Generation {
     }
 
     /// Like `keys`, for the state machine: skips the tombstones of expired idempotency keys.
-    pub(crate) fn keys_for_apply(
+    pub(crate) fn list_row_keys_for_apply(
         &self,
         family: Family,
         prefix: &[u8],
         limit: usize,
     ) -> Result<Vec<Vec<u8>>, ReadError> {
-        if prefix == [keys::IDEMPOTENCY_BY_END] {
-            return self.idempotency_by_end.lock().first_keys(self, limit);
+        if prefix == [keys::IDEMPOTENCY_BY_EXPIRY_PREFIX] {
+            return self.idempotency_expiry_head.lock().first_keys(self, limit);
         }
-        self.keys(family, prefix, limit, ReadOptions::default())
+        self.list_row_keys(family, prefix, limit, ReadOptions::default())
     }
 
-    fn write(&self, batch: WriteBatch) -> Result<(), rocksdb::Error> {
+    fn write_without_wal(&self, batch: WriteBatch) -> Result<(), rocksdb::Error> {
         let mut options = WriteOptions::default();
         options.disable_wal(true);
         self.database.write_opt(batch, &options)
@@ -337,10 +339,10 @@ mod tests {
             ReadError::from(opened.expect_err("there is no database"))
         };
         let error = open_error("Too many open files");
-        assert!(!error.is_damage());
+        assert!(!error.is_corruption());
         let message = with_causes(&error);
         assert!(message.contains("Too many open files"), "{message}");
         assert!(!message.contains("empty"), "{message}");
-        assert!(open_error("Corruption").is_damage());
+        assert!(open_error("Corruption").is_corruption());
     }
 }

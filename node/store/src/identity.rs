@@ -10,9 +10,9 @@ use parking_lot::Mutex;
 
 use crate::codec::{self, CodecError};
 use crate::durable;
-use crate::model::Identity;
+use crate::model::NodeIdentity;
 
-const FILE: &str = "identity";
+const IDENTITY_FILE_NAME: &str = "identity";
 pub(crate) const LOCK: &str = "LOCK";
 
 #[derive(Debug, thiserror::Error)]
@@ -90,54 +90,56 @@ impl DataDirLock {
 #[derive(Clone, Debug)]
 pub struct IdentityFile {
     dir: Arc<Path>,
-    current: Arc<Mutex<Identity>>,
+    current: Arc<Mutex<NodeIdentity>>,
 }
 
 impl IdentityFile {
     pub(crate) fn exists(dir: &Path) -> bool {
-        dir.join(FILE).exists()
+        dir.join(IDENTITY_FILE_NAME).exists()
     }
 
     /// Fails if a data directory that has been used (`is_new` is false) has no identity file.
-    pub(crate) fn check_not_lost(dir: &Path, is_new: bool) -> Result<(), IdentityError> {
+    pub(crate) fn check_exists_unless_new(dir: &Path, is_new: bool) -> Result<(), IdentityError> {
         if is_new || Self::exists(dir) {
             return Ok(());
         }
-        Err(IdentityError::Missing { path: dir.join(FILE) })
+        Err(IdentityError::Missing {
+            path: dir.join(IDENTITY_FILE_NAME),
+        })
     }
 
     /// Loads the identity and increments its incarnation, or creates one with a random node ID, and syncs it.
     pub(crate) fn open(dir: &Path) -> Result<Self, IdentityError> {
-        let path = dir.join(FILE);
+        let path = dir.join(IDENTITY_FILE_NAME);
         let access = |source| IdentityError::Access {
             path: path.clone(),
             source,
         };
         let identity = match durable::read_if_exists(&path).map_err(access)? {
             Some(bytes) => {
-                let stored: Identity = codec::decode_slice(&bytes).map_err(|source| IdentityError::Unreadable {
+                let stored: NodeIdentity = codec::decode_slice(&bytes).map_err(|source| IdentityError::Unreadable {
                     path: path.clone(),
                     source,
                 })?;
-                Identity {
+                NodeIdentity {
                     incarnation: stored.incarnation + 1,
                     ..stored
                 }
             }
-            None => Identity {
+            None => NodeIdentity {
                 node_id: random_node_id().map_err(IdentityError::Random)?,
                 incarnation: 1,
                 cluster_id: None,
             },
         };
-        durable::replace_file(dir, FILE, &codec::encode(&identity)).map_err(access)?;
+        durable::replace_file(dir, IDENTITY_FILE_NAME, &codec::encode(&identity)).map_err(access)?;
         Ok(Self {
             dir: dir.into(),
             current: Arc::new(Mutex::new(identity)),
         })
     }
 
-    pub fn get(&self) -> Identity {
+    pub fn get(&self) -> NodeIdentity {
         self.current.lock().clone()
     }
 
@@ -154,13 +156,13 @@ impl IdentityFile {
                 other: id.clone(),
             }),
             None => {
-                let bound = Identity {
+                let bound = NodeIdentity {
                     cluster_id: Some(id.clone()),
                     ..current.clone()
                 };
-                durable::replace_file(&self.dir, FILE, &codec::encode(&bound)).map_err(|source| {
+                durable::replace_file(&self.dir, IDENTITY_FILE_NAME, &codec::encode(&bound)).map_err(|source| {
                     IdentityError::Access {
-                        path: self.dir.join(FILE),
+                        path: self.dir.join(IDENTITY_FILE_NAME),
                         source,
                     }
                 })?;

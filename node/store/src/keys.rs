@@ -74,49 +74,49 @@ use confman_core::publish_request::RequestState;
 pub const FORMAT: u32 = 2;
 
 /// Column family of the log entries.
-pub const LOG: &str = "log";
+pub const LOG_FAMILY: &str = "log";
 /// Column family of the log's metadata: vote, purged ID, committed ID and format.
-pub const META: &str = "meta";
-pub const VOTE: &[u8] = b"vote";
-pub const PURGED: &[u8] = b"purged";
-pub const COMMITTED: &[u8] = b"committed";
-pub const LOG_FORMAT: &[u8] = b"format";
+pub const META_FAMILY: &str = "meta";
+pub const VOTE_KEY: &[u8] = b"vote";
+pub const PURGED_KEY: &[u8] = b"purged";
+pub const COMMITTED_KEY: &[u8] = b"committed";
+pub const LOG_FORMAT_KEY: &[u8] = b"format";
 
-pub const STATE_FORMAT: &[u8] = &[0x01];
+pub const STATE_FORMAT_KEY: &[u8] = &[0x01];
 /// Key of the last applied log id and the membership.
-pub const APPLIED: &[u8] = &[0x02];
-pub const CLUSTER: &[u8] = &[0x03];
-pub const AUDIT_HEAD: &[u8] = &[0x04];
-pub const STAMP_KEYS: u8 = 0x10;
-pub const NONCES: u8 = 0x11;
-pub const NAMESPACES: u8 = 0x12;
+pub const APPLIED_ROW_KEY: &[u8] = &[0x02];
+pub const CLUSTER_RECORD_KEY: &[u8] = &[0x03];
+pub const AUDIT_HEAD_KEY: &[u8] = &[0x04];
+pub const STAMP_KEYS_PREFIX: u8 = 0x10;
+pub const NONCES_PREFIX: u8 = 0x11;
+pub const NAMESPACES_PREFIX: u8 = 0x12;
 /// Prefix of the paths claimed by `ConfigNamespace` objects.
-pub const CLAIMS: u8 = 0x13;
-pub const ENTRIES: u8 = 0x14;
-pub const LIVE: u8 = 0x15;
-pub const REQUESTS: u8 = 0x16;
-pub const REQUESTS_BY_STATE: u8 = 0x17;
-pub const REQUESTS_OF_SUBTREE: u8 = 0x18;
+pub const CLAIMS_PREFIX: u8 = 0x13;
+pub const ENTRIES_PREFIX: u8 = 0x14;
+pub const LIVE_VALUES_PREFIX: u8 = 0x15;
+pub const REQUESTS_PREFIX: u8 = 0x16;
+pub const REQUESTS_BY_STATE_PREFIX: u8 = 0x17;
+pub const REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x18;
 /// Prefix of the rows that record which request published an object's spec.
-pub const APPLIED_SPECS: u8 = 0x19;
+pub const APPLIED_SPECS_PREFIX: u8 = 0x19;
 /// Prefix of the index of open requests by namespace.
-pub const OPEN_REQUESTS: u8 = 0x1a;
-pub const CONTENT_REVISIONS: u8 = 0x1b;
-pub const DRAFTS: u8 = 0x1c;
-pub const SCHEMAS: u8 = 0x1d;
+pub const OPEN_REQUESTS_PREFIX: u8 = 0x1a;
+pub const CONTENT_REVISIONS_PREFIX: u8 = 0x1b;
+pub const DRAFTS_PREFIX: u8 = 0x1c;
+pub const SCHEMAS_PREFIX: u8 = 0x1d;
 /// Prefix of each schema's latest revision number.
-pub const LAST_SCHEMAS: u8 = 0x1e;
-pub const API_KEYS: u8 = 0x1f;
-pub const DELIVERIES: u8 = 0x40;
-pub const TARGET_HEALTH: u8 = 0x41;
-pub const IDEMPOTENCY: u8 = 0x42;
+pub const LATEST_SCHEMA_REVISIONS_PREFIX: u8 = 0x1e;
+pub const API_KEYS_PREFIX: u8 = 0x1f;
+pub const DELIVERIES_PREFIX: u8 = 0x40;
+pub const TARGET_HEALTH_PREFIX: u8 = 0x41;
+pub const IDEMPOTENCY_PREFIX: u8 = 0x42;
 /// Prefix of the index of idempotency keys by expiry time.
-pub const IDEMPOTENCY_BY_END: u8 = 0x43;
-pub const API_KEYS_BY_HASH: u8 = 0x44;
-pub const OPEN_REQUESTS_OF_SUBTREE: u8 = 0x45;
-pub const VERSIONS: u8 = 0x20;
-pub const AUDIT_EVENTS: u8 = 0x30;
-pub const AUDIT_OF_SUBTREE: u8 = 0x31;
+pub const IDEMPOTENCY_BY_EXPIRY_PREFIX: u8 = 0x43;
+pub const API_KEYS_BY_HASH_PREFIX: u8 = 0x44;
+pub const OPEN_REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x45;
+pub const VERSIONS_PREFIX: u8 = 0x20;
+pub const AUDIT_EVENTS_PREFIX: u8 = 0x30;
+pub const AUDIT_BY_SUBTREE_PREFIX: u8 = 0x31;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Family {
@@ -134,8 +134,8 @@ impl Family {
     /// No two families share a prefix.
     pub fn for_key(key: &[u8]) -> Self {
         match key.first() {
-            Some(&VERSIONS) => Self::History,
-            Some(&(AUDIT_EVENTS | AUDIT_OF_SUBTREE)) => Self::Audit,
+            Some(&VERSIONS_PREFIX) => Self::History,
+            Some(&(AUDIT_EVENTS_PREFIX | AUDIT_BY_SUBTREE_PREFIX)) => Self::Audit,
             Some(_) | None => Self::State,
         }
     }
@@ -149,111 +149,127 @@ impl Family {
     }
 }
 
-pub fn log_entry(index: u64) -> [u8; 8] {
+pub fn log_entry_key(index: u64) -> [u8; 8] {
     index.to_be_bytes()
 }
 
-pub fn log_index(key: &[u8]) -> Option<u64> {
+pub fn parse_log_index(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.try_into().ok()?))
 }
 
-pub fn stamp_key(key_id: &str) -> Vec<u8> {
-    Key::new(STAMP_KEYS).text(key_id).build()
+pub fn stamp_key_row_key(key_id: &str) -> Vec<u8> {
+    Key::new(STAMP_KEYS_PREFIX).push_str(key_id).build()
 }
 
-pub fn nonce(nonce: &str) -> Vec<u8> {
-    Key::new(NONCES).text(nonce).build()
+pub fn nonce_key(nonce: &str) -> Vec<u8> {
+    Key::new(NONCES_PREFIX).push_str(nonce).build()
 }
 
-pub fn applied_spec(kubernetes_namespace: &str, name: &str, spec_digest: Digest) -> Vec<u8> {
-    let object = Key::new(APPLIED_SPECS).segment(kubernetes_namespace).segment(name);
-    object.digest(spec_digest).build()
+pub fn applied_spec_key(kubernetes_namespace: &str, name: &str, spec_digest: Digest) -> Vec<u8> {
+    let object = Key::new(APPLIED_SPECS_PREFIX)
+        .push_segment(kubernetes_namespace)
+        .push_segment(name);
+    object.push_digest(spec_digest).build()
 }
 
-pub fn namespace(path: &NamespacePath) -> Vec<u8> {
-    Key::new(NAMESPACES).text(path.as_str()).build()
+pub fn namespace_key(path: &NamespacePath) -> Vec<u8> {
+    Key::new(NAMESPACES_PREFIX).push_str(path.as_str()).build()
 }
 
-pub fn claim(kubernetes_namespace: &str, name: &str) -> Vec<u8> {
-    Key::new(CLAIMS).segment(kubernetes_namespace).text(name).build()
+pub fn claim_key(kubernetes_namespace: &str, name: &str) -> Vec<u8> {
+    Key::new(CLAIMS_PREFIX)
+        .push_segment(kubernetes_namespace)
+        .push_str(name)
+        .build()
 }
 
 /// Key prefix of the entries in `namespace`.
-pub fn entries(namespace: &NamespacePath) -> Vec<u8> {
-    Key::new(ENTRIES).segment(namespace.as_str()).build()
+pub fn entries_prefix(namespace: &NamespacePath) -> Vec<u8> {
+    Key::new(ENTRIES_PREFIX).push_segment(namespace.as_str()).build()
 }
 
-pub fn entry(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    Key(entries(namespace)).text(key.as_str()).build()
+pub fn entry_key(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
+    Key(entries_prefix(namespace)).push_str(key.as_str()).build()
 }
 
-pub fn live(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    live_prefix(namespace, key.as_str())
+pub fn live_value_key(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
+    live_values_prefix(namespace, key.as_str())
 }
 
 /// Key prefix of the live values in `namespace` whose config keys start with `prefix`.
-pub fn live_prefix(namespace: &NamespacePath, prefix: &str) -> Vec<u8> {
-    Key::new(LIVE).segment(namespace.as_str()).text(prefix).build()
+pub fn live_values_prefix(namespace: &NamespacePath, prefix: &str) -> Vec<u8> {
+    Key::new(LIVE_VALUES_PREFIX)
+        .push_segment(namespace.as_str())
+        .push_str(prefix)
+        .build()
 }
 
-pub fn content_revision(path: &NamespacePath) -> Vec<u8> {
-    Key::new(CONTENT_REVISIONS).text(path.as_str()).build()
+pub fn content_revision_key(path: &NamespacePath) -> Vec<u8> {
+    Key::new(CONTENT_REVISIONS_PREFIX).push_str(path.as_str()).build()
 }
 
 /// Key prefix of the drafts in `namespace`.
-pub fn drafts(namespace: &NamespacePath) -> Vec<u8> {
-    Key::new(DRAFTS).segment(namespace.as_str()).build()
+pub fn drafts_prefix(namespace: &NamespacePath) -> Vec<u8> {
+    Key::new(DRAFTS_PREFIX).push_segment(namespace.as_str()).build()
 }
 
-pub fn draft(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    Key(drafts(namespace)).text(key.as_str()).build()
+pub fn draft_key(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
+    Key(drafts_prefix(namespace)).push_str(key.as_str()).build()
 }
 
 /// Key prefix of all revisions of the schema at `path`.
-pub fn schemas(path: &NamespacePath) -> Vec<u8> {
-    Key::new(SCHEMAS).segment(path.as_str()).build()
+pub fn schema_revisions_prefix(path: &NamespacePath) -> Vec<u8> {
+    Key::new(SCHEMAS_PREFIX).push_segment(path.as_str()).build()
 }
 
-pub fn schema(reference: &SchemaReference) -> Vec<u8> {
-    Key(schemas(&reference.path)).u64(reference.revision).build()
+pub fn schema_key(reference: &SchemaReference) -> Vec<u8> {
+    Key(schema_revisions_prefix(&reference.path))
+        .push_u64(reference.revision)
+        .build()
 }
 
-pub fn last_schema(path: &NamespacePath) -> Vec<u8> {
-    Key::new(LAST_SCHEMAS).text(path.as_str()).build()
+pub fn latest_schema_revision_key(path: &NamespacePath) -> Vec<u8> {
+    Key::new(LATEST_SCHEMA_REVISIONS_PREFIX).push_str(path.as_str()).build()
 }
 
-pub fn api_key(name: &str) -> Vec<u8> {
-    Key::new(API_KEYS).text(name).build()
+pub fn api_key_row_key(name: &str) -> Vec<u8> {
+    Key::new(API_KEYS_PREFIX).push_str(name).build()
 }
 
 /// Key prefix of the index rows for API keys whose token has the digest `hash`.
-pub fn api_keys_by_hash(hash: Digest) -> Vec<u8> {
-    Key::new(API_KEYS_BY_HASH).digest(hash).build()
+pub fn api_key_hash_index_prefix(hash: Digest) -> Vec<u8> {
+    Key::new(API_KEYS_BY_HASH_PREFIX).push_digest(hash).build()
 }
 
-pub fn api_key_by_hash(hash: Digest, name: &str) -> Vec<u8> {
-    Key(api_keys_by_hash(hash)).text(name).build()
+pub fn api_key_hash_index_key(hash: Digest, name: &str) -> Vec<u8> {
+    Key(api_key_hash_index_prefix(hash)).push_str(name).build()
 }
 
-pub fn delivery(id: &str) -> Vec<u8> {
-    Key::new(DELIVERIES).text(id).build()
+pub fn delivery_key(id: &str) -> Vec<u8> {
+    Key::new(DELIVERIES_PREFIX).push_str(id).build()
 }
 
-pub fn target_health(namespace: &NamespacePath, target: &str) -> Vec<u8> {
-    Key::new(TARGET_HEALTH).segment(namespace.as_str()).text(target).build()
+pub fn target_health_key(namespace: &NamespacePath, target: &str) -> Vec<u8> {
+    Key::new(TARGET_HEALTH_PREFIX)
+        .push_segment(namespace.as_str())
+        .push_str(target)
+        .build()
 }
 
-pub fn idempotency(key: Digest) -> Vec<u8> {
-    Key::new(IDEMPOTENCY).digest(key).build()
+pub fn idempotency_record_key(key: Digest) -> Vec<u8> {
+    Key::new(IDEMPOTENCY_PREFIX).push_digest(key).build()
 }
 
-pub fn idempotency_by_end(ends_at: Timestamp, key: Digest) -> Vec<u8> {
+pub fn idempotency_expiry_index_key(ends_at: Timestamp, key: Digest) -> Vec<u8> {
     // Timestamps are never negative, so they sort correctly as unsigned numbers.
     let millis = u64::try_from(ends_at.as_millis()).unwrap_or(0);
-    Key::new(IDEMPOTENCY_BY_END).u64(millis).digest(key).build()
+    Key::new(IDEMPOTENCY_BY_EXPIRY_PREFIX)
+        .push_u64(millis)
+        .push_digest(key)
+        .build()
 }
 
-pub fn parse_idempotency_by_end(row: &[u8]) -> Option<(Timestamp, Digest)> {
+pub fn parse_idempotency_expiry_index_key(row: &[u8]) -> Option<(Timestamp, Digest)> {
     let (rest, digest) = row.split_last_chunk::<32>()?;
     let (_, millis) = rest.split_last_chunk::<8>()?;
     let millis = i64::try_from(u64::from_be_bytes(*millis)).ok()?;
@@ -261,23 +277,23 @@ pub fn parse_idempotency_by_end(row: &[u8]) -> Option<(Timestamp, Digest)> {
 }
 
 /// Key prefix of all versions of a config key.
-pub fn versions(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
-    Key::new(VERSIONS)
-        .segment(namespace.as_str())
-        .segment(key.as_str())
+pub fn versions_prefix(namespace: &NamespacePath, key: &ConfigKey) -> Vec<u8> {
+    Key::new(VERSIONS_PREFIX)
+        .push_segment(namespace.as_str())
+        .push_segment(key.as_str())
         .build()
 }
 
-pub fn version(namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Vec<u8> {
-    Key(versions(namespace, key)).u64(number).build()
+pub fn version_key(namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Vec<u8> {
+    Key(versions_prefix(namespace, key)).push_u64(number).build()
 }
 
-pub fn request(id: &RequestId) -> Vec<u8> {
-    Key::new(REQUESTS).text(id.as_str()).build()
+pub fn request_key(id: &RequestId) -> Vec<u8> {
+    Key::new(REQUESTS_PREFIX).push_str(id.as_str()).build()
 }
 
 /// Key prefix of the index rows for requests in `state`.
-pub fn requests_by_state(state: RequestState) -> Vec<u8> {
+pub fn request_state_index_prefix(state: RequestState) -> Vec<u8> {
     let state = match state {
         RequestState::PendingReview => 1,
         RequestState::Approved => 2,
@@ -286,67 +302,70 @@ pub fn requests_by_state(state: RequestState) -> Vec<u8> {
         RequestState::Withdrawn => 5,
         RequestState::Superseded => 6,
     };
-    Key::new(REQUESTS_BY_STATE).byte(state).build()
+    Key::new(REQUESTS_BY_STATE_PREFIX).push_byte(state).build()
 }
 
-pub fn request_by_state(state: RequestState, id: &RequestId) -> Vec<u8> {
-    Key(requests_by_state(state)).text(id.as_str()).build()
+pub fn request_state_index_key(state: RequestState, id: &RequestId) -> Vec<u8> {
+    Key(request_state_index_prefix(state)).push_str(id.as_str()).build()
 }
 
 /// Key prefix of the index rows for requests in the subtree at `path`: all of them, or only the open ones.
-pub fn requests_of_subtree(path: &NamespacePath, only_open: bool) -> Vec<u8> {
+pub fn request_subtree_index_prefix(path: &NamespacePath, only_open: bool) -> Vec<u8> {
     let prefix = if only_open {
-        OPEN_REQUESTS_OF_SUBTREE
+        OPEN_REQUESTS_BY_SUBTREE_PREFIX
     } else {
-        REQUESTS_OF_SUBTREE
+        REQUESTS_BY_SUBTREE_PREFIX
     };
-    Key::new(prefix).segment(path.as_str()).build()
+    Key::new(prefix).push_segment(path.as_str()).build()
 }
 
 /// Key of the index row that lists request `id`, submitted at log index `submitted`, in the subtree at `path`.
-pub fn request_of_subtree(path: &NamespacePath, only_open: bool, (submitted, id): (u64, &RequestId)) -> Vec<u8> {
-    Key(requests_of_subtree(path, only_open))
-        .u64(submitted)
-        .text(id.as_str())
+pub fn request_subtree_index_key(path: &NamespacePath, only_open: bool, (submitted, id): (u64, &RequestId)) -> Vec<u8> {
+    Key(request_subtree_index_prefix(path, only_open))
+        .push_u64(submitted)
+        .push_str(id.as_str())
         .build()
 }
 
 /// Key prefix of the index rows for open requests in `namespace`.
-pub fn open_requests(namespace: &NamespacePath) -> Vec<u8> {
-    Key::new(OPEN_REQUESTS).segment(namespace.as_str()).build()
+pub fn open_request_index_prefix(namespace: &NamespacePath) -> Vec<u8> {
+    Key::new(OPEN_REQUESTS_PREFIX).push_segment(namespace.as_str()).build()
 }
 
-pub fn id_of_open_request(key: &[u8]) -> Option<RequestId> {
+pub fn parse_open_request_id(key: &[u8]) -> Option<RequestId> {
     let id = key.rsplit(|byte| *byte == 0).next()?;
     RequestId::parse(std::str::from_utf8(id).ok()?).ok()
 }
 
-pub fn open_request(namespace: &NamespacePath, id: &RequestId) -> Vec<u8> {
-    Key(open_requests(namespace)).text(id.as_str()).build()
+pub fn open_request_index_key(namespace: &NamespacePath, id: &RequestId) -> Vec<u8> {
+    Key(open_request_index_prefix(namespace)).push_str(id.as_str()).build()
 }
 
-pub fn audit_event(index: u64, seq: u32) -> Vec<u8> {
-    Key::new(AUDIT_EVENTS).u64(index).u32(seq).build()
+pub fn audit_event_key(index: u64, seq: u32) -> Vec<u8> {
+    Key::new(AUDIT_EVENTS_PREFIX).push_u64(index).push_u32(seq).build()
 }
 
 /// Key prefix of the index rows for audit events in the subtree at `path`.
-pub fn audit_of_subtree(path: &NamespacePath) -> Vec<u8> {
-    Key::new(AUDIT_OF_SUBTREE).segment(path.as_str()).build()
+pub fn audit_subtree_index_prefix(path: &NamespacePath) -> Vec<u8> {
+    Key::new(AUDIT_BY_SUBTREE_PREFIX).push_segment(path.as_str()).build()
 }
 
-pub fn audit_in_subtree(path: &NamespacePath, index: u64, seq: u32) -> Vec<u8> {
-    Key(audit_of_subtree(path)).u64(index).u32(seq).build()
+pub fn audit_subtree_index_key(path: &NamespacePath, index: u64, seq: u32) -> Vec<u8> {
+    Key(audit_subtree_index_prefix(path))
+        .push_u64(index)
+        .push_u32(seq)
+        .build()
 }
 
 /// Parses the log index and sequence number from the end of an audit key.
-pub fn audit_position(key: &[u8]) -> Option<(u64, u32)> {
+pub fn parse_audit_position(key: &[u8]) -> Option<(u64, u32)> {
     let (rest, seq) = key.split_last_chunk::<4>()?;
     let (_, index) = rest.split_last_chunk::<8>()?;
     Some((u64::from_be_bytes(*index), u32::from_be_bytes(*seq)))
 }
 
 /// Returns the exclusive upper bound of the keys that start with `prefix`, or `None` if it is all `0xff`.
-pub fn end_of_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
+pub fn prefix_upper_bound(prefix: &[u8]) -> Option<Vec<u8>> {
     let mut end = prefix.to_vec();
     while let Some(last) = end.pop() {
         if last < u8::MAX {
@@ -366,32 +385,32 @@ impl Key {
         Self(bytes)
     }
 
-    fn text(mut self, text: &str) -> Self {
+    fn push_str(mut self, text: &str) -> Self {
         self.0.extend_from_slice(text.as_bytes());
         self
     }
 
     /// Appends `text` and a zero separator.
-    fn segment(self, text: &str) -> Self {
-        self.text(text).byte(0)
+    fn push_segment(self, text: &str) -> Self {
+        self.push_str(text).push_byte(0)
     }
 
-    fn digest(mut self, digest: Digest) -> Self {
+    fn push_digest(mut self, digest: Digest) -> Self {
         self.0.extend_from_slice(digest.as_bytes());
         self
     }
 
-    fn byte(mut self, byte: u8) -> Self {
+    fn push_byte(mut self, byte: u8) -> Self {
         self.0.push(byte);
         self
     }
 
-    fn u64(mut self, number: u64) -> Self {
+    fn push_u64(mut self, number: u64) -> Self {
         self.0.extend_from_slice(&number.to_be_bytes());
         self
     }
 
-    fn u32(mut self, number: u32) -> Self {
+    fn push_u32(mut self, number: u32) -> Self {
         self.0.extend_from_slice(&number.to_be_bytes());
         self
     }
@@ -409,25 +428,28 @@ mod tests {
 
     #[test]
     fn namespace_prefix_excludes_children_and_siblings() {
-        let prefix = live_prefix(&path("/a"), "");
+        let prefix = live_values_prefix(&path("/a"), "");
         let key = ConfigKey::parse("k").expect("a key");
-        assert!(live(&path("/a"), &key).starts_with(&prefix));
+        assert!(live_value_key(&path("/a"), &key).starts_with(&prefix));
         for other in ["/a/b", "/a-b", "/a.b", "/ab", "/"] {
-            assert!(!live(&path(other), &key).starts_with(&prefix), "{other}");
+            assert!(!live_value_key(&path(other), &key).starts_with(&prefix), "{other}");
         }
     }
 
     #[test]
     fn audit_position_round_trips() {
         let path = path("/a");
-        assert_eq!(audit_position(&audit_event(7, 3)), Some((7, 3)));
-        assert_eq!(audit_position(&audit_in_subtree(&path, 9, 1)), Some((9, 1)));
+        assert_eq!(parse_audit_position(&audit_event_key(7, 3)), Some((7, 3)));
+        assert_eq!(
+            parse_audit_position(&audit_subtree_index_key(&path, 9, 1)),
+            Some((9, 1))
+        );
     }
 
     #[test]
     fn end_of_prefix_is_exclusive_upper_bound() {
-        assert_eq!(end_of_prefix(&[1, 2]), Some(vec![1, 3]));
-        assert_eq!(end_of_prefix(&[1, 0xff]), Some(vec![2]));
-        assert_eq!(end_of_prefix(&[0xff]), None);
+        assert_eq!(prefix_upper_bound(&[1, 2]), Some(vec![1, 3]));
+        assert_eq!(prefix_upper_bound(&[1, 0xff]), Some(vec![2]));
+        assert_eq!(prefix_upper_bound(&[0xff]), None);
     }
 }

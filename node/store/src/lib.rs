@@ -43,17 +43,17 @@ pub mod types;
 mod view;
 
 pub use self::compat::root::*;
-pub use apply_observer::{ApplyObserver, ApplyStep};
+pub use apply_observer::{ApplyEvent, ApplyObserver};
 pub use codec::CodecError;
 pub use fault::{FaultHandle, StorageFault};
 pub use generation::{GenerationError, ReadError};
 pub use identity::{IdentityError, IdentityFile};
 pub use log_store::{LogError, LogStore, OpenLogError};
-pub use model::{EncodedProposal, EntryResult, Identity, Member, TypeConfig, Verdict};
+pub use model::{EncodedProposal, EntryResult, Member, NodeIdentity, ProposalResult, TypeConfig};
 pub use open::{OpenError, Store, open};
 pub use options::Options;
-pub use rebuild::{NewCluster, RebuildError, RebuildSummary, rebuild};
-pub use recover::{Restore, end_of_log, recover, remove_set_aside, set_aside};
+pub use rebuild::{NewClusterSpec, RebuildError, RebuildSummary, rebuild};
+pub use recover::{Restore, read_last_log_position, recover, remove_set_aside_data, set_aside_cluster_data};
 pub use replica_hash::ReplicaHash;
 pub use snapshot::{
     SnapshotChunk, SnapshotChunks, SnapshotDir, SnapshotError, SnapshotFile, SnapshotInbox, SnapshotManifest,
@@ -64,6 +64,6 @@ pub use state_machine::{ReplayError, StateMachine};
 pub use stats::StoreStats;
 pub use view::rows::View;
 pub use view::{
-    AuditPosition, AuditRange, FilterAction, LiveRange, Order, Page, PageBudget, RequestRange, SnapshotRows,
+    AuditPosition, AuditRange, FilterAction, LiveRange, Page, PageBudget, RequestRange, ScanOrder, SnapshotRows,
     SnapshotView, StateReader,
 };

@@ -30,7 +30,7 @@ pub use self::database::LogError;
 use self::floor::DurabilityFloor;
 pub(crate) use self::floor::FloorFile;
 use self::flusher::{Flusher, LogWrite};
-use self::tail::{Lookup, TailCache, entry_bytes};
+use self::tail::{TailCache, TailLookup, approximate_entry_bytes};
 use crate::counters::Counters;
 use crate::fault::FaultHandle;
 use crate::identity::DataDirLock;
@@ -115,7 +115,7 @@ impl LogStore {
         } = args;
         let (database, database_options) = database::open(dir, options, cache)?;
         let database = Arc::new(database);
-        let recovered = database::recover(&database)?;
+        let recovered = database::read_bounds_and_metadata(&database)?;
         let (last, vote) = (recovered.last, recovered.vote);
         if let Some(complaint) = floor.get().describe_shortfall(last.as_ref(), vote.as_ref()) {
             return Err(OpenLogError::BehindFloor { complaint });
@@ -132,7 +132,7 @@ impl LogStore {
             fault: fault.clone(),
             floor,
             floor_lag: Duration::from_millis(options.floor_lag_ms),
-            batch_bytes: options.flush_batch_bytes,
+            max_batch_bytes: options.flush_batch_bytes,
             durable: DurabilityFloor { last, vote },
             saved_committed: recovered.committed,
             floor_deadline: None,
@@ -179,8 +179,8 @@ impl LogStore {
     }
 
     /// Reads all entries in `start..end`. Blocking.
-    pub(crate) fn entries(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        self.read(start, end, usize::MAX)
+    pub(crate) fn read_entries(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
+        self.read_range(start, end, usize::MAX)
     }
 
     /// Reads a size-limited, non-empty batch of consecutive entries from `start..end`, beginning at `start`. Blocking.
@@ -188,7 +188,7 @@ impl LogStore {
     /// # Errors
     /// If an entry has been purged or cannot be read.
     pub(crate) fn read_batch(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        let entries = self.read(start, end, self.inner.read_batch_bytes)?;
+        let entries = self.read_range(start, end, self.inner.read_batch_bytes)?;
         let is_next = |(index, entry): (u64, &Entry)| entry.log_id.index == index;
         if !entries.is_empty() && (start..).zip(&entries).all(is_next) {
             return Ok(entries);
@@ -238,30 +238,30 @@ impl LogStore {
     }
 
     /// Reads `start..end` from the cache or disk, up to about `limit_bytes` but at least one entry if any exists.
-    fn read(&self, start: u64, end: u64, limit_bytes: usize) -> io::Result<Vec<Entry>> {
+    fn read_range(&self, start: u64, end: u64, limit_bytes: usize) -> io::Result<Vec<Entry>> {
         let mut found: Vec<Entry> = Vec::new();
         let mut remaining_bytes = limit_bytes;
         let mut next = start;
         while next < end {
             let lookup = self.inner.tail.read().look_up(next, end, remaining_bytes);
             let entries = match lookup {
-                Lookup::Cached(entries) => entries,
-                Lookup::OnDiskUntil(bound) => {
-                    let entries = database::read(&self.inner.database, next, bound.min(end), remaining_bytes)
+                TailLookup::Cached(entries) => entries,
+                TailLookup::OnDiskUntil(bound) => {
+                    let entries = database::read_entries(&self.inner.database, next, bound.min(end), remaining_bytes)
                         .map_err(io::Error::other)?;
                     if entries.is_empty() && !self.is_purged(next) {
                         return Err(io::Error::other(LogError::Hole { index: next }));
                     }
                     entries
                 }
-                Lookup::BeginsAt(first) => {
+                TailLookup::BeginsAt(first) => {
                     next = first;
                     continue;
                 }
-                Lookup::End => break,
+                TailLookup::PastEnd => break,
             };
             next += entries.len() as u64;
-            let bytes: usize = entries.iter().map(entry_bytes).sum();
+            let bytes: usize = entries.iter().map(approximate_entry_bytes).sum();
             found.extend(entries);
             match remaining_bytes.checked_sub(bytes) {
                 Some(rest) if rest > 0 => remaining_bytes = rest,
@@ -278,7 +278,7 @@ impl LogStore {
     }
 }
 
-fn to_half_open(range: &impl RangeBounds<u64>) -> (u64, u64) {
+fn to_half_open_range(range: &impl RangeBounds<u64>) -> (u64, u64) {
     let start = match range.start_bound() {
         Bound::Included(start) => *start,
         Bound::Excluded(before) => before.saturating_add(1),
@@ -298,10 +298,10 @@ impl RaftLogReader<TypeConfig> for LogStore {
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
         // Read lazily: a returning follower may have a million entries to apply.
-        let (start, end) = to_half_open(&range);
+        let (start, end) = to_half_open_range(&range);
         let log = self.clone();
         let chunks = stream::try_unfold(start, move |next| {
-            let chunk = log.read(next, end, log.inner.read_batch_bytes);
+            let chunk = log.read_range(next, end, log.inner.read_batch_bytes);
             futures::future::ready(chunk.map(|entries| {
                 let last = entries.last()?.log_id.index;
                 Some((stream::iter(entries.into_iter().map(Ok)), last + 1))
@@ -314,12 +314,12 @@ impl RaftLogReader<TypeConfig> for LogStore {
         &mut self,
         range: RB,
     ) -> io::Result<Vec<Entry>> {
-        let (start, end) = to_half_open(&range);
-        self.read(start, end, usize::MAX)
+        let (start, end) = to_half_open_range(&range);
+        self.read_range(start, end, usize::MAX)
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        self.read(start, end, self.inner.read_batch_bytes)
+        self.read_range(start, end, self.inner.read_batch_bytes)
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
@@ -369,7 +369,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     {
         let entries: Vec<Entry> = entries.into_iter().collect();
         self.check_contiguous(&entries)?;
-        let bytes = entries.iter().map(entry_bytes).sum();
+        let bytes = entries.iter().map(approximate_entry_bytes).sum();
         let counters = &self.inner.counters;
         Counters::add(&counters.appended_entries, entries.len());
         Counters::add(&counters.queued_bytes, bytes);

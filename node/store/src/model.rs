@@ -87,16 +87,16 @@ impl fmt::Debug for EncodedProposal {
 }
 
 /// The state machine's decision on a command: accepted with an outcome, or rejected with a reason.
-pub type Verdict = Result<Outcome, Rejection>;
+pub type ProposalResult = Result<Outcome, Rejection>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EntryResult {
     pub position: LogPosition,
     /// `None` for a blank or membership entry, which has no proposal.
-    pub verdict: Option<Verdict>,
+    pub verdict: Option<ProposalResult>,
 }
 
-pub fn log_position(log_id: &LogId) -> LogPosition {
+pub fn to_log_position(log_id: &LogId) -> LogPosition {
     LogPosition {
         term: log_id.leader_id.term,
         index: log_id.index,
@@ -105,7 +105,7 @@ pub fn log_position(log_id: &LogId) -> LogPosition {
 
 /// A node's identity, stored on its volume. A pod name cannot serve as one, because it outlives the loss of the volume.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Identity {
+pub struct NodeIdentity {
     /// Random, from 1 to 2^53 − 1, so that a JSON number represents it exactly.
     pub node_id: u64,
     /// The number of times that the data directory has been opened.

@@ -20,7 +20,7 @@ use crate::identity::{DataDirLock, IdentityError, IdentityFile};
 use crate::log_store::{FloorFile, LogOpenArgs, LogStore, OpenLogError, OpenedLog};
 use crate::model::LogId;
 use crate::options::Options;
-use crate::snapshot::{SnapshotError, SnapshotInbox, build, install, open_state};
+use crate::snapshot::{SnapshotError, SnapshotInbox, build, install_snapshot, open_state};
 use crate::state::{SharedState, StateOpenArgs};
 use crate::state_machine::StateMachine;
 use crate::stats::{StoreStats, sum_property};
@@ -120,7 +120,7 @@ fn open_components(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Res
     let [log_dir, state_dir, snapshots_dir] = ["log", "state", "snapshots"].map(|name| dir.join(name));
     let is_new = !log_dir.exists() && !state_dir.exists();
     // Check this first: without an identity, `open_floor` would overwrite the existing floor.
-    IdentityFile::check_not_lost(dir, is_new)?;
+    IdentityFile::check_exists_unless_new(dir, is_new)?;
     let floor = open_floor(dir)?;
     let identity = IdentityFile::open(dir)?;
     for dir in [&log_dir, &state_dir, &snapshots_dir] {
@@ -196,10 +196,10 @@ fn align_state_and_log(state: &SharedState, log: &OpenedLog) -> Result<(), OpenE
         .and_then(|snapshot| snapshot.manifest().meta.last_log_id);
     // A crash interrupted the installation of this snapshot. openraft would finish it, but only after comparing the log
     // with the old state.
-    if let Some(snapshot) = snapshot.filter(|_| in_snapshot > state.visible().applied.last_applied) {
-        install(state, &snapshot.manifest().meta, &snapshot).map_err(OpenError::State)?;
+    if let Some(snapshot) = snapshot.filter(|_| in_snapshot > state.visible_state().applied.last_applied) {
+        install_snapshot(state, &snapshot.manifest().meta, &snapshot).map_err(OpenError::State)?;
     }
-    let applied = state.visible().applied.last_applied;
+    let applied = state.visible_state().applied.last_applied;
     if let Some(purged) = log.purged.filter(|purged| applied < Some(*purged)) {
         let applied = applied.map_or_else(|| "nothing".to_owned(), |applied| applied.to_string());
         return Err(OpenError::StateBehindLog { applied, purged });
@@ -231,7 +231,7 @@ fn has_superseded_tail(applied: LogId, log: &OpenedLog) -> Result<bool, OpenErro
     if last.index < applied.index {
         return Ok(last > applied);
     }
-    let found = log.store.entries(applied.index, applied.index + 1);
+    let found = log.store.read_entries(applied.index, applied.index + 1);
     let found = found.map_err(OpenError::Match)?;
     Ok(last < applied || found.first().is_some_and(|entry| entry.log_id != applied))
 }

@@ -17,11 +17,11 @@ use crate::identity::{IdentityError, LOCK};
 use crate::model::{CommittedLeaderId, EncodedProposal, Entry, LogId, Member, Membership, StoredMembership, Vote};
 use crate::open::{OpenError, Store, open};
 use crate::options::Options;
-use crate::snapshot::{SnapshotDir, SnapshotError, build, install};
-use crate::state_machine::{Replay, ReplayError};
+use crate::snapshot::{SnapshotDir, SnapshotError, build, install_snapshot};
+use crate::state_machine::{LogReplayer, ReplayError};
 
 #[derive(Clone, Debug)]
-pub struct NewCluster {
+pub struct NewClusterSpec {
     /// Must differ from the lost cluster's.
     pub cluster_id: ClusterId,
     /// The `host:port` at which peers reach the first member.
@@ -98,7 +98,7 @@ pub enum RebuildError {
 }
 
 impl RebuildError {
-    pub(crate) fn file(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
+    pub(crate) fn file_error(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         move |source| Self::File {
             step,
             path: path.to_owned(),
@@ -115,26 +115,26 @@ pub async fn rebuild(
     dir: &Path,
     options: &Options,
     (snapshot, entries): (Option<&SnapshotDir>, impl Iterator<Item = Result<Entry, BackupError>>),
-    new: &NewCluster,
+    new_cluster: &NewClusterSpec,
 ) -> Result<RebuildSummary, RebuildError> {
-    check_empty(dir)?;
+    check_dir_is_empty(dir)?;
     let mut store = open(dir, options)?;
-    store.identity.set_cluster_id(&new.cluster_id)?;
+    store.identity.set_cluster_id(&new_cluster.cluster_id)?;
     if let Some(snapshot) = snapshot {
-        install(&store.stats.state, &snapshot.manifest().meta, snapshot)?;
+        install_snapshot(&store.stats.state, &snapshot.manifest().meta, snapshot)?;
     }
-    let first = snapshot.map_or(0, |snapshot| index_of(snapshot.manifest().meta.last_log_id));
-    let mut replay = Replay::new(&store.stats.state);
+    let first = snapshot.map_or(0, |snapshot| index_or_zero(snapshot.manifest().meta.last_log_id));
+    let mut replay = LogReplayer::new(&store.stats.state);
     for entry in entries {
         let entry = entry?;
-        if new.keep_until.is_some_and(|last| entry.log_id.index > last) {
+        if new_cluster.keep_until.is_some_and(|last| entry.log_id.index > last) {
             break;
         }
         replay.apply(entry)?;
     }
     let last_kept = replay.finish()?;
-    let kept_index = index_of(last_kept);
-    if let Some(wanted) = new.keep_until.filter(|wanted| *wanted != kept_index) {
+    let kept_index = index_or_zero(last_kept);
+    if let Some(wanted) = new_cluster.keep_until.filter(|wanted| *wanted != kept_index) {
         return Err(RebuildError::OutOfReach {
             wanted,
             first,
@@ -143,7 +143,7 @@ pub async fn rebuild(
     }
     let lost = store.reader.cluster().map(|cluster| cluster.cluster_id.clone());
     let lost = lost.ok_or_else(|| RebuildError::Refused("it was never initialised".to_owned()))?;
-    let recovery_id = apply_recovery_entry(&store, last_kept, new)?;
+    let recovery_id = apply_recovery_entry(&store, last_kept, new_cluster)?;
     build(&store.stats.state)?;
     let node_id = store.identity.get().node_id;
     let vote = Vote::new(recovery_id.leader_id.term, node_id);
@@ -157,18 +157,18 @@ pub async fn rebuild(
     })
 }
 
-fn index_of(log_id: Option<LogId>) -> u64 {
+fn index_or_zero(log_id: Option<LogId>) -> u64 {
     log_id.map_or(0, |log_id| log_id.index)
 }
 
-pub(crate) fn check_empty(dir: &Path) -> Result<(), RebuildError> {
+pub(crate) fn check_dir_is_empty(dir: &Path) -> Result<(), RebuildError> {
     let entries = match fs::read_dir(dir) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        Err(error) => return Err(RebuildError::file("read", dir)(error)),
+        Err(error) => return Err(RebuildError::file_error("read", dir)(error)),
     };
     for entry in entries {
-        let name = entry.map_err(RebuildError::file("read", dir))?.file_name();
+        let name = entry.map_err(RebuildError::file_error("read", dir))?.file_name();
         // Ignore the directory of a fresh file system, and the lock file of an earlier open.
         if name != "lost+found" && name != LOCK {
             return Err(RebuildError::NotEmpty { folder: dir.to_owned() });
@@ -178,29 +178,33 @@ pub(crate) fn check_empty(dir: &Path) -> Result<(), RebuildError> {
 }
 
 /// Applies the new cluster's first entry, which records the recovery and makes this node the only member.
-fn apply_recovery_entry(store: &Store, last_kept: Option<LogId>, new: &NewCluster) -> Result<LogId, RebuildError> {
+fn apply_recovery_entry(
+    store: &Store,
+    last_kept: Option<LogId>,
+    new_cluster: &NewClusterSpec,
+) -> Result<LogId, RebuildError> {
     let node_id = store.identity.get().node_id;
-    let kept_index = index_of(last_kept);
+    let kept_index = index_or_zero(last_kept);
     let recovery_id = LogId {
         leader_id: CommittedLeaderId {
             term: last_kept.map_or(0, |last_kept| last_kept.leader_id.term) + 1,
             node_id,
         },
-        index: Recovery::first_index(kept_index, new.time),
+        index: Recovery::first_index(kept_index, new_cluster.time),
     };
     let proposal = Proposal {
-        proposed_at: new.time,
+        proposed_at: new_cluster.time,
         trace_id: None,
         idempotency: None,
         command: Command::RecoverCluster(RecoverCluster {
-            cluster_id: new.cluster_id.clone(),
+            cluster_id: new_cluster.cluster_id.clone(),
             kept_index,
-            cause: new.cause,
-            stamp_keys: new.stamp_keys.clone(),
+            cause: new_cluster.cause,
+            stamp_keys: new_cluster.stamp_keys.clone(),
         }),
     };
     let member = Member {
-        address: new.address.clone(),
+        address: new_cluster.address.clone(),
     };
     let membership = Membership::new(vec![[node_id].into()], BTreeMap::from([(node_id, member)]))
         .map_err(|error| RebuildError::Refused(error.to_string()))?;
@@ -209,7 +213,7 @@ fn apply_recovery_entry(store: &Store, last_kept: Option<LogId>, new: &NewCluste
         payload: EntryPayload::Normal(EncodedProposal::encode(&proposal)),
     };
     let membership = StoredMembership::new(Some(recovery_id), membership);
-    match Replay::apply_with_membership(&store.stats.state, entry, membership)? {
+    match LogReplayer::apply_with_membership(&store.stats.state, entry, membership)? {
         Ok(_) => Ok(recovery_id),
         Err(rejection) => Err(RebuildError::Refused(rejection.to_string())),
     }

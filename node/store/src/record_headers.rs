@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 /// RocksDB's log block size. No record crosses a block boundary.
 const BLOCK_BYTES: u64 = 32 << 10;
-const RECYCLABLE_TYPES: [u8; 6] = [5, 6, 7, 8, 11, 131];
+const RECYCLABLE_RECORD_TYPES: [u8; 6] = [5, 6, 7, 8, 11, 131];
 
 /// The file has a record type that Confman never writes.
 #[derive(Debug, thiserror::Error)]
@@ -19,20 +19,20 @@ const RECYCLABLE_TYPES: [u8; 6] = [5, 6, 7, 8, 11, 131];
 pub struct DamagedHeader(PathBuf);
 
 /// Fails if RocksDB would hang while opening the database in `dir`. Unreadable files are left for RocksDB to report.
-pub(crate) fn check(dir: &Path) -> Result<(), DamagedHeader> {
+pub(crate) fn check_record_headers(dir: &Path) -> Result<(), DamagedHeader> {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let damaged = entries
         .map(|entry| entry.path())
-        .find(|path| has_records(path) && is_damaged(path));
+        .find(|path| is_manifest_or_wal(path) && has_damaged_header(path));
     damaged.map_or(Ok(()), |path| Err(DamagedHeader(path)))
 }
 
-fn has_records(path: &Path) -> bool {
+fn is_manifest_or_wal(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     name.starts_with("MANIFEST-") || path.extension().is_some_and(|extension| extension == "log")
 }
 
-fn is_damaged(path: &Path) -> bool {
+fn has_damaged_header(path: &Path) -> bool {
     let Ok(file) = File::open(path) else {
         return false;
     };
@@ -49,7 +49,7 @@ fn is_damaged(path: &Path) -> bool {
 fn has_recyclable_record(mut block: &[u8]) -> bool {
     // The header is checksum, length and type. Type 0 is unwritten space: RocksDB skips the rest of the block.
     while let [_, _, _, _, low, high, type_ @ 1..=u8::MAX, rest @ ..] = block {
-        if RECYCLABLE_TYPES.contains(type_) {
+        if RECYCLABLE_RECORD_TYPES.contains(type_) {
             return true;
         }
         let length = usize::from(u16::from_le_bytes([*low, *high]));

@@ -17,10 +17,10 @@ use openraft::storage::RaftLogStorage as _;
 
 use crate::backup::BackupError;
 use crate::identity::{DataDirLock, IdentityFile};
-use crate::model::{Entry, log_position};
+use crate::model::{Entry, to_log_position};
 use crate::open::{STAGING_DIR, Store, open, open_locked};
 use crate::options::Options;
-use crate::rebuild::{NewCluster, RebuildError, RebuildSummary, check_empty, rebuild};
+use crate::rebuild::{NewClusterSpec, RebuildError, RebuildSummary, check_dir_is_empty, rebuild};
 use crate::snapshot::{SnapshotDir, build};
 use crate::{crash_point, durable};
 
@@ -41,7 +41,7 @@ pub async fn recover(
     dir: &Path,
     options: &Options,
     lost: &ClusterId,
-    new: &NewCluster,
+    new_cluster: &NewClusterSpec,
 ) -> Result<Option<RebuildSummary>, RebuildError> {
     if !dir.join("identity").exists() && !dir.join(STAGING_DIR).exists() {
         return Err(RebuildError::OtherCluster {
@@ -50,22 +50,28 @@ pub async fn recover(
         });
     }
     let lock = Arc::new(DataDirLock::acquire(dir)?);
-    if resume(dir, Some(lost), new)? {
+    if resume_interrupted_run(dir, Some(lost), new_cluster)? {
         return Ok(None);
     }
     let staging = dir.join(STAGING_DIR);
     let store = open_locked(dir, options, Arc::clone(&lock))?;
-    check_cluster(&store, lost)?;
+    check_cluster_id(&store, lost)?;
     let snapshot = build(&store.stats.state)?;
     let covered = snapshot.manifest().meta.last_log_id;
     let first = covered.map_or(0, |covered| covered.index + 1);
-    let tail = store.log.entries(first, u64::MAX).map_err(RebuildError::Log)?;
-    durable::create_dir(&staging).map_err(RebuildError::file("create", &staging))?;
+    let tail = store.log.read_entries(first, u64::MAX).map_err(RebuildError::Log)?;
+    durable::create_dir(&staging).map_err(RebuildError::file_error("create", &staging))?;
     let tail = tail.into_iter().map(Ok);
-    let rebuilt = rebuild(&staging.join(STAGED_DATA_DIR), options, (Some(&snapshot), tail), new).await?;
+    let rebuilt = rebuild(
+        &staging.join(STAGED_DATA_DIR),
+        options,
+        (Some(&snapshot), tail),
+        new_cluster,
+    )
+    .await?;
     drop(snapshot);
     drop(store);
-    mark_complete(&staging, lost, new)?;
+    mark_complete(&staging, lost, new_cluster)?;
     crash_point::reach("recover-before-move");
     swap_in_staged(dir, lost)?;
     Ok(Some(rebuilt))
@@ -76,7 +82,7 @@ pub async fn recover(
 ///
 /// # Errors
 /// If the directory is in use, or on an I/O error.
-pub fn set_aside(dir: &Path, lost: &ClusterId) -> Result<bool, RebuildError> {
+pub fn set_aside_cluster_data(dir: &Path, lost: &ClusterId) -> Result<bool, RebuildError> {
     if !IdentityFile::exists(dir) {
         return Ok(false);
     }
@@ -87,7 +93,7 @@ pub fn set_aside(dir: &Path, lost: &ClusterId) -> Result<bool, RebuildError> {
     for name in DATA_DIR_ENTRIES {
         move_aside(dir, lost, name)?;
     }
-    durable::sync_dir(dir).map_err(RebuildError::file("sync", dir))?;
+    durable::sync_dir(dir).map_err(RebuildError::file_error("sync", dir))?;
     Ok(true)
 }
 
@@ -95,7 +101,7 @@ pub fn set_aside(dir: &Path, lost: &ClusterId) -> Result<bool, RebuildError> {
 ///
 /// # Errors
 /// If one cannot be removed.
-pub fn remove_set_aside(dir: &Path) -> io::Result<bool> {
+pub fn remove_set_aside_data(dir: &Path) -> io::Result<bool> {
     let mut found = false;
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
@@ -107,7 +113,7 @@ pub fn remove_set_aside(dir: &Path) -> io::Result<bool> {
     Ok(found)
 }
 
-fn check_cluster(store: &Store, expected: &ClusterId) -> Result<(), RebuildError> {
+fn check_cluster_id(store: &Store, expected: &ClusterId) -> Result<(), RebuildError> {
     match store.identity.get().cluster_id {
         Some(found) if found == *expected => Ok(()),
         found => Err(RebuildError::OtherCluster {
@@ -122,12 +128,19 @@ fn check_cluster(store: &Store, expected: &ClusterId) -> Result<(), RebuildError
 ///
 /// # Errors
 /// If the volume is in use, belongs to another cluster or is corrupt.
-pub async fn end_of_log(dir: &Path, options: &Options, cluster: &ClusterId) -> Result<LogPosition, RebuildError> {
+pub async fn read_last_log_position(
+    dir: &Path,
+    options: &Options,
+    cluster: &ClusterId,
+) -> Result<LogPosition, RebuildError> {
     let mut store = open(dir, options)?;
-    check_cluster(&store, cluster)?;
+    check_cluster_id(&store, cluster)?;
     let last = store.log.get_log_state().await.map_err(RebuildError::Log)?.last_log_id;
-    let last = last.map_or(LogPosition { term: 0, index: 0 }, |last| log_position(&last));
-    Ok(store.reader.applied().map_or(last, |applied| applied.max(last)))
+    let last = last.map_or(LogPosition { term: 0, index: 0 }, |last| to_log_position(&last));
+    Ok(store
+        .reader
+        .applied_position()
+        .map_or(last, |applied| applied.max(last)))
 }
 
 /// A restore from a backup in progress. Holds the lock on the target directory.
@@ -143,13 +156,13 @@ impl Restore {
     ///
     /// # Errors
     /// If the directory is in use or not empty, or on an I/O error.
-    pub fn begin(dir: &Path, new: &NewCluster) -> Result<Option<Self>, RebuildError> {
-        durable::create_dir(dir).map_err(RebuildError::file("create", dir))?;
+    pub fn begin(dir: &Path, new_cluster: &NewClusterSpec) -> Result<Option<Self>, RebuildError> {
+        durable::create_dir(dir).map_err(RebuildError::file_error("create", dir))?;
         let lock = DataDirLock::acquire(dir)?;
-        if resume(dir, None, new)? {
+        if resume_interrupted_run(dir, None, new_cluster)? {
             return Ok(None);
         }
-        check_empty(dir)?;
+        check_dir_is_empty(dir)?;
         Ok(Some(Self {
             dir: dir.to_owned(),
             _lock: lock,
@@ -168,42 +181,52 @@ impl Restore {
         self,
         options: &Options,
         source: (Option<&SnapshotDir>, impl Iterator<Item = Result<Entry, BackupError>>),
-        new: &NewCluster,
+        new_cluster: &NewClusterSpec,
     ) -> Result<RebuildSummary, RebuildError> {
         let staging = self.dir.join(STAGING_DIR);
-        let rebuilt = rebuild(&staging.join(STAGED_DATA_DIR), options, source, new).await?;
-        mark_complete(&staging, &rebuilt.lost, new)?;
+        let rebuilt = rebuild(&staging.join(STAGED_DATA_DIR), options, source, new_cluster).await?;
+        mark_complete(&staging, &rebuilt.lost, new_cluster)?;
         swap_in_staged(&self.dir, &rebuilt.lost)?;
         Ok(rebuilt)
     }
 }
 
 /// A resumed run compares the completion marker's content with its own arguments.
-fn marker_text(lost: &ClusterId, new: &NewCluster) -> String {
-    format!("cluster {} at {} from cluster {lost}", new.cluster_id, new.address)
+fn marker_text(lost: &ClusterId, new_cluster: &NewClusterSpec) -> String {
+    format!(
+        "cluster {} at {} from cluster {lost}",
+        new_cluster.cluster_id, new_cluster.address
+    )
 }
 
-fn mark_complete(staging: &Path, lost: &ClusterId, new: &NewCluster) -> Result<(), RebuildError> {
-    durable::replace_file(staging, COMPLETE_MARKER, marker_text(lost, new).as_bytes())
-        .map_err(RebuildError::file("write", staging))
+fn mark_complete(staging: &Path, lost: &ClusterId, new_cluster: &NewClusterSpec) -> Result<(), RebuildError> {
+    durable::replace_file(staging, COMPLETE_MARKER, marker_text(lost, new_cluster).as_bytes())
+        .map_err(RebuildError::file_error("write", staging))
 }
 
 /// Swaps in the data of an interrupted run and returns true if it was complete; otherwise deletes it.
-fn resume(dir: &Path, lost: Option<&ClusterId>, new: &NewCluster) -> Result<bool, RebuildError> {
+fn resume_interrupted_run(
+    dir: &Path,
+    lost: Option<&ClusterId>,
+    new_cluster: &NewClusterSpec,
+) -> Result<bool, RebuildError> {
     let staging = dir.join(STAGING_DIR);
     let marker_path = staging.join(COMPLETE_MARKER);
-    let marker = durable::read_if_exists(&marker_path).map_err(RebuildError::file("read", &marker_path))?;
+    let marker = durable::read_if_exists(&marker_path).map_err(RebuildError::file_error("read", &marker_path))?;
     let Some(marker) = marker else {
         if staging.exists() {
-            fs::remove_dir_all(&staging).map_err(RebuildError::file("remove", &staging))?;
+            fs::remove_dir_all(&staging).map_err(RebuildError::file_error("remove", &staging))?;
         }
         return Ok(false);
     };
     let marker = String::from_utf8_lossy(&marker).into_owned();
-    let from = marker.rsplit(' ').next().and_then(|id| ClusterId::parse(id).ok());
-    match from {
-        Some(from) if lost.is_none_or(|lost| *lost == from) && marker == marker_text(&from, new) => {
-            swap_in_staged(dir, &from)?;
+    let marker_cluster = marker.rsplit(' ').next().and_then(|id| ClusterId::parse(id).ok());
+    match marker_cluster {
+        Some(marker_cluster)
+            if lost.is_none_or(|lost| *lost == marker_cluster)
+                && marker == marker_text(&marker_cluster, new_cluster) =>
+        {
+            swap_in_staged(dir, &marker_cluster)?;
             Ok(true)
         }
         Some(_) | None => Err(RebuildError::OtherRun {
@@ -217,8 +240,9 @@ fn resume(dir: &Path, lost: Option<&ClusterId>, new: &NewCluster) -> Result<bool
 fn move_aside(dir: &Path, lost: &ClusterId, name: &str) -> Result<(), RebuildError> {
     let (path, old_data_dir) = (dir.join(name), dir.join(format!("{OLD_DATA_PREFIX}{lost}")));
     if path.exists() {
-        durable::create_dir(&old_data_dir).map_err(RebuildError::file("create", &old_data_dir))?;
-        durable::rename_and_sync(&path, &old_data_dir.join(name)).map_err(RebuildError::file("move away", &path))?;
+        durable::create_dir(&old_data_dir).map_err(RebuildError::file_error("create", &old_data_dir))?;
+        durable::rename_and_sync(&path, &old_data_dir.join(name))
+            .map_err(RebuildError::file_error("move away", &path))?;
     }
     Ok(())
 }
@@ -233,17 +257,17 @@ fn swap_in_staged(dir: &Path, lost: &ClusterId) -> Result<(), RebuildError> {
         }
         move_aside(dir, lost, name)?;
         crash_point::reach("recover-between-moves");
-        durable::rename_and_sync(&staged, &target).map_err(RebuildError::file("move", &staged))?;
+        durable::rename_and_sync(&staged, &target).map_err(RebuildError::file_error("move", &staged))?;
     }
-    durable::sync_dir(dir).map_err(RebuildError::file("sync", dir))?;
+    durable::sync_dir(dir).map_err(RebuildError::file_error("sync", dir))?;
     // Remove the completion marker last, so that a run interrupted here can still be resumed.
     for leftover in [STAGED_DATA_DIR, DOWNLOAD_DIR] {
         let leftover = staging.join(leftover);
         if leftover.exists() {
-            fs::remove_dir_all(&leftover).map_err(RebuildError::file("remove", &leftover))?;
+            fs::remove_dir_all(&leftover).map_err(RebuildError::file_error("remove", &leftover))?;
         }
     }
     crash_point::reach("recover-before-end");
-    fs::remove_dir_all(&staging).map_err(RebuildError::file("remove", &staging))?;
-    durable::sync_dir(dir).map_err(RebuildError::file("sync", dir))
+    fs::remove_dir_all(&staging).map_err(RebuildError::file_error("remove", &staging))?;
+    durable::sync_dir(dir).map_err(RebuildError::file_error("sync", dir))
 }

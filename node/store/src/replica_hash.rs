@@ -11,7 +11,7 @@ use confman_core::proposal::{Checkpoint, CompareReplicas};
 use sha2::{Digest as _, Sha256};
 
 /// This binary's version. A build that changes the golden bytes of any row must have a different one.
-const VERSION: &str = env!("CARGO_PKG_VERSION");
+const BINARY_VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The rolling hash since the last replica comparison, and the checkpoint taken at that comparison.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ impl Default for ReplicaHash {
     "this replica has diverged from the majority of the members: its hash of the entries up to index {index} is \
      {own}, theirs {agreed}. Its state cannot be trusted. Empty the data directory, so that this node joins as a new member"
 )]
-pub(super) struct Diverged {
+pub(super) struct DivergenceError {
     index: u64,
     own: Digest,
     agreed: Digest,
@@ -47,10 +47,10 @@ pub(super) struct Diverged {
 
 impl ReplicaHash {
     /// Mixes in the rows written by the entry at `index`.
-    pub(super) fn add(&mut self, index: u64, rows: RowHash) {
+    pub(super) fn add_entry(&mut self, index: u64, rows: RowHash) {
         if self.rolling == Digest::ZERO {
-            VERSION.clone_into(&mut self.version);
-        } else if self.version != VERSION {
+            BINARY_VERSION.clone_into(&mut self.version);
+        } else if self.version != BINARY_VERSION {
             self.version.clear();
         }
         let mut hash = rows.0;
@@ -60,14 +60,18 @@ impl ReplicaHash {
     }
 
     /// Compares the previous checkpoint with the majority's, then takes a new checkpoint at `index`.
-    pub(super) fn compare(&mut self, index: u64, comparison: CompareReplicas) -> Result<(), Diverged> {
+    pub(super) fn compare_and_checkpoint(
+        &mut self,
+        index: u64,
+        comparison: CompareReplicas,
+    ) -> Result<(), DivergenceError> {
         // A replica that started from a snapshot with a later checkpoint has nothing to compare.
         if let (Some(own), Some(agreed)) = (&self.checkpoint, comparison.agreed)
             && own.index == agreed.index
             && own.version == agreed.version
             && own.hash != agreed.hash
         {
-            return Err(Diverged {
+            return Err(DivergenceError {
                 index: own.index,
                 own: own.hash,
                 agreed: agreed.hash,
@@ -93,7 +97,7 @@ pub(crate) struct RowHash(Sha256);
 
 impl RowHash {
     /// Adds a row; `None` is a deletion. Hashes the CRC of the value instead of the value, which may be large.
-    pub(super) fn add(&mut self, key: &[u8], bytes: Option<&[u8]>) {
+    pub(super) fn add_row(&mut self, key: &[u8], bytes: Option<&[u8]>) {
         self.0.update([u8::from(bytes.is_some())]);
         self.0.update((key.len() as u64).to_be_bytes());
         self.0.update(key);
@@ -112,9 +116,9 @@ mod tests {
         let mut replica = ReplicaHash::default();
         let mut hash = RowHash::default();
         for (key, bytes) in rows {
-            hash.add(key, *bytes);
+            hash.add_row(key, *bytes);
         }
-        replica.add(index, hash);
+        replica.add_entry(index, hash);
         replica
     }
 
@@ -152,17 +156,25 @@ mod tests {
         let one = checkpointed(&[(b"key", Some(b"1"))]);
         let other = checkpointed(&[(b"key", Some(b"2"))]);
         let agreed = agreed_on(one.checkpoint.clone());
-        assert!(one.clone().compare(9, agreed.clone()).is_ok());
-        assert!(other.clone().compare(9, agreed.clone()).is_err());
+        assert!(one.clone().compare_and_checkpoint(9, agreed.clone()).is_ok());
+        assert!(other.clone().compare_and_checkpoint(9, agreed.clone()).is_err());
         let elsewhere = Checkpoint {
             index: 6,
             hash: Digest::of(b"another"),
-            version: VERSION.to_owned(),
+            version: BINARY_VERSION.to_owned(),
         };
-        assert!(other.clone().compare(9, agreed_on(Some(elsewhere))).is_ok());
-        assert!(ReplicaHash::default().compare(9, agreed.clone()).is_ok(), "a newcomer");
+        assert!(
+            other
+                .clone()
+                .compare_and_checkpoint(9, agreed_on(Some(elsewhere)))
+                .is_ok()
+        );
+        assert!(
+            ReplicaHash::default().compare_and_checkpoint(9, agreed.clone()).is_ok(),
+            "a newcomer"
+        );
         let mut again = one;
-        again.compare(9, agreed).expect("it agrees");
+        again.compare_and_checkpoint(9, agreed).expect("it agrees");
         assert_eq!(again.checkpoint.map(|checkpoint| checkpoint.index), Some(9));
         assert_eq!(again.rolling, Digest::ZERO);
     }
@@ -172,9 +184,9 @@ mod tests {
         let agreed = agreed_on(checkpointed(&[(b"key", Some(b"1"))]).checkpoint);
         let mut upgraded = hash_after(3, &[(b"key", Some(b"2"))]);
         "0.0.1".clone_into(&mut upgraded.version);
-        upgraded.add(4, RowHash::default());
+        upgraded.add_entry(4, RowHash::default());
         upgraded.take_checkpoint(5);
         assert_eq!(upgraded.checkpoint.as_ref().expect("a checkpoint").version, "");
-        assert!(upgraded.compare(9, agreed).is_ok());
+        assert!(upgraded.compare_and_checkpoint(9, agreed).is_ok());
     }
 }

@@ -11,10 +11,11 @@ mod tests;
 
 pub use self::build::SnapshotBuilder;
 pub(crate) use self::build::build;
-pub(crate) use self::install::{install, open_state};
+pub(crate) use self::install::{install_snapshot, open_state};
 pub use self::receive::{SnapshotInbox, SnapshotReceiver};
+pub use crate::compat::snapshot::*;
 pub use crate::model::{SnapshotChunk, SnapshotFile, SnapshotManifest};
-pub use crate::snapshot_dir::{FILES, MANIFEST, SnapshotChunks, SnapshotDir, SnapshotError};
+pub use crate::snapshot_dir::{FILES_DIR_NAME, MANIFEST_FILE_NAME, SnapshotChunks, SnapshotDir, SnapshotError};
 
 const BUILDING_PREFIX: &str = "building-";
 const INCOMING_PREFIX: &str = "incoming-";

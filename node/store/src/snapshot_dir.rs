@@ -12,8 +12,8 @@ use crate::generation::{GenerationError, ReadError};
 use crate::model::{LogId, SnapshotChunk, SnapshotFile, SnapshotManifest, TypeConfig};
 use crate::{crash_point, durable};
 
-pub const MANIFEST: &str = "manifest";
-pub const FILES: &str = "files";
+pub const MANIFEST_FILE_NAME: &str = "manifest";
+pub const FILES_DIR_NAME: &str = "files";
 const MAX_FILES: usize = 100_000;
 
 #[derive(Debug, thiserror::Error)]
@@ -71,7 +71,7 @@ pub enum SnapshotError {
 }
 
 impl SnapshotError {
-    pub(crate) fn file(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
+    pub(crate) fn file_error(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         move |source| Self::File {
             step,
             path: path.to_owned(),
@@ -83,7 +83,7 @@ impl SnapshotError {
 impl SnapshotManifest {
     /// Validates the file list: only RocksDB file names (which rules out path traversal), no duplicates, at most
     /// `MAX_FILES`, and a `CURRENT` file.
-    pub(crate) fn check(&self) -> Result<(), SnapshotError> {
+    pub(crate) fn validate_files(&self) -> Result<(), SnapshotError> {
         let reject = |detail: String| Err(SnapshotError::Refused { detail });
         if self.files.len() > MAX_FILES {
             return reject(format!("{} files, the limit is {MAX_FILES}", self.files.len()));
@@ -126,7 +126,7 @@ pub type Snapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotDir>;
 pub(crate) struct PartialSnapshot {
     pub(crate) snapshot: SnapshotDir,
     /// Indexes of the complete files.
-    pub(crate) complete: BTreeSet<u32>,
+    pub(crate) complete_files: BTreeSet<u32>,
 }
 
 /// A shared handle to a snapshot on disk. Its files are kept while any clone exists, even after it is superseded.
@@ -164,13 +164,13 @@ impl SnapshotDir {
     /// # Errors
     /// If the manifest is invalid, or a file is missing or has the wrong length.
     pub fn load(dir: &Path) -> Result<Self, SnapshotError> {
-        let path = dir.join(MANIFEST);
-        let bytes = std::fs::read(&path).map_err(SnapshotError::file("read", &path))?;
+        let path = dir.join(MANIFEST_FILE_NAME);
+        let bytes = std::fs::read(&path).map_err(SnapshotError::file_error("read", &path))?;
         let manifest: SnapshotManifest = codec::decode_slice(&bytes)?;
-        manifest.check()?;
+        manifest.validate_files()?;
         for SnapshotFile { name, length, .. } in &manifest.files {
-            let path = dir.join(FILES).join(name);
-            let metadata = std::fs::metadata(&path).map_err(SnapshotError::file("read", &path))?;
+            let path = dir.join(FILES_DIR_NAME).join(name);
+            let metadata = std::fs::metadata(&path).map_err(SnapshotError::file_error("read", &path))?;
             if metadata.len() != *length {
                 return Err(SnapshotError::Damaged { name: name.clone() });
             }
@@ -196,7 +196,7 @@ impl SnapshotDir {
     }
 
     pub fn manifest_path(&self) -> PathBuf {
-        self.0.dir.join(MANIFEST)
+        self.0.dir.join(MANIFEST_FILE_NAME)
     }
 
     pub fn file_path(&self, name: &str) -> PathBuf {
@@ -208,7 +208,7 @@ impl SnapshotDir {
     }
 
     pub(crate) fn files_dir(&self) -> PathBuf {
-        self.0.dir.join(FILES)
+        self.0.dir.join(FILES_DIR_NAME)
     }
 
     pub(crate) fn mark_for_deletion(&self) {
@@ -217,7 +217,7 @@ impl SnapshotDir {
 }
 
 /// `INDEX-TERM-NODE`.
-pub(crate) fn dir_name(last: Option<&LogId>) -> String {
+pub(crate) fn snapshot_dir_name(last: Option<&LogId>) -> String {
     let (index, term, node) = last.map_or((0, 0, 0), |last| {
         (last.index, last.leader_id.term, last.leader_id.node_id)
     });
@@ -300,9 +300,9 @@ fn corruption_error(path: &Path) -> io::Error {
 
 /// Completes a snapshot whose files are in place: syncs their directory, then durably writes the manifest.
 pub(crate) fn write_manifest(dir: &Path, manifest: &SnapshotManifest) -> Result<(), SnapshotError> {
-    let files = dir.join(FILES);
-    durable::sync_dir(&files).map_err(SnapshotError::file("sync", &files))?;
+    let files = dir.join(FILES_DIR_NAME);
+    durable::sync_dir(&files).map_err(SnapshotError::file_error("sync", &files))?;
     crash_point::reach("snapshot-before-manifest");
-    durable::replace_file(dir, MANIFEST, &codec::encode(manifest))
-        .map_err(SnapshotError::file("write the manifest of", dir))
+    durable::replace_file(dir, MANIFEST_FILE_NAME, &codec::encode(manifest))
+        .map_err(SnapshotError::file_error("write the manifest of", dir))
 }

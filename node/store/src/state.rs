@@ -24,7 +24,7 @@ use crate::fault::FaultHandle;
 use crate::generation::{Generation, GenerationError, ReadError, decode_row};
 use crate::identity::DataDirLock;
 use crate::keys::{self, Family};
-use crate::model::log_position;
+use crate::model::to_log_position;
 use crate::options::Options;
 use crate::snapshot_dir::{PartialSnapshot, SnapshotDir};
 
@@ -43,12 +43,14 @@ pub(crate) struct VisibleState {
 
 impl VisibleState {
     pub(crate) fn load(generation: Arc<Generation>) -> Result<Self, ReadError> {
-        let applied = generation.applied()?;
+        let applied = generation.read_applied_row()?;
         let mut namespaces = NamespaceMap::new();
-        let mut rows = generation.database().raw_iterator_cf(generation.family(Family::State));
-        rows.seek([keys::NAMESPACES]);
+        let mut rows = generation
+            .database()
+            .raw_iterator_cf(generation.column_family(Family::State));
+        rows.seek([keys::NAMESPACES_PREFIX]);
         while let Some((key, value)) = rows.item() {
-            if key.first() != Some(&keys::NAMESPACES) {
+            if key.first() != Some(&keys::NAMESPACES_PREFIX) {
                 break;
             }
             let namespace: ConfigNamespace = decode_row(key, value)?;
@@ -57,7 +59,9 @@ impl VisibleState {
         }
         rows.status()?;
         drop(rows);
-        let cluster = generation.record(Family::State, keys::CLUSTER)?.map(Arc::new);
+        let cluster = generation
+            .get_record(Family::State, keys::CLUSTER_RECORD_KEY)?
+            .map(Arc::new);
         Ok(Self {
             generation,
             namespaces: Arc::new(namespaces),
@@ -67,8 +71,8 @@ impl VisibleState {
         })
     }
 
-    pub(crate) fn position(&self) -> Option<LogPosition> {
-        self.applied.last_applied.as_ref().map(log_position)
+    pub(crate) fn applied_position(&self) -> Option<LogPosition> {
+        self.applied.last_applied.as_ref().map(to_log_position)
     }
 }
 
@@ -106,9 +110,9 @@ pub(crate) struct StateOpenArgs {
 impl SharedState {
     /// Returns `read` unchanged, and raises a storage fault if it failed because of corruption. A node with a corrupt
     /// state must not keep serving next to healthy ones.
-    pub(crate) fn fault_on_corruption<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
+    pub(crate) fn raise_fault_if_corrupt<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
         read.inspect_err(|error| {
-            if error.is_damage() {
+            if error.is_corruption() {
                 self.fault.raise("read the state", &with_causes(error));
             }
         })
@@ -125,7 +129,7 @@ impl SharedState {
             lock,
         } = args;
         Arc::new(Self {
-            position: watch::Sender::new(visible.position()),
+            position: watch::Sender::new(visible.applied_position()),
             visible: ArcSwap::from_pointee(visible),
             snapshot: Mutex::new(snapshot),
             partial_snapshot: Mutex::new(None),
@@ -141,13 +145,13 @@ impl SharedState {
         })
     }
 
-    pub(crate) fn visible(&self) -> Arc<VisibleState> {
+    pub(crate) fn visible_state(&self) -> Arc<VisibleState> {
         self.visible.load_full()
     }
 
     /// Makes `state` visible to readers, and notifies the watchers of the applied position.
-    pub(crate) fn set_visible(&self, state: VisibleState) {
-        let position = state.position();
+    pub(crate) fn set_visible_state(&self, state: VisibleState) {
+        let position = state.applied_position();
         self.visible.store(Arc::new(state));
         self.position.send_replace(position);
     }

@@ -26,14 +26,16 @@ use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
 
 use self::overlay::Overlay;
-pub(crate) use self::replay::Replay;
+pub(crate) use self::replay::LogReplayer;
 pub use self::replay::ReplayError;
-use crate::apply_observer::{ApplyStep, ObserverSlot};
+use crate::apply_observer::{ApplyEvent, ObserverSlot};
 use crate::codec::{AppliedRow, CodecError};
 use crate::generation::ReadError;
-use crate::model::{Entry, EntryResult, LogId, SnapshotMeta, StoredMembership, TypeConfig, Verdict, log_position};
-use crate::replica_hash::{Diverged, RowHash};
-use crate::snapshot::{SnapshotBuilder, install};
+use crate::model::{
+    Entry, EntryResult, LogId, ProposalResult, SnapshotMeta, StoredMembership, TypeConfig, to_log_position,
+};
+use crate::replica_hash::{DivergenceError, RowHash};
+use crate::snapshot::{SnapshotBuilder, install_snapshot};
 use crate::snapshot_dir::{Snapshot, SnapshotDir};
 use crate::state::{SharedState, VisibleState};
 use crate::view::rows::View;
@@ -57,7 +59,7 @@ enum ApplyError {
     #[error("failed to write the state")]
     Write(#[source] rocksdb::Error),
     #[error(transparent)]
-    Diverged(#[from] Diverged),
+    Diverged(#[from] DivergenceError),
 }
 
 /// Entries that have been evaluated but not yet written, with their changes and results.
@@ -94,18 +96,18 @@ impl ApplyBatch {
     }
 
     /// Runs the rules on `entry`, and stages its changes and its result.
-    fn add(
+    fn stage_entry(
         &mut self,
         entry: Entry,
         responder: Option<ApplyResponder<TypeConfig>>,
         observer: &ObserverSlot,
     ) -> Result<(), ApplyError> {
-        let position = log_position(&entry.log_id);
+        let position = to_log_position(&entry.log_id);
         if self.results.is_empty() {
             self.started = Instant::now();
         }
         let mut row_hash = RowHash::default();
-        let verdict = match entry.payload {
+        let result = match entry.payload {
             EntryPayload::Blank => None,
             EntryPayload::Normal(proposal) => {
                 let proposal = proposal.decode().map_err(|source| ApplyError::Decode {
@@ -114,7 +116,7 @@ impl ApplyBatch {
                 })?;
                 let started = Instant::now();
                 let transition = apply(&self.view, position, &proposal)?;
-                observer.notify(ApplyStep::Decided {
+                observer.notify(ApplyEvent::Decided {
                     position,
                     command: &proposal.command,
                     applied: &transition,
@@ -125,28 +127,36 @@ impl ApplyBatch {
                     if self.is_recovery {
                         self.applied.replica_hash.take_checkpoint(position.index);
                     } else {
-                        self.applied.replica_hash.compare(position.index, comparison)?;
+                        self.applied
+                            .replica_hash
+                            .compare_and_checkpoint(position.index, comparison)?;
                     }
                 }
                 row_hash = self.view.stage(transition.changes)?;
-                Some(transition.result) as Option<Verdict>
+                Some(transition.result) as Option<ProposalResult>
             }
             EntryPayload::Membership(membership) => {
                 self.applied.change_membership(entry.log_id, membership);
                 None
             }
         };
-        self.applied.replica_hash.add(position.index, row_hash);
+        self.applied.replica_hash.add_entry(position.index, row_hash);
         self.applied.last_applied = Some(entry.log_id);
-        self.results.push((responder, EntryResult { position, verdict }));
+        self.results.push((
+            responder,
+            EntryResult {
+                position,
+                verdict: result,
+            },
+        ));
         Ok(())
     }
 
     /// Writes the batch, makes it visible to readers, and then sends each proposer its result.
     fn commit(self, shared: &SharedState) -> Result<(), ApplyError> {
         let visible = self.view.commit(self.applied).map_err(ApplyError::Write)?;
-        shared.set_visible(visible);
-        shared.observer.notify(ApplyStep::Written { started: self.started });
+        shared.set_visible_state(visible);
+        shared.observer.notify(ApplyEvent::Written { started: self.started });
         for (responder, result) in self.results {
             if let Some(responder) = responder {
                 responder.send(result);
@@ -176,7 +186,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
-        let state = self.shared.visible();
+        let state = self.shared.visible_state();
         Ok((state.applied.last_applied, state.applied.membership.clone()))
     }
 
@@ -187,11 +197,11 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         self.shared.fault.check()?;
         let mut at_end = false;
         while !at_end {
-            let mut batch = ApplyBatch::new(self.shared.visible());
+            let mut batch = ApplyBatch::new(self.shared.visible_state());
             while !at_end && !batch.is_full() {
                 match entries.try_next().await? {
                     Some((entry, responder)) => batch
-                        .add(entry, responder, &self.shared.observer)
+                        .stage_entry(entry, responder, &self.shared.observer)
                         .map_err(|error| self.raise_fault(&error))?,
                     None => at_end = true,
                 }
@@ -212,7 +222,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         self.shared.fault.check()?;
         let shared = Arc::clone(&self.shared);
         let meta = meta.clone();
-        let installed = tokio::task::spawn_blocking(move || install(&shared, &meta, &snapshot)).await;
+        let installed = tokio::task::spawn_blocking(move || install_snapshot(&shared, &meta, &snapshot)).await;
         installed.map_err(io::Error::other)?.map_err(|error| {
             self.shared
                 .fault

@@ -27,13 +27,13 @@ pub struct StoreStats {
 
 impl StoreStats {
     /// Only the first registration takes effect.
-    pub fn observe_applies(&self, observer: ApplyObserver) {
+    pub fn set_apply_observer(&self, observer: ApplyObserver) {
         self.state.observer.set(observer);
     }
 
     /// Returns this replica's hash from the last replica comparison, or `None` before the first.
-    pub fn checkpoint(&self) -> Option<Checkpoint> {
-        self.state.visible().applied.replica_hash.checkpoint.clone()
+    pub fn replica_checkpoint(&self) -> Option<Checkpoint> {
+        self.state.visible_state().applied.replica_hash.checkpoint.clone()
     }
 
     /// Bytes of log entries appended since the newest snapshot. Only an estimate after a restart.
@@ -77,14 +77,16 @@ impl StoreStats {
     }
 
     pub fn tail_cache_bytes(&self) -> u64 {
-        self.counters.tail_bytes.load(Ordering::Relaxed)
+        self.counters.tail_cache_bytes.load(Ordering::Relaxed)
     }
 
     /// RocksDB's memory: the write buffers and table readers of both databases, and the shared block cache.
     pub fn rocksdb_memory_bytes(&self) -> u64 {
-        let generation = self.state.visible().generation.clone();
+        let generation = self.state.visible_state().generation.clone();
         // Ask the cache itself, because every column family reports all of it as its own.
-        unshared_memory(&self.log) + unshared_memory(generation.database()) + self.state.cache.get_usage() as u64
+        memory_excluding_block_cache(&self.log)
+            + memory_excluding_block_cache(generation.database())
+            + self.state.cache.get_usage() as u64
     }
 
     /// Size of the log's SST files, excluding the WAL.
@@ -94,20 +96,22 @@ impl StoreStats {
 
     /// Size of the state's SST and blob files. Excludes snapshots, which share most of these files.
     pub fn state_disk_bytes(&self) -> u64 {
-        let generation = self.state.visible().generation.clone();
+        let generation = self.state.visible_state().generation.clone();
         sum_property(generation.database(), properties::TOTAL_SST_FILES_SIZE)
             + sum_property(generation.database(), TOTAL_BLOB_FILE_SIZE)
     }
 }
 
-fn unshared_memory(database: &DB) -> u64 {
+fn memory_excluding_block_cache(database: &DB) -> u64 {
     sum_property(database, properties::CUR_SIZE_ALL_MEM_TABLES)
         + sum_property(database, properties::ESTIMATE_TABLE_READERS_MEM)
 }
 
 /// Sums over all column families. An unavailable property counts as 0.
 pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
-    let families = [keys::LOG, keys::META].into_iter().chain(Family::ALL.map(Family::name));
+    let families = [keys::LOG_FAMILY, keys::META_FAMILY]
+        .into_iter()
+        .chain(Family::ALL.map(Family::name));
     families
         .filter_map(|family| database.cf_handle(family))
         .filter_map(|family| database.property_int_value_cf(family, name).ok().flatten())
@@ -128,7 +132,8 @@ mod tests {
         dump(&store);
         let stats = &store.stats;
         let cached = stats.state.cache.get_usage() as u64;
-        let unshared = unshared_memory(&stats.log) + unshared_memory(stats.state.visible().generation.database());
+        let unshared = memory_excluding_block_cache(&stats.log)
+            + memory_excluding_block_cache(stats.state.visible_state().generation.database());
         assert!(cached > 0);
         assert_eq!(stats.rocksdb_memory_bytes(), unshared + cached);
     }

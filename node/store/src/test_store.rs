@@ -60,20 +60,20 @@ pub(crate) async fn start_raft(store: &mut Store) {
 /// Writes `changes` as if entry `index` had caused them.
 pub(crate) fn write(store: &Store, index: u64, changes: Vec<Change>) {
     let shared = &store.stats.state;
-    let mut view = View::with_overlay(shared.visible());
+    let mut view = View::with_overlay(shared.visible_state());
     view.stage(changes).expect("the state can be read");
     let applied = AppliedRow {
         last_applied: Some(log_id(index)),
         ..AppliedRow::default()
     };
-    shared.set_visible(view.commit(applied).expect("the state can be written"));
+    shared.set_visible_state(view.commit(applied).expect("the state can be written"));
 }
 
 pub(crate) fn dump(store: &Store) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
-    let generation = store.stats.state.visible().generation.clone();
+    let generation = store.stats.state.visible_state().generation.clone();
     let mut found = Vec::new();
     for family in Family::ALL {
-        let mut rows = generation.database().raw_iterator_cf(generation.family(family));
+        let mut rows = generation.database().raw_iterator_cf(generation.column_family(family));
         rows.seek_to_first();
         while let Some((key, value)) = rows.item() {
             found.push((family, key.to_vec(), value.to_vec()));

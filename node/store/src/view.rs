@@ -26,9 +26,9 @@ use rocksdb::{DB, ReadOptions, SnapshotWithThreadMode};
 use tokio::sync::watch;
 
 pub use self::audit::{AuditPosition, AuditRange, FilterAction};
-pub use self::listing::{LiveRange, Order, Page, PageBudget};
+pub use self::listing::{LiveRange, Page, PageBudget, ScanOrder};
 pub use self::requests::RequestRange;
-use self::rows::{Rows, View, descendants};
+use self::rows::{RowSource, View, descendant_namespaces};
 use crate::codec::Record;
 use crate::generation::{Generation, ReadError, decode_row};
 use crate::keys::{self, Family};
@@ -60,10 +60,10 @@ struct LatestRows<'r> {
     state: Arc<VisibleState>,
 }
 
-impl Rows for LatestRows<'_> {
-    fn record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+impl RowSource for LatestRows<'_> {
+    fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         self.shared
-            .fault_on_corruption(self.state.generation.record(family, key))
+            .raise_fault_if_corrupt(self.state.generation.get_record(family, key))
     }
 
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
@@ -71,7 +71,7 @@ impl Rows for LatestRows<'_> {
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        descendants(&self.state.namespaces, path)
+        descendant_namespaces(&self.state.namespaces, path)
             .map(|(_, found)| Arc::clone(found))
             .collect()
     }
@@ -80,19 +80,19 @@ impl Rows for LatestRows<'_> {
         self.state.cluster.clone()
     }
 
-    fn keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+    fn list_row_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         let generation = &self.state.generation;
         self.shared
-            .fault_on_corruption(generation.keys(family, prefix, limit, ReadOptions::default()))
+            .raise_fault_if_corrupt(generation.list_row_keys(family, prefix, limit, ReadOptions::default()))
     }
 }
 
-impl Rows for SnapshotRows<'_> {
-    fn record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
-        let family = self.state.generation.family(family);
+impl RowSource for SnapshotRows<'_> {
+    fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+        let family = self.state.generation.column_family(family);
         let row = self.snapshot().get_pinned_cf(family, key).map_err(ReadError::from);
         let record = row.and_then(|row| row.map(|bytes| decode_row(key, &bytes)).transpose());
-        self.shared.fault_on_corruption(record)
+        self.shared.raise_fault_if_corrupt(record)
     }
 
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
@@ -100,7 +100,7 @@ impl Rows for SnapshotRows<'_> {
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        descendants(&self.state.namespaces, path)
+        descendant_namespaces(&self.state.namespaces, path)
             .map(|(_, found)| Arc::clone(found))
             .collect()
     }
@@ -109,9 +109,11 @@ impl Rows for SnapshotRows<'_> {
         self.state.cluster.clone()
     }
 
-    fn keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
-        self.shared
-            .fault_on_corruption(self.generation().keys(family, prefix, limit, self.options()))
+    fn list_row_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+        self.shared.raise_fault_if_corrupt(
+            self.generation()
+                .list_row_keys(family, prefix, limit, self.read_options()),
+        )
     }
 }
 
@@ -124,7 +126,7 @@ impl<'r> SnapshotRows<'r> {
         self.snapshot.get_or_init(|| self.generation().database().snapshot())
     }
 
-    fn options(&self) -> ReadOptions {
+    fn read_options(&self) -> ReadOptions {
         let mut options = ReadOptions::default();
         options.set_snapshot(self.snapshot());
         options
@@ -137,8 +139,8 @@ impl SnapshotView<'_> {
     }
 
     /// Returns the position of the last entry that this view is guaranteed to contain. It may contain later ones.
-    pub fn applied(&self) -> Option<LogPosition> {
-        self.0.state.position()
+    pub fn applied_position(&self) -> Option<LogPosition> {
+        self.0.state.applied_position()
     }
 }
 
@@ -148,17 +150,17 @@ impl StateReader {
     }
 
     /// Returns the position of the last applied entry that is visible to reads.
-    pub fn applied(&self) -> Option<LogPosition> {
-        self.shared.visible().position()
+    pub fn applied_position(&self) -> Option<LogPosition> {
+        self.shared.visible_state().applied_position()
     }
 
-    pub fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
+    pub fn watch_applied_position(&self) -> watch::Receiver<Option<LogPosition>> {
         self.shared.watch_position()
     }
 
     /// Runs `read` on a consistent view of the state. Blocks only for as long as `read` takes.
     pub fn read<T>(&self, read: impl FnOnce(&SnapshotView<'_>) -> T) -> T {
-        let state = self.shared.visible();
+        let state = self.shared.visible_state();
         let rows = SnapshotRows {
             shared: &self.shared,
             snapshot: OnceCell::new(),
@@ -170,27 +172,31 @@ impl StateReader {
     fn latest_view(&self) -> View<LatestRows<'_>> {
         View(LatestRows {
             shared: &self.shared,
-            state: self.shared.visible(),
+            state: self.shared.visible_state(),
         })
     }
 
     /// Returns a key's live version from the cache. A miss costs one lookup, or two for a large value.
-    pub fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Arc<Version>>, ReadError> {
+    pub fn get_live_version(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+    ) -> Result<Option<Arc<Version>>, ReadError> {
         let view = self.latest_view();
         let cache = view.0.state.generation.live_values();
-        let row = keys::live(namespace, key);
+        let row = keys::live_value_key(namespace, key);
         let epoch = match cache.get(&row) {
             Ok(version) => return Ok(Some(version)),
             Err(epoch) => epoch,
         };
-        let live = view.live(namespace, key)?.map(Arc::new);
+        let live = view.get_live_version(namespace, key)?.map(Arc::new);
         if let Some(version) = &live {
             cache.insert(row, version, epoch);
         }
         Ok(live)
     }
 
-    pub fn version(
+    pub fn get_version(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -199,7 +205,7 @@ impl StateReader {
         self.latest_view().version(namespace, key, number)
     }
 
-    pub fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {
+    pub fn get_request(&self, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {
         self.latest_view().request(id)
     }
 
@@ -223,7 +229,7 @@ impl StateReader {
 
     /// `None` before bootstrap. The `Arc` stays the same until the record changes.
     pub fn cluster(&self) -> Option<Arc<ClusterRecord>> {
-        self.shared.visible().cluster.clone()
+        self.shared.visible_state().cluster.clone()
     }
 
     /// Commands and formats of later versions may not be written yet.
@@ -233,21 +239,21 @@ impl StateReader {
 
     /// A removed node may never rejoin.
     pub fn was_removed(&self, id: NodeId) -> bool {
-        self.shared.visible().applied.removed.contains(&id)
+        self.shared.visible_state().applied.removed.contains(&id)
     }
 
     /// Returns the durable log index of member `id` as of the last replica comparison, or 0 if none was recorded.
     pub fn durable_index_of(&self, id: NodeId) -> u64 {
-        self.shared.visible().applied.kept.get(&id).copied().unwrap_or(0)
+        self.shared.visible_state().applied.kept.get(&id).copied().unwrap_or(0)
     }
 
     /// Does not read the disk.
     pub fn namespaces(&self) -> Arc<NamespaceMap> {
-        Arc::clone(&self.shared.visible().namespaces)
+        Arc::clone(&self.shared.visible_state().namespaces)
     }
 
     /// Does not read the disk.
     pub fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
-        self.shared.visible().namespaces.get(path).cloned()
+        self.shared.visible_state().namespaces.get(path).cloned()
     }
 }

@@ -158,9 +158,9 @@ async fn typed_client_preserves_values_and_hashed_event() {
     let url = format!("http://{}", dev.node.addresses().http);
     let client = typed_client(&[url], &dev.key, Duration::from_secs(30));
     let (root, query, paging) = (NamespacePath::root(), AuditQuery::default(), Paging::default());
-    let plain = client.audit(&root, &query, AuditOrder::NewestFirst, &paging);
+    let plain = client.list_audit_events(&root, &query, AuditOrder::NewestFirst, &paging);
     let plain = plain.await.expect("a page").items;
-    let page = client.audit_with_values(&root, &query, AuditOrder::NewestFirst, &paging);
+    let page = client.list_audit_events_with_values(&root, &query, AuditOrder::NewestFirst, &paging);
     let items = page.await.expect("a page").items;
     let hashed = items.iter().map(|item| &item.event);
     assert!(hashed.eq(plain.iter().map(|view| &view.0)));

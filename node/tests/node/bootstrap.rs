@@ -30,7 +30,7 @@ async fn bootstrap_waits_for_all_members_and_is_idempotent() {
     cluster.start_node(1);
     let node_client = cluster.operator_client(0);
     let status = eventually("the internal port answers before bootstrap", async || {
-        node_client.status().await
+        node_client.get_status().await
     })
     .await;
     assert_eq!((status.cluster_id, status.members.len()), (None, 0));
@@ -42,7 +42,7 @@ async fn bootstrap_waits_for_all_members_and_is_idempotent() {
 
     // Members are contacted in order, so node 1 must be up for the error to name node 2.
     let other = cluster.operator_client(1);
-    eventually("the second node answers", async || other.status().await).await;
+    eventually("the second node answers", async || other.get_status().await).await;
     let body = cluster.bootstrap_request();
     let waiting = problem(node_client.initialise(&body).await.expect_err("a peer is missing"));
     assert_eq!(waiting.kind(), Some(ProblemType::NotInitialised));
@@ -114,14 +114,14 @@ async fn empty_volume_at_member_address_cannot_impersonate_member() {
     cluster.lose_volume(follower);
     cluster.start_node(follower);
     let node_client = cluster.operator_client(follower);
-    let fresh = eventually("the node answers", async || node_client.status().await).await;
+    let fresh = eventually("the node answers", async || node_client.get_status().await).await;
     assert_ne!(fresh.node_id, old_id, "a lost volume is a new node");
 
     // The others keep writing and dialling this address. The empty node must not be taken for the old member.
     crate::workflow::declare_apps(&cluster).await;
     let rejection = format!("node id \\\"{old_id}\\\" is not");
     cluster.wait_logged(cluster.leader().await, &rejection).await;
-    let status = node_client.status().await.expect("the status is served");
+    let status = node_client.get_status().await.expect("the status is served");
     assert_eq!((status.cluster_id, status.last_log_index), (None, 0));
 
     // It also cannot bootstrap a new cluster while the other members have one.

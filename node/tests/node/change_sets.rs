@@ -192,7 +192,7 @@ async fn unusual_key_names_round_trip() {
     let db = NamespacePath::parse("/db").expect("a path");
     for name in names {
         let key = ConfigKey::parse(name).expect("a key");
-        let found = client.effective_value(&db, &key).await.expect("an answer");
+        let found = client.get_effective_value(&db, &key).await.expect("an answer");
         assert_eq!(found.expect(name).value.get(), json!(name).to_string());
     }
     for (route, suffix) in [("config", ":key"), ("config", ":meta"), ("history", ":key")] {

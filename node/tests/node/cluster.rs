@@ -18,7 +18,7 @@ use confman_core::principal::Principal;
 use confman_launcher::node::{Addresses, DEFAULT_PORTS, LoopbackNetwork, NodeConfig};
 use confman_launcher::processes::Process;
 use confman_launcher::wait::eventually;
-use confman_node::auth::api_keys::{digest_of, generate};
+use confman_node::auth::api_keys::{api_key_digest, generate};
 use confman_node::net::tls::CertificateRole;
 use reqwest::Method;
 use tempfile::TempDir;
@@ -139,7 +139,7 @@ impl Cluster {
         let keys = cluster.path("keys");
         std::fs::create_dir_all(&keys).expect("the folder can be made");
         for (name, text) in [("reader", &cluster.reader_key), ("stranger", &cluster.stranger_key)] {
-            std::fs::write(keys.join(name), digest_of(text).to_string()).expect("the key can be written");
+            std::fs::write(keys.join(name), api_key_digest(text).to_string()).expect("the key can be written");
         }
         std::fs::write(cluster.path("token"), BOOTSTRAP_TOKEN).expect("the token can be written");
         std::fs::write(cluster.path("sealing-keys"), ENCRYPTION_KEYS).expect("the keys can be written");
@@ -360,7 +360,7 @@ impl Cluster {
     }
 
     pub(crate) async fn status(&self, index: u8) -> Result<NodeStatus, ClientError> {
-        self.operator_client(index).status().await
+        self.operator_client(index).get_status().await
     }
 
     /// Waits for a leader and returns its index.

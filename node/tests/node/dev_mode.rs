@@ -220,5 +220,5 @@ fn keys_generate_prints_key_and_digest() {
         .map(|line| line.rsplit(' ').next().unwrap_or("").to_owned());
     let (key, digest) = (lines.next().expect("a key"), lines.next().expect("a digest"));
     assert!(key.starts_with("confman_prod_"), "{key}");
-    assert_eq!(confman_node::auth::api_keys::digest_of(&key).to_string(), digest);
+    assert_eq!(confman_node::auth::api_keys::api_key_digest(&key).to_string(), digest);
 }

@@ -112,7 +112,7 @@ async fn keys_are_listed_without_hashes_and_revoked_permanently() {
     let rejected = bot.get("/whoami").await;
     rejected.assert_status(401);
     assert!(rejected.problem().detail.contains("revoked"), "{}", rejected.text);
-    let page = client.issued_keys(&Paging::default()).await.expect("a page");
+    let page = client.list_api_keys(&Paging::default()).await.expect("a page");
     let bot = page.items.iter().find(|item| item.name == "teams/a/bot");
     assert!(bot.expect("it is still listed").revoked_at.is_some());
     let unknown = client.revoke_key("nobody").await;

@@ -90,7 +90,7 @@ async fn token_is_bound_to_key_and_request_and_renews() {
     let token = |private_key: &[u8; 32], (issued, signed): (i64, i64)| {
         let stamp = cluster
             .stamper
-            .login("ada", confman_core::login::public_key(&own), ago(issued));
+            .login("ada", confman_core::login::derive_public_key(&own), ago(issued));
         let header = |name: &str| (name == "content-type").then(|| "application/json".to_owned());
         let request = RequestHead::new("PUT", "/api/v1/drafts/apps/limit".to_owned(), header);
         let token = LoginToken::sign(stamp, private_key, (request, b"1"), ago(signed));

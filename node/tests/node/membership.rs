@@ -26,7 +26,7 @@ pub(crate) async fn put(cluster: &Cluster, node: u8, key: &str) -> HttpResponse 
 }
 
 pub(crate) async fn status(cluster: &Cluster, node: u8) -> ClusterStatusView {
-    let status = reader_client(cluster, node).cluster_status().await;
+    let status = reader_client(cluster, node).get_cluster_status().await;
     status.expect("the status is served")
 }
 

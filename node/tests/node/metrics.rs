@@ -68,7 +68,7 @@ async fn all_metrics_are_exposed_with_bounded_labels() {
     assert_eq!(response.header("content-type"), CONTENT_TYPE);
     let text = response.text;
     assert!(text.ends_with("# EOF\n"), "the exposition is whole");
-    for row in Metrics::default().rows() {
+    for row in Metrics::default().descriptions() {
         let samples: Vec<_> = samples(&text).filter(|sample| sample.family() == row.name).collect();
         assert!(!samples.is_empty(), "{} has no sample", row.name);
         for sample in samples {
@@ -192,7 +192,7 @@ fn committed_metrics_table_matches_code() {
     let (_, below) = rest.split_once(TABLE_END_MARKER).expect("an end marker");
     let generated = format!(
         "{above}{TABLE_BEGIN_MARKER}{}{TABLE_END_MARKER}{below}",
-        Metrics::default().table()
+        Metrics::default().markdown_table()
     );
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
         std::fs::write(&path, &generated).expect("the page can be written");
@@ -208,7 +208,7 @@ fn committed_metrics_table_matches_code() {
 fn alerts_and_dashboard_reference_only_existing_metrics() {
     let metrics = Metrics::default();
     let known = |word: &str| {
-        metrics.rows().iter().any(|row| {
+        metrics.descriptions().iter().any(|row| {
             let rest = word.strip_prefix(row.name.as_str());
             rest.is_some_and(|rest| {
                 rest.is_empty() || row.kind == "histogram" && ["_bucket", "_sum", "_count"].contains(&rest)

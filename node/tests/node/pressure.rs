@@ -12,7 +12,7 @@ use crate::http::HttpResponse;
 use crate::writing::DevNode;
 
 pub(crate) fn assert_overloaded(response: &HttpResponse, elapsed: Duration) {
-    assert!(elapsed < limits::LEADER_WAIT.duration(), "{elapsed:?}");
+    assert!(elapsed < limits::LEADER_WAIT_TIMEOUT.duration(), "{elapsed:?}");
     response.assert_problem(ProblemType::Overloaded);
     assert_eq!((response.status, response.header("retry-after")), (503, "1"));
 }
@@ -23,7 +23,7 @@ async fn write_is_rejected_immediately_when_queue_is_full() {
     let proposer = &dev.node.app().proposer;
     // A proposal holds its queue slot until its future completes, and these futures are polled only once.
     let (mut waiting, mut rejected) = (Vec::new(), None);
-    while rejected.is_none() && waiting.len() <= limits::WRITES.value {
+    while rejected.is_none() && waiting.len() <= limits::PENDING_WRITES.value {
         let command = Proposed::CompareReplicas(CompareReplicas::default());
         let mut write = Box::pin(proposer.propose_as_leader(command));
         match (&mut write).now_or_never() {

@@ -23,7 +23,7 @@ async fn operator_reads_values_of_projected_namespaces_only() {
     declare_apps(&cluster).await;
     let node_client = cluster.operator_client(0);
     publish(&cluster, &node_client, "request-1", "colour", "\"blue\"").await;
-    let rejected = node_client.projection(&query("/apps", false)).await;
+    let rejected = node_client.get_projection(&query("/apps", false)).await;
     let rejected = rejected.expect_err("nobody has agreed to it");
     assert_eq!(rejected.problem().and_then(Problem::kind), Some(ProblemType::Forbidden));
     // A role in the child namespace gives no access to its parent.
@@ -31,13 +31,13 @@ async fn operator_reads_values_of_projected_namespaces_only() {
     let below = cluster.stamper.declare("web", "/apps/web", &readers, None);
     let declared = node_client.declare_namespace(&below).await;
     declared.expect("root may declare it");
-    let own = node_client.projection(&query("/apps/web", false)).await;
+    let own = node_client.get_projection(&query("/apps/web", false)).await;
     assert_eq!(own.expect("it is projected").data.len(), 0);
-    let seen = node_client.projection(&query("/apps/web", true)).await;
+    let seen = node_client.get_projection(&query("/apps/web", true)).await;
     let seen = seen.expect("it is projected");
     assert_eq!(seen.data["colour"], "blue");
     assert!(seen.index > 0);
-    assert!(node_client.projection(&query("/apps", true)).await.is_err());
+    assert!(node_client.get_projection(&query("/apps", true)).await.is_err());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -68,6 +68,6 @@ async fn operator_sees_every_change_and_namespace_status() {
         ]
     );
     let path = NamespacePath::parse("/apps").expect("a path");
-    let status = node_client.namespace_status(&path).await.expect("it is known");
+    let status = node_client.get_namespace_status(&path).await.expect("it is known");
     assert_eq!((status.keys, status.pending_requests, status.violations), (1, 1, None));
 }

@@ -173,7 +173,7 @@ async fn restore_creates_new_cluster_and_resets_stale_readers() {
     join(&mut new, 0, 1).await;
     let second = reader_client(&new, 1);
     let (root, key) = (NamespacePath::root(), ConfigKey::parse("last").expect("a key"));
-    let found = second.value(&root, &key).await.expect("it is served");
+    let found = second.get_value(&root, &key).await.expect("it is served");
     assert_eq!(found.expect("it exists").value.get(), "\"new\"");
 }
 

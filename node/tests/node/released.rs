@@ -161,7 +161,7 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
 
     let path = format!("/publish-requests/{}", recording.read("open-request"));
     let digest = &recording.responses()[&path]["digest"];
-    let bob = recording.people().token("bob");
+    let bob = recording.people().issue_token("bob");
     let approved = post_as(cluster, &bob, &format!("{path}/approve"), &json!({"digest": digest})).await;
     assert_eq!(approved["state"], "Published");
     let secret = cluster.api(0).get("/config/vault/password").await.json();
@@ -237,7 +237,7 @@ async fn cluster_version_one_rejects_newer_schema_features() {
     let recording = Recording::all().next().expect("release 0.1.0");
     let cluster = recording.open("stopped", Settings::nodes(1)).await;
     cluster.api(0).get("/config?consistency=linearizable").await;
-    let bob = recording.people().token("bob");
+    let bob = recording.people().issue_token("bob");
     let bob = cluster.api(0).with_token(&bob);
     let draft_7 = json!({"$schema": "http://json-schema.org/draft-07/schema#"});
     let inline = json!({"schema": {"inline": draft_7.to_string()}});

@@ -97,7 +97,7 @@ pub(crate) async fn peer_clients(cluster: &Cluster, from: u64, certificate: u8, 
     };
     let peers = Peers::new(local_peer, Connector::new(Some(own.peer_client)));
     let address = cluster.peer_address(to);
-    let clients = peers.member(raft_node_id(cluster, to).await, &Member { address });
+    let clients = peers.clients_for(raft_node_id(cluster, to).await, &Member { address });
     clients.expect("a usable address")
 }
 

@@ -35,7 +35,7 @@ async fn status_reports_member_progress_and_unreachable_members() {
     declare_apps(&cluster).await;
     let index = publish_via_any_node(&cluster, "request-1", "colour", "\"blue\"").await;
     cluster.wait_all_applied(index).await;
-    let status = admin.cluster_status().await.expect("the status is served");
+    let status = admin.get_cluster_status().await.expect("the status is served");
     assert_eq!(status.cluster_id, cluster.id);
     assert!(status.committed_index >= index, "{status:?}");
     assert_eq!(status.node_id, member_at(&status, &cluster.peer_address(0)).node_id);
@@ -51,7 +51,7 @@ async fn status_reports_member_progress_and_unreachable_members() {
     }
 
     cluster.kill(2);
-    let status = admin.cluster_status().await.expect("the status is served");
+    let status = admin.get_cluster_status().await.expect("the status is served");
     assert_eq!(member_at(&status, &cluster.peer_address(2)).report, None);
     assert!(member_at(&status, &cluster.peer_address(0)).report.is_some());
     assert!(member_at(&status, &cluster.peer_address(1)).report.is_some());

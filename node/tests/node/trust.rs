@@ -5,7 +5,7 @@ use std::sync::Arc;
 use confman_api::problem::ProblemType;
 use confman_core::access::Role;
 use confman_launcher::certificates::Leaf;
-use confman_node::auth::api_keys::{digest_of, generate};
+use confman_node::auth::api_keys::{api_key_digest, generate};
 use confman_node::net::tls::CertificateRole;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -79,7 +79,12 @@ async fn leader_reauthenticates_forwarded_writes() {
     cluster.wait_applied(follower, index).await;
 
     let late = generate("test").expect("a random key");
-    let install_key = |node: u8| std::fs::write(key_dirs[usize::from(node)].join("late"), digest_of(&late).to_string());
+    let install_key = |node: u8| {
+        std::fs::write(
+            key_dirs[usize::from(node)].join("late"),
+            api_key_digest(&late).to_string(),
+        )
+    };
     install_key(follower).expect("the key can be written");
     let api = cluster.api(follower);
     let put = |key: &str| api.with_key(key).put_text("/config/apps/colour", "blue");

@@ -101,7 +101,7 @@ async fn typed_client_supports_review_workflow() {
     let DevClients { ada, bob, app, .. } = &dev;
     let (shop, rate) = (path("/shop"), key("rate"));
     create(ada, &shop, Some(Workflow::REVIEWED)).await;
-    let workflow = ada.workflow(&shop).await.expect("an answer").expect("it exists");
+    let workflow = ada.get_workflow(&shop).await.expect("an answer").expect("it exists");
     assert_eq!(workflow.workflow, Some(Workflow::REVIEWED));
     let direct = app
         .write_value(&shop, &rate, NewValue::Json(json("1000")), Precondition::Any)
@@ -112,7 +112,7 @@ async fn typed_client_supports_review_workflow() {
         .write_draft(&shop, &rate, NewValue::Json(json("1000")), Precondition::Absent)
         .await
         .expect("a draft");
-    let drafts = ada.drafts(&shop, &Paging::default()).await.expect("a page");
+    let drafts = ada.list_drafts(&shop, &Paging::default()).await.expect("a page");
     assert_eq!(drafts.items[0].digest, drafted.digest);
     let from_draft = OpenRequestBody::new(shop.clone(), rate.clone(), Operation::Put);
     let request = ada.open_request(&from_draft).await.expect("a request");
@@ -123,7 +123,7 @@ async fn typed_client_supports_review_workflow() {
         ..RequestFilter::default()
     };
     for (person, count) in [(ada, 0), (bob, 1)] {
-        let page = person.publish_requests(&waiting, &Paging::default()).await;
+        let page = person.list_publish_requests(&waiting, &Paging::default()).await;
         assert_eq!(page.expect("a page").items.len(), count);
     }
     let other = bob.reject(&request.id, Some(Digest::of(b"other")), None).await;
@@ -134,7 +134,7 @@ async fn typed_client_supports_review_workflow() {
     ada.delete_draft(&shop, &rate, Precondition::Digest(drafted.digest))
         .await
         .expect("it is thrown away");
-    assert!(ada.draft(&shop, &rate).await.expect("an answer").is_none());
+    assert!(ada.get_draft(&shop, &rate).await.expect("an answer").is_none());
 
     for (version, value) in [(1, "10"), (2, "20")] {
         let body = OpenRequestBody {
@@ -157,22 +157,22 @@ async fn typed_client_supports_review_workflow() {
     };
     let approved = ada.approve(&request.id, request.digest, None).await.expect("approved");
     assert_eq!(approved.published_version, Some(3));
-    let live = app.value(&shop, &rate).await.expect("an answer");
+    let live = app.get_value(&shop, &rate).await.expect("an answer");
     assert_eq!(live.expect("it is live").value.get(), "10");
-    let second = app.value_of_version(&shop, &rate, 2).await.expect("an answer");
+    let second = app.get_value_at_version(&shop, &rate, 2).await.expect("an answer");
     assert_eq!(second.expect("it is retained").value.get(), "20");
-    let history = app.history(&shop, &rate, true, &one_per_page()).await;
+    let history = app.list_versions(&shop, &rate, true, &one_per_page()).await;
     let history = history.expect("an answer").expect("there is a key");
     assert_eq!(history.items[0].value.as_ref().map(|value| value.get()), Some("10"));
     let next = history.next_page().expect("there is more");
-    let history = app.history(&shop, &rate, true, &next).await;
+    let history = app.list_versions(&shop, &rate, true, &next).await;
     assert_eq!(history.expect("an answer").expect("there is a key").items[0].version, 2);
     let query = AuditQuery {
         action: Some(AuditAction::ConfigPublished),
         ..AuditQuery::default()
     };
     let oldest = AuditOrder::OldestFirst;
-    let page = bob.audit(&shop, &query, oldest, &Paging::default()).await;
+    let page = bob.list_audit_events(&shop, &query, oldest, &Paging::default()).await;
     let events = page.expect("a page").items;
     let versions: Vec<_> = events
         .iter()
@@ -188,7 +188,10 @@ async fn typed_client_supports_review_workflow() {
 async fn assert_all_representations(app: &Client, tools: &NamespacePath, word: &ConfigKey) {
     let (mut paging, mut names) = (Some(one_per_page()), Vec::new());
     while let Some(page) = paging {
-        let keys = app.keys(tools, &KeyFilter::default(), &page).await.expect("a page");
+        let keys = app
+            .list_keys(tools, &KeyFilter::default(), &page)
+            .await
+            .expect("a page");
         names.extend(keys.items.iter().map(|item| item.key.to_string()));
         paging = keys.next_page();
     }
@@ -198,28 +201,31 @@ async fn assert_all_representations(app: &Client, tools: &NamespacePath, word: &
         recursive: true,
     };
     let root = NamespacePath::root();
-    let values = app.values(&root, &filter, &Paging::default()).await.expect("a page");
+    let values = app
+        .list_values(&root, &filter, &Paging::default())
+        .await
+        .expect("a page");
     let values: Vec<_> = values.items.iter().map(|item| item.value.get()).collect();
     assert_eq!(values, ["\"one\""]);
-    let view = app.value(tools, word).await.expect("an answer").expect("it exists");
-    let text = app.formatted_value(tools, word, Representation::Text).await;
+    let view = app.get_value(tools, word).await.expect("an answer").expect("it exists");
+    let text = app.get_formatted_value(tools, word, Representation::Text).await;
     let text = text.expect("an answer").expect("it exists");
     assert_eq!(text.bytes, b"one");
     assert_eq!(text.media_type, Representation::Text.media_type());
     assert_eq!((text.version, text.digest), (view.version, view.digest));
     let form = Representation::Octets;
-    let seen = app.formatted_effective_value(tools, word, form).await;
+    let seen = app.get_formatted_effective_value(tools, word, form).await;
     assert_eq!(seen.expect("an answer").expect("it exists").bytes, b"one");
-    let none = app.formatted_value(tools, &key("none"), form).await;
+    let none = app.get_formatted_value(tools, &key("none"), form).await;
     assert!(none.expect("an answer").is_none());
     let form = ViewRepresentation::Properties;
-    let file = app.effective_file(tools, form).await.expect("a file");
+    let file = app.get_effective_file(tools, form).await.expect("a file");
     assert!(file.contains("word=one"), "{file}");
 
     let index = view.position.index;
     let own = app.with_consistency(Consistency::AtLeast(index));
     let own = own.with_max_age(Duration::from_mins(1));
-    assert!(own.value(tools, word).await.expect("an answer").is_some());
+    assert!(own.get_value(tools, word).await.expect("an answer").is_some());
     let all = KeyFilter::default();
     let waited = app.wait_for_keys(tools, &all, 1, Duration::from_secs(30)).await;
     let waited = waited.expect("something has changed");
@@ -253,22 +259,25 @@ async fn typed_client_supports_application_operations() {
         ..MetaPatch::default()
     };
     let meta = expect_in_force(app.update_metadata(&tools, &word, &changes).await);
-    let read = app.metadata(&tools, &word).await.expect("an answer");
+    let read = app.get_metadata(&tools, &word).await.expect("an answer");
     assert_eq!(read.as_ref(), Some(&meta));
 
     let schema = json("{\"properties\":{\"retries\":{\"type\":\"integer\"}}}");
     let stored = app.write_schema(&tools, &schema, Some(0)).await.expect("it is stored");
     assert_eq!(stored.revision, 1);
-    let read = app.schema(&tools, None).await.expect("an answer");
+    let read = app.get_schema(&tools, None).await.expect("an answer");
     assert_eq!(read.expect("it exists").revision, 1);
     let binding = Some(SchemaBinding::Stored(SchemaReference {
         path: tools.clone(),
         revision: 1,
     }));
-    let report = app.try_schema(&tools, binding.clone()).await.expect("it can be tried");
+    let report = app
+        .dry_run_schema_binding(&tools, binding.clone())
+        .await
+        .expect("it can be tried");
     assert!(report.live.is_empty() && report.requests.is_empty(), "{report:?}");
     expect_in_force(app.bind_schema(&tools, binding.clone(), None).await);
-    let bound = app.schema_binding(&tools).await.expect("an answer");
+    let bound = app.get_schema_binding(&tools).await.expect("an answer");
     assert_eq!(bound.expect("it exists").schema, binding);
     let (retries, text) = (key("retries"), NewValue::Text("x".to_owned()));
     let wrong = app.write_value(&tools, &retries, text, Precondition::Any).await;
@@ -290,14 +299,19 @@ async fn typed_client_supports_application_operations() {
     app.delete_namespace(&gone, Some(written.revision))
         .await
         .expect("it is deleted");
-    assert!(app.namespace(&gone).await.expect("an answer").is_none());
-    let listed = app.namespaces(&Paging::default()).await.expect("a page");
+    assert!(app.get_namespace(&gone).await.expect("an answer").is_none());
+    let listed = app.list_namespaces(&Paging::default()).await.expect("a page");
     let paths: Vec<_> = listed.items.iter().map(|item| item.path.as_str()).collect();
     assert_eq!(paths, ["/", "/tools"]);
 
-    assert_eq!(app.health().await.expect("it works").status, "ok");
-    assert_eq!(app.readiness(true).await.expect("it is ready").status, "ready");
-    assert!(app.openapi().await.expect("a text").contains("\"openapi\""));
+    assert_eq!(app.check_liveness().await.expect("it works").status, "ok");
+    assert_eq!(app.check_readiness(true).await.expect("it is ready").status, "ready");
+    assert!(
+        app.get_openapi_document()
+            .await
+            .expect("a text")
+            .contains("\"openapi\"")
+    );
     dev.stop().await;
 }
 
@@ -315,21 +329,21 @@ async fn typed_client_supports_cluster_administration() {
     let GovernedResult::Pending(pending) = ada.add_stamp_key(&key).await.expect("it may be asked for") else {
         unreachable!("another admin decides")
     };
-    assert!(ada.stamp_keys().await.expect("the keys").items.is_empty());
-    let request = bob.publish_request(&pending.request_id).await.expect("an answer");
+    assert!(ada.list_stamp_keys().await.expect("the keys").items.is_empty());
+    let request = bob.get_publish_request(&pending.request_id).await.expect("an answer");
     let digest = request.expect("it exists").digest;
     let own = ada.approve(&pending.request_id, digest, None).await;
     assert_eq!(problem_type(own), Some(ProblemType::SelfApproval));
     let approved = bob.approve(&pending.request_id, digest, None).await;
     assert_eq!(approved.expect("it is approved").state, RequestState::Published);
     assert_eq!(
-        ada.stamp_keys().await.expect("the keys").items,
+        ada.list_stamp_keys().await.expect("the keys").items,
         std::slice::from_ref(&key)
     );
     let again = ada.add_stamp_key(&key).await.expect("it is there already");
     assert_eq!(again, GovernedResult::InForce(key));
 
-    let status = app.cluster_status().await.expect("the status");
+    let status = app.get_cluster_status().await.expect("the status");
     let [member] = status.members.as_slice() else {
         unreachable!("dev mode is one node: {status:?}")
     };

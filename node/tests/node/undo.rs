@@ -133,7 +133,7 @@ async fn operator_lists_projected_publications_and_undoes_one() {
     let node_client = cluster.operator_client(0);
     let eu = NamespacePath::parse("/app/eu").expect("a path");
     let listed = async |effective, after| {
-        let found = node_client.publications(&eu, effective, after, u64::MAX).await;
+        let found = node_client.list_publications(&eu, effective, after, u64::MAX).await;
         found.expect("a list")
     };
     let all = listed(true, 0).await;
@@ -152,7 +152,7 @@ async fn operator_lists_projected_publications_and_undoes_one() {
             cause: "pod canary-0 is in CrashLoopBackOff".to_owned(),
         };
         let id = all[at].request_id.as_ref().expect("an ID");
-        node_client.undo_rollout(id, rollout).await
+        node_client.undo_after_failed_rollout(id, rollout).await
     };
     undo(1).await.expect_err("it is the parent's");
     undo(2).await.expect("it is its own");

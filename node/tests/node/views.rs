@@ -63,7 +63,10 @@ impl AppsTree {
 #[tokio::test(flavor = "multi_thread")]
 async fn effective_view_lists_inherited_values_with_origin() {
     let tree = AppsTree::new().await;
-    let page = tree.client().effective(&path("/apps/web/eu"), &Paging::default()).await;
+    let page = tree
+        .client()
+        .list_effective_values(&path("/apps/web/eu"), &Paging::default())
+        .await;
     let page = page.expect("the stranger may view /apps/web/eu");
     let items: Vec<_> = page
         .items
@@ -79,7 +82,7 @@ async fn effective_view_lists_inherited_values_with_origin() {
     assert_eq!(items, expected);
     let one = tree
         .client()
-        .effective_value(&path("/apps/web/eu"), &key("limit"))
+        .get_effective_value(&path("/apps/web/eu"), &key("limit"))
         .await;
     let one = one.expect("an answer").expect("it is inherited");
     assert_eq!((one.origin.as_str(), one.version), ("/apps", 1));
@@ -117,7 +120,7 @@ async fn effective_view_is_paged_json_or_whole_file() {
     properties.assert_contains("web-key");
     let yaml = tree
         .client()
-        .effective_file(&path("/apps/web/eu"), ViewRepresentation::Yaml)
+        .get_effective_file(&path("/apps/web/eu"), ViewRepresentation::Yaml)
         .await;
     assert!(
         yaml.expect("the view").contains("origin: /apps/web"),
@@ -142,7 +145,7 @@ async fn history_lists_newest_first_and_diffs_versions() {
     }
     let client = tree.client();
     let (eu, vat) = (path("/apps/web/eu"), key("vat"));
-    let history = client.history(&eu, &vat, true, &Paging::default()).await;
+    let history = client.list_versions(&eu, &vat, true, &Paging::default()).await;
     let versions = history.expect("an answer").expect("the key exists").items;
     let shown: Vec<_> = versions
         .iter()
@@ -159,7 +162,7 @@ async fn history_lists_newest_first_and_diffs_versions() {
     assert_eq!(rest["items"][0]["version"], 1);
 
     let diff = async |from, to| {
-        let response = client.version_diff(&eu, &vat, (from, to)).await;
+        let response = client.diff_versions(&eu, &vat, (from, to)).await;
         response.expect("an answer").expect("a difference")
     };
     let last = diff(None, None).await;
@@ -206,7 +209,7 @@ async fn requests_are_filtered_and_listed_newest_first() {
     create_requests(&cluster).await;
     let client = reader_client(&cluster, 0);
     let listed = async |filter: RequestFilter| {
-        let page = client.publish_requests(&filter, &Paging::default()).await;
+        let page = client.list_publish_requests(&filter, &Paging::default()).await;
         let items = page.expect("the list is served").items;
         items.iter().map(|item| item.id.to_string()).collect::<Vec<_>>()
     };
@@ -263,7 +266,7 @@ async fn request_shows_diff_approvals_and_eligible_approvers() {
     let client = reader_client(&cluster, 0);
     let review = async |id: &str| {
         let id = RequestId::parse(id).expect("an id");
-        let request = client.publish_request(&id).await.expect("an answer");
+        let request = client.get_publish_request(&id).await.expect("an answer");
         request.expect("it exists").review.expect("it has review details")
     };
     let names = |people: Vec<&Principal>| people.iter().map(ToString::to_string).collect::<Vec<_>>();

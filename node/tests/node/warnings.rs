@@ -164,7 +164,7 @@ async fn unrenderable_key_warns_and_spares_other_keys() {
     // The operator shows warnings to users who may have no role at all.
     let opened = fixture.submit("", "/app", json!({"tax_rate": 2})).await.json();
     let id = confman_core::ids::RequestId::parse(opened["id"].as_str().expect("an ID")).expect("an ID");
-    let relayed = fixture.cluster.operator_client(0).publish_request(&id).await;
+    let relayed = fixture.cluster.operator_client(0).get_publish_request(&id).await;
     let relayed = relayed.expect("an answer").into_iter().flat_map(|it| it.warnings);
     let relayed: Vec<_> = relayed.map(|it| it.message).collect();
     assert_single_warning(&relayed, &["same name as another key", "a namespace below"]);

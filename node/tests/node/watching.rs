@@ -281,7 +281,7 @@ async fn stream_closes_when_access_is_revoked() {
 async fn stream_sends_heartbeats_and_closes_on_key_removal() {
     let cluster = cluster(Settings::nodes(1)).await;
     let (mut stream, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
-    let heartbeat = limits::HEARTBEAT.duration();
+    let heartbeat = limits::HEARTBEAT_INTERVAL.duration();
     let silent = stream.wait_heartbeat().await;
     assert!(silent <= heartbeat * 3 && silent >= heartbeat / 2, "{silent:?}");
     std::fs::remove_file(cluster.path("keys").join("reader")).expect("the key can be removed");
@@ -329,7 +329,7 @@ async fn watches_are_limited_per_principal() {
     let cluster = cluster(Settings::nodes(1).with_env("CONFMAN_MAX_WATCHES", "400")).await;
     let url = format!("http://{}/api/v1/watch/apps", cluster.http_address(0));
     // Use several connections, since each carries a limited number of streams.
-    let connections = MAX_PER_PRINCIPAL.div_ceil(limits::STREAMS.value);
+    let connections = MAX_PER_PRINCIPAL.div_ceil(limits::STREAMS_PER_CONNECTION.value);
     let clients: Vec<_> = (0..connections).map(|_| crate::http::http2_client()).collect();
     let mut open = Vec::new();
     for client in clients.iter().cycle().take(MAX_PER_PRINCIPAL) {

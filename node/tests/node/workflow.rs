@@ -70,7 +70,7 @@ pub(crate) async fn read_value(cluster: &Cluster, index: u8, key: &str, consiste
     let key = ConfigKey::parse(key).expect("a valid key");
     let consistency = Consistency::parse(consistency).expect("a consistency");
     let client = reader_client(cluster, index).with_consistency(consistency);
-    let value = client.value(&namespace, &key).await;
+    let value = client.get_value(&namespace, &key).await;
     value
         .expect("the read succeeds")
         .map(|view| view.value.get().to_owned())
@@ -116,7 +116,7 @@ async fn approved_request_is_readable_on_every_node() {
         let value = read_value(&cluster, index, "rate-limit", &at_least).await;
         assert_eq!(value.as_deref(), Some("1000"));
     }
-    let listed = node_client.publish_requests(RequestState::Published).await;
+    let listed = node_client.list_publish_requests(RequestState::Published).await;
     let listed = listed.expect("the list is served");
     let object = published.object.as_ref().expect("it came from an object");
     assert_eq!(
@@ -143,7 +143,7 @@ async fn list_of_large_requests_spans_several_pages() {
         let submitted = node_client.submit(&submission).await;
         submitted.expect("ada may submit");
     }
-    let listed = node_client.publish_requests(RequestState::PendingReview).await;
+    let listed = node_client.list_publish_requests(RequestState::PendingReview).await;
     let listed = listed.expect("the list is served");
     let names: Vec<_> = listed.into_iter().map(|request| request.name).collect();
     assert_eq!(names, ids);

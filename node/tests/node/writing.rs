@@ -30,7 +30,7 @@ impl DevNode {
     /// Returns a client that authenticates as the dev-mode user `name`.
     pub(crate) fn user(&self, name: &str) -> ApiClient {
         let people = confman_node::cli::dev::DevUsers::load(self.dir.path()).expect("the people are there");
-        self.api.with_token(&people.token(name))
+        self.api.with_token(&people.issue_token(name))
     }
 
     /// Creates a namespace with the given governance. The API key is a publisher there by inheritance from `/`.

@@ -32,7 +32,7 @@ pub(crate) enum Target<'a> {
 
 /// Returns whether a command should use direct mode. `--url` with a credential is also valid for commands that go
 /// through Kubernetes, so a target that has a Kubernetes object keeps using Kubernetes.
-pub(crate) async fn is_direct(options: &Options, target: Target<'_>) -> bool {
+pub(crate) async fn is_direct_mode(options: &Options, target: Target<'_>) -> bool {
     if options.no_kubernetes {
         return true;
     }
@@ -41,7 +41,7 @@ pub(crate) async fn is_direct(options: &Options, target: Target<'_>) -> bool {
         Target::Request(name) => name.contains('/'),
         Target::Any => false,
     };
-    if options.url.is_empty() || credential::explicit(options).is_none() || options.has_kubernetes_option() {
+    if options.url.is_empty() || credential::from_options(options).is_none() || options.has_kubernetes_option() {
         return false;
     }
     if matches!(target, Target::Namespace(_)) && !names_object {

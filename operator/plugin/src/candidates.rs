@@ -24,7 +24,7 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 static TYPED_OPTIONS: OnceLock<Options> = OnceLock::new();
 
 /// Parses the global options of the line that is being completed.
-pub(crate) fn read_options(command: Command) {
+pub(crate) fn record_typed_options(command: Command) {
     let matches = command.ignore_errors(true).try_get_matches().ok();
     let options = matches.and_then(|matches| Options::from_arg_matches(&matches).ok());
     TYPED_OPTIONS.get_or_init(|| options.unwrap_or_default());
@@ -57,7 +57,7 @@ fn requests_matching(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCand
         );
         CompletionCandidate::new(request.name_any()).help(Some(sanitize(&help).into()))
     };
-    query(async |connection| {
+    query_api_server(async |connection| {
         let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
         requests
             .iter()
@@ -68,8 +68,8 @@ fn requests_matching(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCand
 }
 
 /// Open requests, plus objects with a governance loosening that awaits review.
-pub(crate) fn reviewable() -> Vec<CompletionCandidate> {
-    let governed = query(async |connection| {
+pub(crate) fn review_targets() -> Vec<CompletionCandidate> {
+    let governed = query_api_server(async |connection| {
         let namespaces = connection.list::<ConfigNamespace>().await.unwrap_or_default();
         let clusters = connection.list::<ConfmanCluster>().await.unwrap_or_default();
         pending_governance(&namespaces)
@@ -91,7 +91,7 @@ pub(crate) fn namespaces() -> Vec<CompletionCandidate> {
     let to_candidate = |object: &ConfigNamespace| {
         CompletionCandidate::new(object.name_any()).help(Some(sanitize(&object.spec.path).into()))
     };
-    query(async |connection| {
+    query_api_server(async |connection| {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
         objects.iter().map(to_candidate).collect()
     })
@@ -99,39 +99,39 @@ pub(crate) fn namespaces() -> Vec<CompletionCandidate> {
 
 /// Keys that appear in publish requests, plus a `NAMESPACE/` prefix for each `ConfigNamespace`.
 pub(crate) fn keys() -> Vec<CompletionCandidate> {
-    query(async |connection| {
+    query_api_server(async |connection| {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
         let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
         let keys = requests.iter().map(|request| &request.spec);
         let keys = keys.flat_map(|spec| spec.keys().map(|key| format!("{}/{key}", spec.namespace_ref.name)));
         let namespaces = objects.iter().map(|object| format!("{}/", object.name_any()));
-        shell_safe(namespaces.chain(keys))
+        shell_safe_candidates(namespaces.chain(keys))
     })
 }
 
 /// Completion scripts expand candidates (`compgen -W`, `eval`), so a key such as `$(command)` must not be offered.
-fn shell_safe(words: impl Iterator<Item = String>) -> Vec<CompletionCandidate> {
+fn shell_safe_candidates(words: impl Iterator<Item = String>) -> Vec<CompletionCandidate> {
     let safe: BTreeSet<_> = words.filter(|word| shell_quote(word) == *word).collect();
     safe.into_iter().map(CompletionCandidate::new).collect()
 }
 
 fn contexts() -> Vec<CompletionCandidate> {
-    let contexts = kubeconfig().contexts.into_iter();
+    let contexts = load_kubeconfig().contexts.into_iter();
     contexts.map(|context| CompletionCandidate::new(context.name)).collect()
 }
 
 /// Kubernetes namespaces that a kubeconfig context uses, or that contain a `ConfigNamespace` visible to the caller.
 fn kubernetes_namespaces() -> Vec<CompletionCandidate> {
-    let contexts = kubeconfig().contexts.into_iter();
+    let contexts = load_kubeconfig().contexts.into_iter();
     let from_contexts = contexts.filter_map(|named| named.context?.namespace);
-    let visible = query(async |connection| connection.namespaces_in_use().await.into_iter().collect());
+    let visible = query_api_server(async |connection| connection.namespaces_in_use().await.into_iter().collect());
     let all: BTreeSet<_> = from_contexts.chain(visible).collect();
     all.into_iter().map(CompletionCandidate::new).collect()
 }
 
 /// Clusters as `NAMESPACE/NAME`.
 fn clusters() -> Vec<CompletionCandidate> {
-    query(async |connection| {
+    query_api_server(async |connection| {
         let mut clusters = connection.list_all_clusters().await;
         if clusters.is_empty() {
             clusters = connection.list().await.unwrap_or_default();
@@ -142,7 +142,7 @@ fn clusters() -> Vec<CompletionCandidate> {
     })
 }
 
-fn kubeconfig() -> Kubeconfig {
+fn load_kubeconfig() -> Kubeconfig {
     let found = match typed_options().kubeconfig {
         Some(file) => Kubeconfig::read_from(file),
         None => Kubeconfig::read(),
@@ -151,7 +151,7 @@ fn kubeconfig() -> Kubeconfig {
 }
 
 /// Runs `find` against the API server. Any error or timeout yields no candidates, so that typing is not disturbed.
-fn query<T>(find: impl AsyncFnOnce(&Connection) -> Vec<T>) -> Vec<T> {
+fn query_api_server<T>(find: impl AsyncFnOnce(&Connection) -> Vec<T>) -> Vec<T> {
     let found = async {
         let connection = Connection::open(&typed_options()).ok()?;
         Some(find(&connection).await)
@@ -172,7 +172,7 @@ mod tests {
     #[test]
     fn keys_with_shell_metacharacters_are_not_offered() {
         let keys = ["a/$(id)", "a/`id`", "a/b c", "a/b>c", "a/Logging:Level"].map(str::to_owned);
-        let offered = shell_safe(keys.into_iter());
+        let offered = shell_safe_candidates(keys.into_iter());
         let offered: Vec<_> = offered.iter().map(|it| it.get_value().to_string_lossy()).collect();
         assert_eq!(offered, ["a/Logging:Level"]);
     }

@@ -12,7 +12,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 impl Connection {
     /// Returns the cluster named by `--confman`, else by `reference`. Without either, it must be the only cluster in
     /// this Kubernetes namespace, the only one its config namespaces refer to, or the only one visible anywhere.
-    pub(crate) async fn cluster(&self, reference: Option<&ClusterRef>) -> Result<ConfmanCluster, Failure> {
+    pub(crate) async fn select_cluster(&self, reference: Option<&ClusterRef>) -> Result<ConfmanCluster, Failure> {
         let named = self.options.confman.as_deref().map(parse_cluster_ref);
         if let Some(ClusterRef { name, namespace }) = named.as_ref().or(reference) {
             return self
@@ -32,7 +32,7 @@ impl Connection {
     }
 
     /// Fetches the clusters in other Kubernetes namespaces that `namespaces` refer to, skipping unreadable ones.
-    pub(crate) async fn external_clusters(&self, namespaces: &[ConfigNamespace]) -> Vec<ConfmanCluster> {
+    pub(crate) async fn fetch_external_clusters(&self, namespaces: &[ConfigNamespace]) -> Vec<ConfmanCluster> {
         let found = self
             .external_cluster_refs(namespaces)
             .into_iter()

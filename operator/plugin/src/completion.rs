@@ -20,12 +20,12 @@ const DIRECTIVE_NO_SPACE: &str = ":6";
 /// Returns the words to complete (the last may be empty), or `None` if the binary was not invoked for completion.
 pub(crate) fn words_to_complete(words: impl IntoIterator<Item = OsString>) -> Option<Vec<OsString>> {
     let words: Vec<_> = words.into_iter().collect();
-    let program = Path::new(words.first()?).file_stem()?;
-    (program == COMPLETION_BINARY).then_some(words)
+    let binary_name = Path::new(words.first()?).file_stem()?;
+    (binary_name == COMPLETION_BINARY).then_some(words)
 }
 
 pub(crate) fn complete(words: Vec<OsString>) -> Result<(), Failure> {
-    candidates::read_options(Args::command());
+    candidates::record_typed_options(Args::command());
     output::write(&render_candidates(words)?)
 }
 

@@ -101,15 +101,15 @@ impl Options {
 }
 
 /// A namespaced kind that can be read and watched.
-pub(crate) trait Object:
+pub(crate) trait NamespacedObject:
     Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Send + 'static
 {
 }
 
-impl Object for ConfigNamespace {}
-impl Object for confman_crds::ConfigSet {}
-impl Object for ConfmanCluster {}
-impl Object for PublishRequest {}
+impl NamespacedObject for ConfigNamespace {}
+impl NamespacedObject for confman_crds::ConfigSet {}
+impl NamespacedObject for ConfmanCluster {}
+impl NamespacedObject for PublishRequest {}
 
 #[derive(Clone)]
 pub(crate) struct Connection {
@@ -155,11 +155,11 @@ impl Connection {
         self.options.output.print(data, text)
     }
 
-    pub(crate) fn api<K: Object>(&self) -> Api<K> {
+    pub(crate) fn api<K: NamespacedObject>(&self) -> Api<K> {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    pub(crate) async fn list<K: Object>(&self) -> Result<Vec<K>, Failure> {
+    pub(crate) async fn list<K: NamespacedObject>(&self) -> Result<Vec<K>, Failure> {
         let listed = self.api::<K>().list(&ListParams::default()).await;
         let what = format!("list {} in namespace {}", K::plural(&()), self.namespace);
         listed
@@ -220,7 +220,7 @@ impl Connection {
         self.get(name).await
     }
 
-    pub(crate) async fn get<K: Object>(&self, name: &str) -> Result<K, Failure> {
+    pub(crate) async fn get<K: NamespacedObject>(&self, name: &str) -> Result<K, Failure> {
         let kind = K::kind(&());
         let found = self.api::<K>().get_opt(name).await;
         let found = found.map_err(|error| kube_failure(&format!("read {kind} {name}"), &error))?;

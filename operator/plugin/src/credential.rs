@@ -14,13 +14,13 @@ use tower::{BoxError, Layer as _, ServiceExt as _};
 use crate::connection::{Connection, Options};
 
 /// Returns the credential from `--api-key` or `--token`. It takes precedence over the Kubernetes login.
-pub(crate) fn explicit(options: &Options) -> Option<Credential> {
+pub(crate) fn from_options(options: &Options) -> Option<Credential> {
     let key = options.api_key.clone().map(Credential::ApiKey);
     key.or_else(|| options.token.clone().map(Credential::Token))
 }
 
 /// Returns another credential that the cluster accepts: the kubeconfig's own token, or anonymous access.
-pub(crate) async fn fallback(connection: &Connection, cluster: &ConfmanCluster) -> Option<Credential> {
+pub(crate) async fn find_fallback(connection: &Connection, cluster: &ConfmanCluster) -> Option<Credential> {
     let identity = cluster.spec.identity.as_ref()?;
     // Never send the caller's own token while impersonating another user.
     if !identity.issuers.is_empty()

@@ -12,7 +12,7 @@ use crate::outcome::{self, WaitStep, was_already_live};
 use crate::request::is_duplicate;
 
 /// Fails if the request's namespace has no rollout or watch, because then nothing would report a delivery.
-pub(crate) async fn check_rollout(connection: &Connection, request: &PublishRequest) -> Result<(), Failure> {
+pub(crate) async fn require_rollout_or_watch(connection: &Connection, request: &PublishRequest) -> Result<(), Failure> {
     let name = &request.spec.namespace_ref.name;
     let spec = connection.get_config_namespace(name).await?.spec;
     if spec.watch.is_some() || spec.projections.iter().any(|projection| projection.rollout.is_some()) {

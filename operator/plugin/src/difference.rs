@@ -16,8 +16,8 @@ use serde_json::value::RawValue;
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::nodes::{NodeConnection, parse_value};
-use crate::request::{DigestCheck, colorize_diff, effective_text, format_fields, is_final, verify_digest};
-use crate::table::WAITING;
+use crate::request::{DigestCheck, colorize_diff, format_effective_changes, format_fields, is_final, verify_digest};
+use crate::table::WARNING;
 use crate::text::sanitize;
 
 /// The diff of a publish request, as text.
@@ -38,7 +38,7 @@ impl RequestDiff {
         if is_final(object) || !(changes::is_truncated(&shown.text) || inheritance::is_truncated(&shown.effective)) {
             return shown;
         }
-        match full_diff(connection, object).await {
+        match load_full_diff(connection, object).await {
             Ok(whole) => whole,
             Err(failure) => Self {
                 truncation_reason: Some(failure.message),
@@ -53,7 +53,7 @@ impl RequestDiff {
         let requested = || {
             let spec = translate::request_spec(&object.spec).ok()?;
             let key_diff = |change: KeyChange| {
-                let heading = if spec.is_set() {
+                let heading = if spec.is_change_set() {
                     format!(" /{}\n", change.key)
                 } else {
                     String::new()
@@ -82,7 +82,7 @@ impl RequestDiff {
     /// Returns the diff that undoing this change would apply.
     pub(crate) fn inverse(self) -> Self {
         Self {
-            text: format!("The undo makes this change:\n{}", changes::inverse(&self.text)),
+            text: format!("The undo makes this change:\n{}", changes::invert(&self.text)),
             effective: Vec::new(),
             ..self
         }
@@ -90,8 +90,8 @@ impl RequestDiff {
 
     pub(crate) fn render(&self) -> String {
         let missing = self.truncation_reason.as_ref();
-        let missing = missing.map(|why| format!("{WAITING}The rest cannot be shown: {}{WAITING:#}\n", sanitize(why)));
-        colorize_diff(&self.text) + &effective_text(&self.effective) + &missing.unwrap_or_default()
+        let missing = missing.map(|why| format!("{WARNING}The rest cannot be shown: {}{WARNING:#}\n", sanitize(why)));
+        colorize_diff(&self.text) + &format_effective_changes(&self.effective) + &missing.unwrap_or_default()
     }
 }
 
@@ -99,12 +99,12 @@ pub(crate) fn status_effective_lines(object: &PublishRequest) -> &[String] {
     object.status.as_ref().map_or(&[], |status| &status.effective)
 }
 
-async fn full_diff(connection: &Connection, object: &PublishRequest) -> Result<RequestDiff, Failure> {
+async fn load_full_diff(connection: &Connection, object: &PublishRequest) -> Result<RequestDiff, Failure> {
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     let checked = verify_digest(object, &namespace)?;
     let spec = translate::request_spec(&object.spec)
         .map_err(|error| FailureKind::Integrity.with_message(error.to_string()))?;
-    if spec.is_set() || !status_effective_lines(object).is_empty() {
+    if spec.is_change_set() || !status_effective_lines(object).is_empty() {
         return full_diff_from_nodes(connection, object, &namespace).await;
     }
     let (DigestCheck::SingleKey(base), None) = (checked, spec.draft) else {
@@ -129,7 +129,7 @@ async fn fetch_request(
     let id = RequestId::parse(&object.uid().unwrap_or_default())
         .map_err(|error| FailureKind::Runtime.with_message(error.to_string()))?;
     let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
-    let found = nodes.client.publish_request(&id).await;
+    let found = nodes.client.get_publish_request(&id).await;
     found.map_err(|error| nodes.to_failure("read the request", &error))
 }
 
@@ -172,7 +172,7 @@ async fn fetch_version(
     let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| unreadable(&error))?;
     let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
     let what = format!("read version {version} of {}", path.join(key));
-    let found = nodes.client.value_of_version(&path, key, version).await;
+    let found = nodes.client.get_value_at_version(&path, key, version).await;
     let found = found.map_err(|error| nodes.to_failure(&what, &error))?;
     let found = found.ok_or_else(|| {
         FailureKind::NotFound.with_message(format!("cannot {what}: it has no value, or you hold no role there"))
@@ -181,7 +181,7 @@ async fn fetch_version(
 }
 
 /// Lists the descendant namespaces that inherit a change; empty if there are none.
-pub(crate) fn impact_text(impact: &ImpactView) -> String {
+pub(crate) fn format_impact(impact: &ImpactView) -> String {
     let mut names: Vec<_> = impact.namespaces.iter().map(ToString::to_string).collect();
     names.extend((impact.hidden > 0).then(|| format!("{} that you may not see", impact.hidden)));
     names.join(", ")
@@ -189,7 +189,7 @@ pub(crate) fn impact_text(impact: &ImpactView) -> String {
 
 /// Returns the "Also changes" line for an open request. Empty if no namespace inherits the change or the nodes are
 /// unavailable, because a review must work with Kubernetes alone.
-pub(crate) async fn impact_line(
+pub(crate) async fn fetch_impact_line(
     connection: &Connection,
     object: &PublishRequest,
     namespace: &ConfigNamespace,
@@ -199,7 +199,7 @@ pub(crate) async fn impact_line(
     }
     let found = Box::pin(fetch_request(connection, object, namespace)).await;
     let impact = found.ok().flatten().and_then(|found| found.review?.impact);
-    format_fields([("Also changes", impact.as_ref().map(impact_text).unwrap_or_default())])
+    format_fields([("Also changes", impact.as_ref().map(format_impact).unwrap_or_default())])
 }
 
 /// Formats a structured diff as one block per changed JSON pointer, with the old and new value.

@@ -13,28 +13,31 @@ use crate::failure::{Failure, FailureKind};
 use crate::location::ConfigLocation;
 use crate::nodes::NodeConnection;
 use crate::output::print_notice;
-use crate::value::{ChangeArgs, object_and_key};
+use crate::value::{ChangeArgs, object_name_and_key};
 
-pub(crate) async fn request(connection: &Connection, change: &ChangeArgs) -> Result<PublishRequest, Failure> {
+pub(crate) async fn upload_and_build_request(
+    connection: &Connection,
+    change: &ChangeArgs,
+) -> Result<PublishRequest, Failure> {
     let location = ConfigLocation::find(connection, &change.key).await?;
-    let (object, key) = object_and_key(&location)?;
+    let (object, key) = object_name_and_key(&location)?;
     let value = change
         .read_value(false)?
         .ok_or_else(|| FailureKind::Usage.with_message("a deletion has no draft"))?;
     let nodes = NodeConnection::for_location(connection, &location).await?;
-    let draft = json!({"digest": write(&nodes, &location, &value).await?});
+    let draft = json!({"digest": upload(&nodes, &location, &value).await?});
     change
         .request
         .build_request(json!({"namespaceRef": {"name": object}, "key": key, "operation": "Put", "draft": draft}))
 }
 
-pub(crate) async fn write(
+pub(crate) async fn upload(
     nodes: &NodeConnection,
     location: &ConfigLocation,
     value: &ConfigValue,
 ) -> Result<Digest, Failure> {
     warn_about_contributors(nodes, location).await?;
-    let (path, key, value) = (&location.namespace, location.key()?, new_value(value)?);
+    let (path, key, value) = (&location.namespace, location.require_key()?, to_new_value(value)?);
     let written = nodes.client.write_draft(path, key, value, Precondition::Any).await;
     let written =
         written.map_err(|error| nodes.to_failure(&format!("write a draft of {}", location.path()), &error))?;
@@ -44,7 +47,10 @@ pub(crate) async fn write(
 /// Warns if others have written to the existing draft. They remain contributors even if it is fully replaced.
 async fn warn_about_contributors(nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let failed = |error| nodes.to_failure(&format!("read the draft of {}", location.path()), &error);
-    let found = nodes.client.draft(&location.namespace, location.key()?).await;
+    let found = nodes
+        .client
+        .get_draft(&location.namespace, location.require_key()?)
+        .await;
     let Some(draft) = found.map_err(failed)? else {
         return Ok(());
     };
@@ -61,7 +67,7 @@ async fn warn_about_contributors(nodes: &NodeConnection, location: &ConfigLocati
     Ok(())
 }
 
-fn new_value(value: &ConfigValue) -> Result<NewValue, Failure> {
+fn to_new_value(value: &ConfigValue) -> Result<NewValue, Failure> {
     let text = || value.json_string().unwrap_or_default().into_owned();
     Ok(match value.value_type() {
         ValueType::String => NewValue::Text(text()),
@@ -80,11 +86,11 @@ mod tests {
 
     #[test]
     fn draft_keeps_value_type_and_content() {
-        let written = |value: Result<ConfigValue, _>| match new_value(&value.expect("a value")).expect("a value") {
+        let written = |value: Result<ConfigValue, _>| match to_new_value(&value.expect("a value")).expect("a value") {
             NewValue::Json(json) => format!("json {json}"),
             NewValue::Text(text) => format!("text {text}"),
             NewValue::Binary(bytes) => format!("binary {bytes:?}"),
-            NewValue::SecretRef(address) => format!("address {address}"),
+            NewValue::SecretRef(qualified_name) => format!("address {qualified_name}"),
         };
         assert_eq!(written(ConfigValue::from_json_text("null")), "json null");
         assert_eq!(written(ConfigValue::from_text("1000")), "text 1000");

@@ -7,8 +7,10 @@ use std::str::FromStr;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use confman_api::ids::ConfigKey;
-use confman_formats::options::{self, Arrays, Booleans, Credentials, Duplicates, Numbers, Quotes};
-use confman_formats::{Format, ImportResult, Message, Source, import, limits};
+use confman_formats::options::{
+    self, ArrayStyle, BooleanMode, CredentialPolicy, DuplicatePolicy, NumberMode, QuoteMode,
+};
+use confman_formats::{Format, ImportResult, Message, SourceFile, import, limits};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 use strum::VariantNames;
@@ -18,7 +20,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::print_notice;
 use crate::text::sanitize;
 
-const READING_HEADING: &str = "Reading files";
+const PARSING_HELP_HEADING: &str = "Reading files";
 /// Limits recursion, which also stops symlink loops.
 const MAX_DIRECTORY_DEPTH: usize = 16;
 
@@ -32,41 +34,41 @@ pub(crate) struct Files {
     #[arg(long, value_name = "NAME")]
     from_configmap: Option<String>,
     /// The format, if the file name does not tell it; raw keeps the whole file as one key.
-    #[arg(long, value_parser = enum_parser::<Format>(), help_heading = READING_HEADING)]
+    #[arg(long, value_parser = enum_parser::<Format>(), help_heading = PARSING_HELP_HEADING)]
     format: Option<Format>,
     /// Make the whole file the value of this key.
-    #[arg(long = "key", value_name = "KEY", value_parser = ConfigKey::parse, help_heading = READING_HEADING)]
+    #[arg(long = "key", value_name = "KEY", value_parser = ConfigKey::parse, help_heading = PARSING_HELP_HEADING)]
     as_key: Option<ConfigKey>,
     /// Join nested names, subdirectories and Consul folders with this separator, such as . or : or __
-    #[arg(long, value_name = "SEPARATOR", value_parser = options::separator, help_heading = READING_HEADING)]
+    #[arg(long, value_name = "SEPARATOR", value_parser = options::parse_separator, help_heading = PARSING_HELP_HEADING)]
     flatten: Option<String>,
     /// Keep arrays whole (default), or flatten them as `routes[0].id` or as `Routes:0:Id`.
-    #[arg(long, value_parser = enum_parser::<Arrays>(), requires = "flatten", help_heading = READING_HEADING)]
-    arrays: Option<Arrays>,
+    #[arg(long, value_parser = enum_parser::<ArrayStyle>(), requires = "flatten", help_heading = PARSING_HELP_HEADING)]
+    arrays: Option<ArrayStyle>,
     /// The documents to read, from 1. Later ones override earlier ones.
-    #[arg(long, value_name = "N,…", value_delimiter = ',', help_heading = READING_HEADING)]
+    #[arg(long, value_name = "N,…", value_delimiter = ',', help_heading = PARSING_HELP_HEADING)]
     document: Vec<NonZeroUsize>,
     /// The Consul folder to read. Default: the one that holds all keys.
-    #[arg(long, value_name = "FOLDER", help_heading = READING_HEADING)]
+    #[arg(long, value_name = "FOLDER", help_heading = PARSING_HELP_HEADING)]
     prefix: Option<String>,
     /// The encoding of a file without a byte-order mark.
-    #[arg(long, help_heading = READING_HEADING)]
+    #[arg(long, help_heading = PARSING_HELP_HEADING)]
     charset: Option<String>,
     /// Which value of a repeated name counts.
-    #[arg(long, value_parser = enum_parser::<Duplicates>(), help_heading = READING_HEADING)]
-    duplicates: Option<Duplicates>,
+    #[arg(long, value_parser = enum_parser::<DuplicatePolicy>(), help_heading = PARSING_HELP_HEADING)]
+    duplicates: Option<DuplicatePolicy>,
     /// What 1.10, 1.0 and 0755 are.
-    #[arg(long, value_parser = enum_parser::<Numbers>(), help_heading = READING_HEADING)]
-    numbers: Option<Numbers>,
+    #[arg(long, value_parser = enum_parser::<NumberMode>(), help_heading = PARSING_HELP_HEADING)]
+    numbers: Option<NumberMode>,
     /// What yes, no, on and off are in YAML.
-    #[arg(long, value_parser = enum_parser::<Booleans>(), help_heading = READING_HEADING)]
-    booleans: Option<Booleans>,
+    #[arg(long, value_parser = enum_parser::<BooleanMode>(), help_heading = PARSING_HELP_HEADING)]
+    booleans: Option<BooleanMode>,
     /// Whether quotes and trailing comments are part of an INI, dotenv or properties value.
-    #[arg(long, value_parser = enum_parser::<Quotes>(), help_heading = READING_HEADING)]
-    quotes: Option<Quotes>,
+    #[arg(long, value_parser = enum_parser::<QuoteMode>(), help_heading = PARSING_HELP_HEADING)]
+    quotes: Option<QuoteMode>,
     /// Import values that look like credentials, or leave their keys out.
-    #[arg(long, value_parser = enum_parser::<Credentials>(), help_heading = READING_HEADING)]
-    credentials: Option<Credentials>,
+    #[arg(long, value_parser = enum_parser::<CredentialPolicy>(), help_heading = PARSING_HELP_HEADING)]
+    credentials: Option<CredentialPolicy>,
 }
 
 /// Returns a clap parser for the variant names of enum `T`, which `--help` then lists.
@@ -77,7 +79,7 @@ where
     PossibleValuesParser::new(T::VARIANTS.iter().copied()).try_map(|name| name.parse::<T>())
 }
 
-struct File {
+struct SourceFile {
     name: String,
     bytes: Vec<u8>,
     key: Option<String>,
@@ -104,12 +106,12 @@ impl Files {
         if files.is_empty() {
             print_notice("warning: there are no files to import");
         }
-        let sources = files.iter().map(|file| Source {
+        let sources = files.iter().map(|file| SourceFile {
             name: &file.name,
             bytes: &file.bytes,
             key: file.key.as_deref(),
         });
-        let imported = import(&sources.collect::<Vec<_>>(), &self.options());
+        let imported = import(&sources.collect::<Vec<_>>(), &self.import_options());
         for message in &imported.messages {
             print_notice(&sanitize(&format_message(message)));
         }
@@ -119,7 +121,7 @@ impl Files {
         Ok(imported)
     }
 
-    fn options(&self) -> options::Options {
+    fn import_options(&self) -> options::Options {
         options::Options {
             format: self.format,
             charset: self.charset.clone(),
@@ -137,7 +139,7 @@ impl Files {
     }
 
     /// Adds the files of `directory` to `files`. `parents` is its path relative to the `--from-file` directory.
-    fn add_directory(&self, directory: &Path, parents: &[String], files: &mut Vec<File>) -> Result<(), Failure> {
+    fn add_directory(&self, directory: &Path, parents: &[String], files: &mut Vec<SourceFile>) -> Result<(), Failure> {
         let entries = directory.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let mut entries = entries.map_err(|error| read_error(directory, &error))?;
         entries.sort_by_key(std::fs::DirEntry::file_name);
@@ -169,8 +171,8 @@ impl Files {
                 let why = format!("it is {MAX_DIRECTORY_DEPTH} directories deep");
                 return Err(read_error(&path, &why));
             }
-            if files.len() > limits::KEYS {
-                let why = format!("it has more than {} files", limits::KEYS);
+            if files.len() > limits::MAX_KEYS {
+                let why = format!("it has more than {} files", limits::MAX_KEYS);
                 return Err(read_error(directory, &why));
             }
         }
@@ -182,15 +184,15 @@ fn read_error(path: &Path, why: &dyn std::fmt::Display) -> Failure {
     FailureKind::Usage.with_message(format!("cannot read {}: {why}", path.display()))
 }
 
-fn load_file(path: &Path, key: Option<String>) -> Result<File, Failure> {
+fn load_file(path: &Path, key: Option<String>) -> Result<SourceFile, Failure> {
     // One byte over the limit is enough for the importer to reject the file.
-    let bytes = read(path, limits::FILE_BYTES as u64 + 1)?;
+    let bytes = read_file_or_stdin(path, limits::MAX_FILE_BYTES as u64 + 1)?;
     let name = path.display().to_string();
-    Ok(File { name, bytes, key })
+    Ok(SourceFile { name, bytes, key })
 }
 
 /// `-` is standard input.
-pub(crate) fn read(file: &Path, max_bytes: u64) -> Result<Vec<u8>, Failure> {
+pub(crate) fn read_file_or_stdin(file: &Path, max_bytes: u64) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     let read = if file == Path::new("-") {
         std::io::stdin().lock().take(max_bytes).read_to_end(&mut bytes)
@@ -201,14 +203,14 @@ pub(crate) fn read(file: &Path, max_bytes: u64) -> Result<Vec<u8>, Failure> {
     Ok(bytes)
 }
 
-async fn load_config_map(connection: &Connection, name: &str) -> Result<Vec<File>, Failure> {
+async fn load_config_map(connection: &Connection, name: &str) -> Result<Vec<SourceFile>, Failure> {
     let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
     let what = format!("read ConfigMap {name} in namespace {}", connection.namespace);
     let found = api.get(name).await.map_err(|error| kube_failure(&what, &error))?;
     let (texts, binary) = (found.data.unwrap_or_default(), found.binary_data.unwrap_or_default());
     let texts = texts.into_iter().map(|(key, text)| (key, text.into_bytes()));
     let binary = binary.into_iter().map(|(key, bytes)| (key, bytes.0));
-    let files = texts.chain(binary).map(|(key, bytes)| File {
+    let files = texts.chain(binary).map(|(key, bytes)| SourceFile {
         name: format!("configmap/{name}/{key}"),
         bytes,
         key: Some(key),

@@ -5,7 +5,7 @@ use confman_api::ids::RequestId;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
 use confman_crds::{
-    ClusterRef, ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP, PendingGovernance, RefusedReview, Review,
+    ClusterRef, ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION, PendingGovernance, RefusedReview, Review,
 };
 use confman_translate::inheritance;
 use confman_translate::pending::is_truncated;
@@ -14,25 +14,25 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde::Serialize;
 
-use crate::connection::{Connection, Object};
+use crate::connection::{Connection, NamespacedObject};
 use crate::difference::format_unified;
 use crate::failure::{Failure, FailureKind};
 use crate::nodes::NodeConnection;
-use crate::request::{colorize_diff, effective_text, format_fields};
+use crate::request::{colorize_diff, format_effective_changes, format_fields};
 use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{Table, WAITING};
+use crate::table::{Table, WARNING};
 use crate::text::{excerpt, sanitize};
 use crate::user::KubernetesUser;
 
 /// A Kubernetes kind that declares governance: `ConfigNamespace` or `ConfmanCluster`.
-pub(crate) trait Governed: Object + Serialize {
+pub(crate) trait Governed: NamespacedObject + Serialize {
     /// The kind's prefix on the command line, such as `namespace`.
     const PREFIX: &'static str;
 
     fn governance_state(&self) -> GovernanceState<'_>;
 
     /// The cluster that enforces this object's governance.
-    fn cluster(&self) -> ClusterRef;
+    fn cluster_ref(&self) -> ClusterRef;
 
     /// As on the command line, such as `namespace/payments`.
     fn qualified_name(&self) -> String {
@@ -42,9 +42,11 @@ pub(crate) trait Governed: Object + Serialize {
     /// Returns whether the nodes have applied the current spec: the status reports the digest of the object's own
     /// stamp.
     fn is_applied(&self) -> bool {
-        let stamp = self.annotations().get(GOVERNANCE_STAMP);
+        let stamp = self.annotations().get(GOVERNANCE_STAMP_ANNOTATION);
         let stamp = stamp.and_then(|text| serde_json::from_str::<Signed<GovernanceStatement>>(text).ok());
-        stamp.is_some_and(|stamp| self.governance_state().stamp == Some(stamp_digest(&stamp).to_string().as_str()))
+        stamp.is_some_and(|stamp| {
+            self.governance_state().applied_stamp_digest == Some(stamp_digest(&stamp).to_string().as_str())
+        })
     }
 }
 
@@ -56,10 +58,10 @@ pub(crate) struct GovernanceState<'a> {
     /// The loosening that awaits approval.
     pub(crate) pending: Option<&'a PendingGovernance>,
     pub(crate) reviews: &'a [Review],
-    pub(crate) rejected: &'a [RefusedReview],
+    pub(crate) rejected_reviews: &'a [RefusedReview],
     pub(crate) conditions: &'a [Condition],
     /// Digest of the governance stamp that the nodes have applied.
-    stamp: Option<&'a str>,
+    applied_stamp_digest: Option<&'a str>,
 }
 
 impl<'a> GovernanceState<'a> {
@@ -80,7 +82,7 @@ macro_rules! governance_state {
                 path: $path,
                 pending: status.governance.as_ref(),
                 reviews: &status.reviews,
-                rejected: &status.refused_reviews,
+                rejected_reviews: &status.refused_reviews,
                 conditions: &status.conditions,
                 stamp: status.governance_stamp.as_deref(),
             })
@@ -94,7 +96,7 @@ impl Governed for ConfigNamespace {
         governance_state!(self.status, &self.spec.path)
     }
 
-    fn cluster(&self) -> ClusterRef {
+    fn cluster_ref(&self) -> ClusterRef {
         self.spec.cluster_ref.clone()
     }
 }
@@ -106,7 +108,7 @@ impl Governed for ConfmanCluster {
         governance_state!(self.status, "/")
     }
 
-    fn cluster(&self) -> ClusterRef {
+    fn cluster_ref(&self) -> ClusterRef {
         ClusterRef {
             name: self.name_any(),
             namespace: self.namespace(),
@@ -175,7 +177,7 @@ pub(crate) fn pending_loosenings<K: Governed>(
     objects.iter().filter_map(to_item).collect()
 }
 
-pub(crate) fn table(loosenings: &[PendingLoosening]) -> String {
+pub(crate) fn format_table(loosenings: &[PendingLoosening]) -> String {
     let Some(first) = loosenings.first() else {
         return String::new();
     };
@@ -199,11 +201,11 @@ pub(crate) fn table(loosenings: &[PendingLoosening]) -> String {
 #[derive(Debug, Default)]
 pub(crate) struct GovernanceDiff {
     /// One line per loosened setting. Taken from the status, and possibly truncated, if the nodes could not be read.
-    loosens: String,
+    loosened_settings: String,
     /// Diff of all changed settings, including those that loosen nothing.
-    difference: String,
+    settings_diff: String,
     /// One line per effective value that changes.
-    effective: Vec<String>,
+    effective_changes: Vec<String>,
     /// Why a new namespace needs approval.
     reason: String,
     /// The approval count, if more than one is needed.
@@ -224,9 +226,9 @@ impl GovernanceDiff {
         pending: &PendingGovernance,
     ) -> Result<Self, Failure> {
         match fetch_request(connection, object, pending).await {
-            Ok(found) => Self::from_verified(&object.qualified_name(), pending, &found),
+            Ok(found) => Self::verify_and_build(&object.qualified_name(), pending, &found),
             Err(failure) => Ok(Self {
-                loosens: pending.loosens.clone(),
+                loosened_settings: pending.loosens.clone(),
                 fetch_error: failure.message.lines().next().map(str::to_owned),
                 // The nodes know every pending request, so "not found" means that the status describes something else.
                 is_truncated: is_truncated(pending) || failure.kind == FailureKind::NotFound,
@@ -235,21 +237,25 @@ impl GovernanceDiff {
         }
     }
 
-    fn from_verified(address: &str, pending: &PendingGovernance, found: &PublishRequestView) -> Result<Self, Failure> {
+    fn verify_and_build(
+        qualified_name: &str,
+        pending: &PendingGovernance,
+        found: &PublishRequestView,
+    ) -> Result<Self, Failure> {
         if found.digest.to_string() != pending.digest {
             return Err(FailureKind::Integrity.with_message(format!(
-                "{address}: its status requests approval of {}, but publish request {} is {}.\nSomebody or something has altered it. \
+                "{qualified_name}: its status requests approval of {}, but publish request {} is {}.\nSomebody or something has altered it. \
                  Approve nothing, and tell the cluster's administrators",
                 pending.digest, pending.request_id, found.digest
             )));
         }
         let loosened = found.governance.as_ref().map(|change| {
-            let named = change.loosened().iter().map(|each| each.what.as_str());
+            let named = change.loosenings().iter().map(|each| each.what.as_str());
             named.collect::<Vec<_>>().join("\n")
         });
         let reason = found.governance.as_ref().and_then(|change| {
             // The request's reason lists what gets looser; for a new namespace it begins with why.
-            let (why, _) = found.reason.as_ref()?.split_once(&change.loosened().first()?.what)?;
+            let (why, _) = found.reason.as_ref()?.split_once(&change.loosenings().first()?.what)?;
             why.strip_suffix(": ")
         });
         let review = found.review.as_ref();
@@ -257,9 +263,9 @@ impl GovernanceDiff {
         let approvals = review.and_then(inheritance::governance_approvals);
         let held = review.and_then(|review| review.waiting.as_ref());
         Ok(Self {
-            loosens: loosened.unwrap_or_default(),
-            difference: difference.map(format_unified).unwrap_or_default(),
-            effective: inheritance::effective_lines(found),
+            loosened_settings: loosened.unwrap_or_default(),
+            settings_diff: difference.map(format_unified).unwrap_or_default(),
+            effective_changes: inheritance::effective_lines(found),
             reason: reason.unwrap_or_default().to_owned(),
             approvals: approvals.unwrap_or_default(),
             hold_reason: held.map(|held| held.message.clone()).unwrap_or_default(),
@@ -268,13 +274,13 @@ impl GovernanceDiff {
         })
     }
 
-    pub(crate) fn describe(&self, address: &str, path: &str, pending: &PendingGovernance) -> String {
+    pub(crate) fn describe(&self, qualified_name: &str, path: &str, pending: &PendingGovernance) -> String {
         let text = format_fields([
-            ("Governance", address.to_owned()),
+            ("Governance", qualified_name.to_owned()),
             ("Path", path.to_owned()),
             ("Requested by", pending.requested_by.clone()),
             ("Reason", self.reason.clone()),
-            ("Loosens", self.loosens.clone()),
+            ("Loosens", self.loosened_settings.clone()),
             ("Waiting", self.hold_reason.clone()),
             ("Approvals", self.approvals.clone()),
             ("Approved by", pending.approved_by.join(", ")),
@@ -283,18 +289,18 @@ impl GovernanceDiff {
         ]);
         let fetch_note = self.fetch_error.as_ref().map(|why| {
             let why = sanitize(why);
-            format!("{WAITING}The nodes do not show what else changes: {why}{WAITING:#}\n")
+            format!("{WARNING}The nodes do not show what else changes: {why}{WARNING:#}\n")
         });
         text + "\n"
-            + &colorize_diff(&self.difference)
-            + &effective_text(&self.effective)
+            + &colorize_diff(&self.settings_diff)
+            + &format_effective_changes(&self.effective_changes)
             + &fetch_note.unwrap_or_default()
     }
 }
 
-pub(crate) fn nothing_pending_error(address: &str) -> Failure {
+pub(crate) fn nothing_pending_error(qualified_name: &str) -> Failure {
     FailureKind::NotFound.with_message(format!(
-        "{address} has no pending governance change: its spec is applied, or was rejected.\n`{KUBECTL_CONFMAN} status` says which"
+        "{qualified_name} has no pending governance change: its spec is applied, or was rejected.\n`{KUBECTL_CONFMAN} status` says which"
     ))
 }
 
@@ -305,9 +311,9 @@ async fn fetch_request<K: Governed>(
 ) -> Result<PublishRequestView, Failure> {
     let unknown = |error| FailureKind::Runtime.with_message(format!("status.governance.requestId: {error}"));
     let id = RequestId::parse(&pending.request_id).map_err(unknown)?;
-    let nodes = NodeConnection::connect(connection, Some(&object.cluster())).await?;
+    let nodes = NodeConnection::connect(connection, Some(&object.cluster_ref())).await?;
     let what = format!("read publish request {id}");
-    let found = nodes.client.publish_request(&id).await;
+    let found = nodes.client.get_publish_request(&id).await;
     let found = found.map_err(|error| nodes.to_failure(&what, &error))?;
     found.ok_or_else(|| FailureKind::NotFound.with_message(format!("cannot {what}: you hold no role there")))
 }
@@ -361,7 +367,7 @@ mod tests {
                     "diff": {"truncated": false, "masked": false, "entries": [{"op": "replace", "before": 2, "value": 1,
                         "path": "/governance/workflow/minApprovers"}]}}});
             let found: PublishRequestView = serde_json::from_str(&found.to_string()).expect("a request");
-            GovernanceDiff::from_verified("namespace/payments", pending, &found)
+            GovernanceDiff::verify_and_build("namespace/payments", pending, &found)
         };
         let shown = found(&pending.digest).expect("it is the same");
         let shown = shown.describe("namespace/payments", "/payments", pending);

@@ -1,7 +1,7 @@
 //! Infers the value type (JSON, text, binary or secret reference) of the input to `submit KEY VALUE` or `--file`.
 
 use confman_api::value::{ConfigValue, ValueError};
-use confman_formats::{Format, JsonError, Severity, check_syntax, decode, guess_charset, json_value};
+use confman_formats::{Format, JsonError, Severity, check_syntax, decode, guess_charset, parse_json_value};
 
 use crate::failure::{Failure, FailureKind};
 
@@ -21,13 +21,13 @@ pub(crate) struct ValueTypeFlags {
 }
 
 /// Converts input bytes to a value, and collects warnings along the way.
-pub(crate) struct Inference<'a> {
+pub(crate) struct InputParser<'a> {
     pub(crate) flags: ValueTypeFlags,
     pub(crate) file: Option<&'a str>,
     pub(crate) warnings: Vec<String>,
 }
 
-impl Inference<'_> {
+impl InputParser<'_> {
     /// Returns a JSON value if `bytes` are JSON, otherwise text or binary.
     pub(crate) fn infer(&mut self, bytes: &[u8]) -> Result<ConfigValue, Failure> {
         let ValueTypeFlags { text, json, secret_ref } = self.flags;
@@ -90,7 +90,7 @@ impl Inference<'_> {
     }
 
     fn parse_json(&mut self, text: &str, is_json: bool) -> Result<ConfigValue, Failure> {
-        let (value, messages) = json_value(text).map_err(|error| {
+        let (value, messages) = parse_json_value(text).map_err(|error| {
             FailureKind::Usage.with_message(match error {
                 JsonError::Lossy(why) => {
                     format!("the value would not stay as it is: {why}. --text publishes all of it as text")
@@ -163,7 +163,7 @@ mod tests {
             secret_ref: flag == "--secret-ref",
         };
         let (file, warnings) = (Some(file).filter(|file| !file.is_empty()), Vec::new());
-        let mut inference = Inference { flags, file, warnings };
+        let mut inference = InputParser { flags, file, warnings };
         let first = match inference.infer(bytes.as_ref()) {
             Ok(value) => format!("{} {}", value.value_type(), value.to_json_text()),
             Err(failure) => format!("error: {}", failure.message),

@@ -88,7 +88,7 @@ impl ConfigLocation {
     }
 
     /// A usage error if only a namespace was given.
-    pub(crate) fn key(&self) -> Result<&ConfigKey, Failure> {
+    pub(crate) fn require_key(&self) -> Result<&ConfigKey, Failure> {
         self.key.as_ref().ok_or_else(|| {
             FailureKind::Usage.with_message(format!(
                 "{} is a config namespace: name a key in it, as in {0}/KEY",

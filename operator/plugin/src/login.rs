@@ -29,7 +29,7 @@ pub(crate) const OLD_NODES_MESSAGE: &str =
     "the nodes are too old for Kubernetes logins.\nAsk an admin to upgrade them: set spec.image of the ConfmanCluster";
 
 /// Logs one user in to one cluster.
-pub(crate) struct Provider {
+pub(crate) struct KubernetesLoginProvider {
     client: Client,
     /// Kubernetes namespaces in which to try creating the `ConfmanLogin`: the caller's own, then the cluster's.
     namespaces: Vec<String>,
@@ -39,7 +39,7 @@ pub(crate) struct Provider {
 }
 
 /// Returns a session for the user that the API server currently authenticates, reusing a cached login if possible.
-pub(crate) async fn session(connection: &Connection, cluster: &ConfmanCluster) -> Result<Session, Failure> {
+pub(crate) async fn open_session(connection: &Connection, cluster: &ConfmanCluster) -> Result<Session, Failure> {
     let members = cluster.status.iter().flat_map(|status| &status.members);
     let mut versions = members.filter_map(|member| member.version.as_deref()).peekable();
     // 0.1 nodes would count each attempt as a failed login.
@@ -48,7 +48,7 @@ pub(crate) async fn session(connection: &Connection, cluster: &ConfmanCluster) -
     }
     // Not cached: one kubeconfig entry can map to different users, as with AWS_PROFILE.
     let user = KubernetesUser::current(connection).await?;
-    let provider = Provider::new(connection, cluster, &user);
+    let provider = KubernetesLoginProvider::new(connection, cluster, &user);
     let login = match provider.cache.load() {
         Some(login) => login,
         None => provider.issue().await?,
@@ -56,7 +56,7 @@ pub(crate) async fn session(connection: &Connection, cluster: &ConfmanCluster) -
     Ok(Session::new(login, provider))
 }
 
-impl Provider {
+impl KubernetesLoginProvider {
     pub(crate) fn new(connection: &Connection, cluster: &ConfmanCluster, user: &KubernetesUser) -> Self {
         let mut namespaces = vec![connection.namespace.clone()];
         namespaces.extend(cluster.namespace());
@@ -137,7 +137,7 @@ impl Provider {
     }
 }
 
-impl LoginProvider for Provider {
+impl LoginProvider for KubernetesLoginProvider {
     fn login(&self) -> BoxFuture<'_, Result<Login, ClientError>> {
         Box::pin(async {
             self.issue().await.map_err(|Failure { kind, message }| match kind {

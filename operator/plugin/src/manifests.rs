@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use crate::failure::{Failure, FailureKind};
-use crate::files::read;
+use crate::files::read_file_or_stdin;
 
 const API_VERSION_PREFIX: &[u8] = b"confman.io/v1";
 
@@ -20,14 +20,14 @@ pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     }
     let mut objects = Vec::new();
     for file in files {
-        let bytes = read(&file, u64::MAX)?;
+        let bytes = read_file_or_stdin(&file, u64::MAX)?;
         // Drop zero bytes so that the search also works in UTF-16 files.
-        let narrow: Vec<u8> = bytes.iter().copied().filter(|byte| *byte != 0).collect();
-        if narrow
+        let without_nuls: Vec<u8> = bytes.iter().copied().filter(|byte| *byte != 0).collect();
+        if without_nuls
             .windows(API_VERSION_PREFIX.len())
             .any(|window| window == API_VERSION_PREFIX)
         {
-            let parsed = parse(&bytes)
+            let parsed = parse_with_kubectl(&bytes)
                 .map_err(|error| FailureKind::Usage.with_message(format!("{}: {error}", file.display())))?;
             objects.extend(parsed);
         }
@@ -61,7 +61,7 @@ fn collect_files(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
 }
 
 /// Parses manifests by running an empty `kubectl patch --local`, which prints each object as JSON without a cluster.
-fn parse(bytes: &[u8]) -> io::Result<Vec<Value>> {
+fn parse_with_kubectl(bytes: &[u8]) -> io::Result<Vec<Value>> {
     let mut child = Command::new(std::env::var_os("KUBECTL_PATH").unwrap_or_else(|| "kubectl".into()))
         .args([
             "patch",

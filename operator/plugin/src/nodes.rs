@@ -46,12 +46,12 @@ pub(crate) struct NodeConnection {
 impl NodeConnection {
     /// Connects to the referenced cluster, or to the only one.
     pub(crate) async fn connect(connection: &Connection, cluster: Option<&ClusterRef>) -> Result<Self, Failure> {
-        let cluster = connection.cluster(cluster).await?;
+        let cluster = connection.select_cluster(cluster).await?;
         Self::for_cluster(connection, &cluster, None).await
     }
 
     pub(crate) async fn for_location(connection: &Connection, location: &ConfigLocation) -> Result<Self, Failure> {
-        let cluster = connection.cluster(location.cluster()).await?;
+        let cluster = connection.select_cluster(location.cluster()).await?;
         Self::for_cluster(connection, &cluster, Some(location)).await
     }
 
@@ -67,14 +67,14 @@ impl NodeConnection {
             credential: Credential::Anonymous,
             login_failure: None,
         };
-        match credential::explicit(&connection.options) {
+        match credential::from_options(&connection.options) {
             Some(given) => Ok(nodes.with_credential(given, None)),
             None => Box::pin(nodes.log_in(connection, cluster, location)).await,
         }
     }
 
     /// Connects to the nodes at `--url` with the explicit credential, without Kubernetes.
-    pub(crate) fn direct(options: &Options) -> Result<Self, Failure> {
+    pub(crate) fn connect_direct(options: &Options) -> Result<Self, Failure> {
         if options.url.is_empty() {
             return Err(FailureKind::Usage.with_message("without Kubernetes, give --url or set CONFMAN_URL"));
         }
@@ -84,7 +84,7 @@ impl NodeConnection {
             credential: Credential::Anonymous,
             login_failure: None,
         };
-        Ok(nodes.with_credential(credential::explicit(options).unwrap_or(Credential::Anonymous), None))
+        Ok(nodes.with_credential(credential::from_options(options).unwrap_or(Credential::Anonymous), None))
     }
 
     fn with_credential(&self, credential: Credential, login_failure: Option<Failure>) -> Self {
@@ -97,14 +97,14 @@ impl NodeConnection {
     }
 
     /// Chooses a credential. Prefers the kubeconfig's token if the cluster accepts it and it has a role at `location`,
-    /// then the Kubernetes login. If the login fails or has no role there, uses `credential::fallback`.
+    /// then the Kubernetes login. If the login fails or has no role there, uses `credential::find_fallback`.
     async fn log_in(
         self,
         connection: &Connection,
         cluster: &ConfmanCluster,
         location: Option<&ConfigLocation>,
     ) -> Result<Self, Failure> {
-        let fallback = credential::fallback(connection, cluster).await;
+        let fallback = credential::find_fallback(connection, cluster).await;
         if let Some(token @ Credential::Token(_)) = &fallback {
             let nodes = self.with_credential(token.clone(), None);
             let is_authorized =
@@ -114,7 +114,7 @@ impl NodeConnection {
             }
         }
         let logged_in = async {
-            let session = login::session(connection, cluster).await?;
+            let session = login::open_session(connection, cluster).await?;
             let nodes = self.with_credential(Credential::Kubernetes(session), None);
             nodes.whoami().await.map(|caller| (nodes, caller))
         };
@@ -197,7 +197,7 @@ impl NodeConnection {
 /// is truncated.
 fn has_role(caller: &WhoamiView, location: &ConfigLocation) -> bool {
     let mut namespaces = caller.roles.iter().map(|grant| &grant.namespace);
-    caller.roles.len() >= limits::PAGE.value
+    caller.roles.len() >= limits::PAGE_SIZE.value
         || namespaces.any(|namespace| *namespace == location.namespace || namespace.as_str() == location.path())
 }
 
@@ -246,12 +246,12 @@ pub(crate) fn parse_value(json: &str, value_type: ValueType) -> Result<ConfigVal
 }
 
 pub(crate) async fn collect_pages<T>(
-    mut page: impl AsyncFnMut(Paging) -> Result<Page<T>, ClientError>,
+    mut fetch_page: impl AsyncFnMut(Paging) -> Result<Page<T>, ClientError>,
 ) -> Result<Vec<T>, ClientError> {
     let (mut items, mut restarts) = (Vec::new(), 5);
     let mut next = Some(Paging::default());
     while let Some(paging) = next {
-        let found = match page(paging).await {
+        let found = match fetch_page(paging).await {
             // The view changed between two pages; start over.
             Err(error) if restarts > 0 && error.problem().is_some_and(|problem| problem.status == 409) => {
                 restarts -= 1;
@@ -269,7 +269,7 @@ pub(crate) async fn collect_pages<T>(
 /// Forwards a loopback port to a node until the process exits. The local side is plain HTTP even if the node uses TLS.
 async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -> Result<SocketAddr, Failure> {
     let pods = Api::<Pod>::namespaced(connection.client.clone(), &cluster.namespace().unwrap_or_default());
-    let pod = ready_pod(&pods, cluster).await?;
+    let pod = find_ready_pod(&pods, cluster).await?;
     let what = format!("forward a port to pod {pod}");
     // Open the first connection now, so that an RBAC error is reported immediately.
     let first = pods.portforward(&pod, &[NODE_HTTP_PORT]).await;
@@ -281,7 +281,7 @@ async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -
         .map_err(listen_error)?;
     let address = listener.local_addr().map_err(listen_error)?;
     let tls_error = |error| FailureKind::Runtime.with_message(format!("cannot set up TLS: {error}"));
-    let tls = cluster.spec.tls.as_ref().map(|_| port_forward::connector());
+    let tls = cluster.spec.tls.as_ref().map(|_| port_forward::tls_connector());
     let tls = tls.transpose().map_err(tls_error)?;
     tokio::spawn(async move {
         while let Ok((mut local, _)) = listener.accept().await {
@@ -309,7 +309,7 @@ async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -
 
 /// Returns a ready pod, preferring the leader, which has the latest state. Pods are read by name because RBAC may allow
 /// only those names.
-async fn ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<String, Failure> {
+async fn find_ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<String, Failure> {
     let name = cluster.name_any();
     let leader = cluster.status.as_ref().and_then(|status| status.leader.clone());
     let mut candidates: Vec<_> = (0..cluster.spec.replicas)

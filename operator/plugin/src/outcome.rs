@@ -12,13 +12,13 @@ use jiff::SignedDuration;
 use kube::ResourceExt as _;
 use kube::runtime::{WatchStreamExt as _, watcher};
 
-use crate::connection::{Connection, Object};
+use crate::connection::{Connection, NamespacedObject};
 use crate::failure::{Failure, FailureKind};
 use crate::output::Progress;
 use crate::request::{
     format_approvals, hold_reason, is_undoable, pending_message, stalled_message, state, state_name, undo_summary,
 };
-use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_others};
+use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_other_user};
 use crate::text::sanitize;
 
 /// The `--timeout` option of commands that wait for the cluster.
@@ -84,7 +84,7 @@ pub(crate) async fn wait_for_request(
 
 /// Watches object `name` until `inspect` breaks, reporting progress meanwhile. `advice` is the subcommand to suggest on
 /// timeout.
-pub(crate) async fn watch_until<K: Object>(
+pub(crate) async fn watch_until<K: NamespacedObject>(
     connection: &Connection,
     name: &str,
     advice: &str,
@@ -173,8 +173,8 @@ pub(crate) fn review_outcome(
         };
     }
     let mut steps = status.recorded.iter().skip(steps_before);
-    let result = if steps.any(|step| step.step == decision.step()) {
-        recorded_outcome(object, status, decision)
+    let result = if steps.any(|step| step.step == decision.recorded_step_name()) {
+        recorded_review_outcome(object, status, decision)
     } else {
         // Another user may have ended the request.
         final_outcome(object)
@@ -182,7 +182,7 @@ pub(crate) fn review_outcome(
     result.map_or_else(|| ControlFlow::Continue(progress_message(object)), ControlFlow::Break)
 }
 
-fn recorded_outcome(
+fn recorded_review_outcome(
     object: &PublishRequest,
     status: &PublishRequestStatus,
     decision: Decision,
@@ -194,7 +194,7 @@ fn recorded_outcome(
         (Some(Approved), _) if let Some(reason) = hold_reason(status) => Some(Ok(format!("{name}: {reason}"))),
         (Some(Approved), _) => Some(Ok(format!(
             "{name}: approved. A publisher can publish it: {} publish {name}",
-            prefix_for_others(object)
+            prefix_for_other_user(object)
         ))),
         (Some(PendingReview), _) => Some(Ok(pending_message(&name, status))),
         _ => final_outcome(object),
@@ -266,7 +266,7 @@ impl Decision {
     }
 
     /// Returns the step that the cluster records for this decision. An undo appears in `status.undone` instead.
-    pub(crate) const fn step(self) -> &'static str {
+    pub(crate) const fn recorded_step_name(self) -> &'static str {
         match self {
             Self::Approve => "Approved",
             Self::Reject => "Rejected",

@@ -50,7 +50,7 @@ fn to_yaml(data: &impl Serialize, convert: fn(&str) -> Option<String>) -> Result
 
 /// Serializes `data` as YAML for Git, with multi-line strings as block scalars.
 pub(crate) fn to_yaml_file(data: &impl Serialize) -> Result<String, Failure> {
-    to_yaml(data, confman_api::yaml::with_block_scalars)
+    to_yaml(data, confman_api::yaml::from_json_with_block_scalars)
 }
 
 fn serialize_error(error: &dyn std::error::Error) -> Failure {
@@ -90,7 +90,7 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
-    const ERASE: &'static str = "\r\u{1b}[K";
+    const ERASE_LINE: &'static str = "\r\u{1b}[K";
 
     pub(crate) fn update(&mut self, text: String) {
         if text == self.last {
@@ -98,7 +98,7 @@ impl Progress {
         }
         if io::stderr().is_terminal() {
             // Ignore errors: a closed terminal needs no progress.
-            let _ = write!(io::stderr(), "{}{text} …", Self::ERASE);
+            let _ = write!(io::stderr(), "{}{text} …", Self::ERASE_LINE);
         } else {
             print_notice(&text);
         }
@@ -113,7 +113,7 @@ impl Progress {
 impl Drop for Progress {
     fn drop(&mut self) {
         if !self.last.is_empty() && io::stderr().is_terminal() {
-            let _ = write!(io::stderr(), "{}", Self::ERASE);
+            let _ = write!(io::stderr(), "{}", Self::ERASE_LINE);
         }
     }
 }

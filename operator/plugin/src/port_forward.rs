@@ -10,7 +10,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
 /// Returns a connector that accepts any certificate. Use it only through a port-forward.
-pub(crate) fn connector() -> Result<TlsConnector, Error> {
+pub(crate) fn tls_connector() -> Result<TlsConnector, Error> {
     let provider = Arc::new(ring::default_provider());
     let verifier = PortForwardVerifier(provider.signature_verification_algorithms);
     let config = ClientConfig::builder_with_provider(provider)

@@ -10,18 +10,18 @@ use ipnet::IpNet;
 pub(crate) struct Proxies {
     https: Option<String>,
     http: Option<String>,
-    bypass: String,
+    no_proxy: String,
 }
 
 impl Proxies {
     /// From `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, or their lower-case forms.
     pub(crate) fn from_env() -> Self {
-        let set = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-        let either = |name: &str| set(name).or_else(|| set(&name.to_lowercase()));
+        let read_nonempty = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+        let read_any_case = |name: &str| read_nonempty(name).or_else(|| read_nonempty(&name.to_lowercase()));
         Self {
-            https: either("HTTPS_PROXY"),
-            http: either("HTTP_PROXY"),
-            bypass: either("NO_PROXY").unwrap_or_default(),
+            https: read_any_case("HTTPS_PROXY"),
+            http: read_any_case("HTTP_PROXY"),
+            no_proxy: read_any_case("NO_PROXY").unwrap_or_default(),
         }
     }
 
@@ -34,14 +34,14 @@ impl Proxies {
         let host = server.host()?.trim_matches(['[', ']']).to_ascii_lowercase();
         let port = server.port_u16().unwrap_or(default_port);
         let is_local = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
-        let mut entries = self.bypass.split(',').map(|entry| entry.trim().to_ascii_lowercase());
-        let is_direct = is_local || entries.any(|entry| matches(&entry, &host, port));
+        let mut entries = self.no_proxy.split(',').map(|entry| entry.trim().to_ascii_lowercase());
+        let is_direct = is_local || entries.any(|entry| matches_no_proxy_entry(&entry, &host, port));
         (!is_direct).then_some(proxy)
     }
 }
 
 /// Whether one entry of `NO_PROXY` covers a host and port.
-fn matches(entry: &str, host: &str, port: u16) -> bool {
+fn matches_no_proxy_entry(entry: &str, host: &str, port: u16) -> bool {
     let address = host.parse::<IpAddr>().ok();
     if entry == "*" {
         return true;
@@ -117,7 +117,7 @@ mod tests {
             let proxies = Proxies {
                 https: Some("proxy.test:3128".to_owned()),
                 http: None,
-                bypass: bypass.to_owned(),
+                no_proxy: bypass.to_owned(),
             };
             let proxy = proxies.for_server(&server.parse().expect("a URL"));
             assert_eq!(proxy.is_some(), is_proxied, "NO_PROXY={bypass} {server}");

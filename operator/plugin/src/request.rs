@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use confman_api::digest::Digest;
 use confman_api::ids::{ClusterId, NamespacePath};
 use confman_api::internal::RequestState;
-use confman_api::publish_request::{Content, KeyChange, change_set_digest, content_digest};
+use confman_api::publish_request::{KeyChange, KeyChangeContent, change_set_digest, content_digest};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 use confman_translate as translate;
@@ -19,7 +19,7 @@ use kube::ResourceExt as _;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{BAD, BOLD, Cell, DIM, GOOD, WAITING};
+use crate::table::{BOLD, Cell, DIM, ERROR, SUCCESS, WARNING};
 use crate::text::{comma_separated, format_age, sanitize};
 
 /// Highest base version that `verify_digest` tries. No key has more versions in practice, and trying all takes well
@@ -57,12 +57,12 @@ pub(crate) fn state_name(object: &PublishRequest) -> &str {
 /// Returns the state as a coloured cell; `Outdated` for an open request that can no longer be published.
 pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
     if !is_final(object) && object.status.as_ref().and_then(outdated_message).is_some() {
-        return Cell::styled("Outdated", BAD);
+        return Cell::styled("Outdated", ERROR);
     }
     let style = match state(object) {
-        Some(RequestState::Published) => GOOD,
-        Some(RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded) => BAD,
-        Some(RequestState::PendingReview | RequestState::Approved) | None => WAITING,
+        Some(RequestState::Published) => SUCCESS,
+        Some(RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded) => ERROR,
+        Some(RequestState::PendingReview | RequestState::Approved) | None => WARNING,
     };
     Cell::styled(state_name(object), style)
 }
@@ -151,8 +151,8 @@ pub(crate) fn colorize_diff(diff: &str) -> String {
     let mut text = String::new();
     for line in sanitize(diff).lines() {
         let style = match line.chars().next() {
-            Some('+') => GOOD,
-            Some('-') => BAD,
+            Some('+') => SUCCESS,
+            Some('-') => ERROR,
             Some('@') => DIM,
             _ => anstyle::Style::new(),
         };
@@ -199,9 +199,9 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
     if changes.iter().any(|change| change.to_version.is_some()) {
         return Ok(DigestCheck::Unverifiable);
     }
-    let terms = translate::terms::effective(object).map_err(|error| integrity_error(error.to_string()))?;
+    let terms = translate::terms::effective_terms(object).map_err(|error| integrity_error(error.to_string()))?;
     let digest_on = |change: &KeyChange, base_version| {
-        content_digest(&Content {
+        content_digest(&KeyChangeContent {
             cluster_id: &cluster_id,
             namespace: &path,
             key: &change.key,
@@ -214,7 +214,7 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
     let checked = if let [only] = changes.as_slice() {
         // The base version is part of the digest but not of the object, so search for it.
         (0..=MAX_BASE_VERSION)
-            .find(|version| terms.bind(digest_on(only, *version)) == claimed)
+            .find(|version| terms.bind_to_digest(digest_on(only, *version)) == claimed)
             .map(DigestCheck::SingleKey)
     } else {
         let bases = object.status.as_ref().and_then(|status| status.base_versions.as_ref());
@@ -222,7 +222,8 @@ pub(crate) fn verify_digest(object: &PublishRequest, namespace: &ConfigNamespace
         let contents = changes
             .iter()
             .filter_map(|change| Some(digest_on(change, base_of(change)?)));
-        (terms.bind(change_set_digest(&contents.collect::<Vec<_>>())) == claimed).then_some(DigestCheck::ChangeSet)
+        (terms.bind_to_digest(change_set_digest(&contents.collect::<Vec<_>>())) == claimed)
+            .then_some(DigestCheck::ChangeSet)
     };
     checked.ok_or_else(|| integrity_error(format!("the digest {claimed} is not of the change that it shows")))
 }
@@ -275,14 +276,14 @@ pub(crate) fn admin_clause(needs_admin: bool) -> String {
 }
 
 /// Formats the old and new effective values of the keys that involve inheritance; empty if there are none.
-pub(crate) fn effective_text(lines: &[String]) -> String {
+pub(crate) fn format_effective_changes(lines: &[String]) -> String {
     format_fields([("Effective", lines.join("\n"))])
 }
 
-/// Writes [`effective_text`] to standard error.
-pub(crate) fn print_effective(lines: &[String]) {
+/// Writes [`format_effective_changes`] to standard error.
+pub(crate) fn print_effective_changes(lines: &[String]) {
     if !lines.is_empty() {
-        print_notice(effective_text(lines).trim_end());
+        print_notice(format_effective_changes(lines).trim_end());
     }
 }
 
@@ -296,7 +297,7 @@ mod tests {
     use super::*;
 
     fn digest(value: &str, base_version: u64) -> String {
-        let content = Content {
+        let content = KeyChangeContent {
             cluster_id: &ClusterId::parse("c-1").expect("an id"),
             namespace: &NamespacePath::parse("/teams/payments").expect("a path"),
             key: &ConfigKey::parse("rate-limit").expect("a key"),
@@ -311,7 +312,7 @@ mod tests {
     #[test]
     fn status_hiding_undo_window_fails_digest_check() {
         let terms: Terms = serde_json::from_value(json!({"undoWindow": "1h"})).expect("terms");
-        let bound = terms.bind(Digest::parse(&digest("1000", 0)).expect("a digest"));
+        let bound = terms.bind_to_digest(Digest::parse(&digest("1000", 0)).expect("a digest"));
         let checked = |window: Option<&str>| {
             let (request, namespace) = example(&json!({"digest": bound, "undoWindow": window}));
             verify_digest(&request, &namespace).map_err(|failure| failure.kind)

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use crate::connection::Connection;
-use crate::difference::{RequestDiff, impact_line, impact_text};
+use crate::difference::{RequestDiff, fetch_impact_line, format_impact};
 use crate::failure::Failure;
 use crate::output::write;
 use crate::request::{self, approvers_clause, format_approvals, format_fields, format_target, request_age, requester};
@@ -28,8 +28,8 @@ pub(crate) struct RequestView {
     value_type: String,
     state: String,
     hold_reason: Option<String>,
-    undo: Option<String>,
-    outdated: String,
+    undo_status: Option<String>,
+    outdated_note: String,
     requester: String,
     /// The co-authors with their label: an object names only those declared, while the nodes know all contributors.
     co_authors: (&'static str, String),
@@ -46,7 +46,7 @@ impl RequestView {
     /// Describes a Kubernetes object whose config namespace is at `path`.
     pub(crate) fn from_object(object: &PublishRequest, path: &str, diff: RequestDiff, now: Timestamp) -> Self {
         let (spec, status) = (&object.spec, object.status.clone().unwrap_or_default());
-        let value = request_spec(spec).ok().filter(|spec| !spec.is_set());
+        let value = request_spec(spec).ok().filter(|spec| !spec.is_change_set());
         Self {
             name: object.name_any(),
             target: format_target(path, spec),
@@ -57,12 +57,13 @@ impl RequestView {
             value_type: comma_separated(value.and_then(|spec| Some(spec.value?.value_type()))),
             state: request::state_name(object).to_owned(),
             hold_reason: request::hold_reason(&status).map(str::to_owned),
-            undo: request::undo_summary(&status).or_else(|| Some(format!("until {}", status.undo_until.as_ref()?))),
-            outdated: request::outdated_message(&status).unwrap_or_default().to_owned(),
+            undo_status: request::undo_summary(&status)
+                .or_else(|| Some(format!("until {}", status.undo_until.as_ref()?))),
+            outdated_note: request::outdated_message(&status).unwrap_or_default().to_owned(),
             requester: format!("{}, {} ago", requester(object), request_age(object, now)),
             co_authors: ("On behalf of", spec.on_behalf_of.join(", ")),
             reason: spec.reason.clone(),
-            terms: terms::effective(object).ok().and_then(terms::describe),
+            terms: terms::effective_terms(object).ok().and_then(terms::describe),
             approvals: format_approvals(&status) + &approvers_clause(&status.eligible_approvers, status.needs_admin),
             impact: None,
             digest: request::status_digest(object),
@@ -92,14 +93,14 @@ impl RequestView {
             value_type: comma_separated(request.value_type),
             state: request.state.to_string(),
             hold_reason: response_hold_reason(request).map(str::to_owned),
-            undo: response_undo_summary(request).or_else(|| Some(format!("until {}", request.undo_until?))),
-            outdated: comma_separated(outdated.chain(changed_key).collect::<BTreeSet<_>>()),
+            undo_status: response_undo_summary(request).or_else(|| Some(format!("until {}", request.undo_until?))),
+            outdated_note: comma_separated(outdated.chain(changed_key).collect::<BTreeSet<_>>()),
             requester: request.requested_by.to_string(),
             co_authors: ("Contributors", comma_separated(others)),
             reason: request.reason.clone(),
             terms: terms::describe(request.terms()),
             approvals: response_approvals(request, ""),
-            impact: review.and_then(|review| review.impact.as_ref()).map(impact_text),
+            impact: review.and_then(|review| review.impact.as_ref()).map(format_impact),
             digest: request.digest.to_string(),
             diff: RequestDiff::from_response(request),
             warnings: warnings::from_response(&request.warnings),
@@ -114,8 +115,8 @@ impl RequestView {
             ("Type", self.value_type),
             ("State", self.state),
             ("Waiting", self.hold_reason.unwrap_or_default()),
-            ("Undo", self.undo.unwrap_or_default()),
-            ("Outdated", self.outdated),
+            ("Undo", self.undo_status.unwrap_or_default()),
+            ("Outdated", self.outdated_note),
             ("Requested by", self.requester),
             self.co_authors,
             ("Reason", self.reason.unwrap_or_default()),
@@ -139,7 +140,7 @@ pub(crate) async fn print_object(
     let diff = RequestDiff::load(connection, object).await;
     let is_truncated = diff.truncation_reason.is_some();
     write(&RequestView::from_object(object, &namespace.spec.path, diff, Timestamp::now()).render())?;
-    write(&impact_line(connection, object, namespace).await)?;
+    write(&fetch_impact_line(connection, object, namespace).await)?;
     Ok(is_truncated)
 }
 
@@ -156,7 +157,7 @@ struct Row<'a> {
     reason: Option<&'a str>,
 }
 
-fn table<'a>(rows: impl Iterator<Item = Row<'a>>) -> String {
+fn format_table<'a>(rows: impl Iterator<Item = Row<'a>>) -> String {
     let mut rows = rows.peekable();
     let mut headings = vec!["REQUEST", "KEY", "OPERATION", "STATE", "APPROVALS", "REQUESTED BY"];
     headings.extend(rows.peek().and_then(|row| row.age.as_ref()).map(|_| "AGE"));
@@ -172,11 +173,11 @@ fn table<'a>(rows: impl Iterator<Item = Row<'a>>) -> String {
     table.to_string()
 }
 
-pub(crate) fn object_table(objects: &[PublishRequest], now: Timestamp) -> String {
+pub(crate) fn format_object_table(objects: &[PublishRequest], now: Timestamp) -> String {
     let approvals = |status: &PublishRequestStatus| {
         format_approvals(status) + if status.needs_admin { ", with an admin" } else { "" }
     };
-    table(objects.iter().map(|object| Row {
+    format_table(objects.iter().map(|object| Row {
         name: object.name_any(),
         target: format_target(&object.spec.namespace_ref.name, &object.spec),
         operations: request::format_operations(&object.spec),
@@ -188,8 +189,8 @@ pub(crate) fn object_table(objects: &[PublishRequest], now: Timestamp) -> String
     }))
 }
 
-pub(crate) fn response_table(items: &[PublishRequestItem]) -> String {
-    table(items.iter().map(|item| Row {
+pub(crate) fn format_response_table(items: &[PublishRequestItem]) -> String {
+    format_table(items.iter().map(|item| Row {
         name: item.id.to_string(),
         target: match (&item.key, item.keys) {
             (Some(key), _) => item.namespace.join(key),
@@ -274,7 +275,7 @@ mod tests {
         );
         let now = "2026-01-02T03:09:05Z".parse().expect("a time");
         let view = RequestView::from_object(&request, &namespace.spec.path, RequestDiff::from_status(&request), now);
-        let text = view.render() + "\n" + &object_table(&[request], now);
+        let text = view.render() + "\n" + &format_object_table(&[request], now);
         insta::assert_snapshot!(anstream::adapter::strip_str(&text).to_string());
     }
 }

@@ -10,7 +10,10 @@ use crate::suggestion::KUBECTL_CONFMAN;
 use crate::user::KubernetesUser;
 
 /// Returns the request called `name`, or without a name the only request whose undo window is open.
-pub(crate) async fn undoable_request(connection: &Connection, name: Option<&str>) -> Result<PublishRequest, Failure> {
+pub(crate) async fn find_undoable_request(
+    connection: &Connection,
+    name: Option<&str>,
+) -> Result<PublishRequest, Failure> {
     if let Some(name) = name {
         return connection.get_request(name).await;
     }
@@ -22,7 +25,7 @@ pub(crate) async fn undoable_request(connection: &Connection, name: Option<&str>
 
 /// Returns the request called `name`, or without a name the only open request that satisfies `predicate`. `description`
 /// words the predicate for error messages, such as "awaits your review".
-pub(crate) async fn open_request(
+pub(crate) async fn find_open_request(
     connection: &Connection,
     name: Option<&str>,
     description: &str,

@@ -15,13 +15,13 @@ pub(crate) struct TermOptions {
     #[arg(long)]
     pub(crate) auto_undo: bool,
     /// Publish no earlier than this time, such as 2027-03-01T06:00:00Z. Default: once approved.
-    #[arg(long, value_name = "TIME", value_parser = future_time)]
+    #[arg(long, value_name = "TIME", value_parser = parse_future_time)]
     pub(crate) publish_at: Option<Timestamp>,
 }
 
 impl TermOptions {
     /// Sets the fields of a `PublishRequest` or `ConfigSet` spec.
-    pub(crate) fn add_to(self, spec: &mut Value) {
+    pub(crate) fn add_to_spec(self, spec: &mut Value) {
         spec["undoWindow"] = json!(self.undo_window);
         spec["autoUndo"] = json!(self.auto_undo);
         spec["publishAt"] = json!(self.publish_at);
@@ -52,7 +52,7 @@ pub(crate) fn now() -> Timestamp {
     Timestamp::from_millis(jiff::Timestamp::now().as_millisecond())
 }
 
-fn future_time(text: &str) -> Result<Timestamp, String> {
+fn parse_future_time(text: &str) -> Result<Timestamp, String> {
     match Timestamp::parse(text).map_err(|error| error.to_string())? {
         time if time <= now() => Err("it is in the past; give a later time".to_owned()),
         time => Ok(time),

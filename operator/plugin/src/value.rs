@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
-use crate::infer::{Inference, ValueTypeFlags};
+use crate::infer::{InputParser, ValueTypeFlags};
 use crate::location::ConfigLocation;
 use crate::output::print_notice;
 use crate::suggestion::KUBECTL_CONFMAN;
@@ -65,12 +65,12 @@ impl ChangeArgs {
         let by_object = self.key.split_once('/').filter(|(object, _)| !object.is_empty());
         let (object, key) = match by_object {
             Some((object, key)) => (object.to_owned(), key.to_owned()),
-            None => object_and_key(&ConfigLocation::find(&Connection::open(options)?, &self.key).await?)?,
+            None => object_name_and_key(&ConfigLocation::find(&Connection::open(options)?, &self.key).await?)?,
         };
         let mut spec = match self.read_value(true)? {
             None => json!({"operation": "Delete"}),
             Some(value) => {
-                let mut spec = value_field(&value);
+                let mut spec = to_spec_field(&value);
                 spec["operation"] = json!("Put");
                 spec
             }
@@ -86,11 +86,11 @@ impl ChangeArgs {
         let bytes = match (&self.value, &self.file) {
             _ if self.delete => return Ok(None),
             (Some(value), _) => value.clone().into_bytes(),
-            (None, Some(file)) => files::read(file, u64::MAX)?,
+            (None, Some(file)) => files::read_file_or_stdin(file, u64::MAX)?,
             (None, None) => return Err(FailureKind::Usage.with_message("give a value, or a file with --file")),
         };
         let file = self.file.as_ref().map(|file| file.display().to_string());
-        let mut inference = Inference {
+        let mut inference = InputParser {
             flags: self.value_type,
             file: file.as_deref(),
             warnings: Vec::new(),
@@ -110,13 +110,13 @@ impl ChangeArgs {
 }
 
 /// Returns a JSON object with the one spec field that represents `value` without loss.
-pub(crate) fn value_field(value: &ConfigValue) -> Value {
+pub(crate) fn to_spec_field(value: &ConfigValue) -> Value {
     let json = to_json(value);
     match value.value_type() {
         ValueType::Binary => json!({"binary": json}),
         ValueType::SecretRef => json!({"secretRef": json}),
         ValueType::String => json!({"text": json}),
-        ValueType::Number | ValueType::Boolean | ValueType::Json if survives_kubectl(&json) => {
+        ValueType::Number | ValueType::Boolean | ValueType::Json if is_preserved_by_kubectl(&json) => {
             json!({"value": json})
         }
         ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => {
@@ -126,14 +126,14 @@ pub(crate) fn value_field(value: &ConfigValue) -> Value {
 }
 
 /// Returns whether `value` survives as a field of an object: kubectl drops nulls and may round large numbers.
-pub(crate) fn survives_kubectl(value: &Value) -> bool {
+pub(crate) fn is_preserved_by_kubectl(value: &Value) -> bool {
     !translate::config_set::has_null(value) && !translate::has_large_number(value)
 }
 
 /// Returns the name of the `ConfigNamespace` that declares the location's namespace, and the key. Fails if either is
 /// missing.
-pub(crate) fn object_and_key(location: &ConfigLocation) -> Result<(String, String), Failure> {
-    let key = location.key()?.to_string();
+pub(crate) fn object_name_and_key(location: &ConfigLocation) -> Result<(String, String), Failure> {
+    let key = location.require_key()?.to_string();
     let Some((object, _)) = &location.object else {
         return Err(FailureKind::NotFound.with_message(format!(
             "{}: no ConfigNamespace in this Kubernetes namespace declares {}, so no request can be submitted here.\n\
@@ -158,12 +158,12 @@ impl RequestArgs {
         if !self.on_behalf_of.is_empty() {
             spec["onBehalfOf"] = json!(self.on_behalf_of);
         }
-        self.terms.add_to(&mut spec);
+        self.terms.add_to_spec(&mut spec);
         let spec: PublishRequestSpec = serde_json::from_value(spec)
             .map_err(|error| FailureKind::Usage.with_message(format!("the request is not valid: {error}")))?;
         let content =
             translate::request_spec(&spec).map_err(|error| FailureKind::Usage.with_message(error.to_string()))?;
-        let subject = if content.is_set() {
+        let subject = if content.is_change_set() {
             &spec.namespace_ref.name
         } else {
             content.key.as_str()
@@ -196,7 +196,7 @@ mod tests {
             (r#"{"a":null}"#, r#"{"json":"{\"a\":null}"}"#),
         ] {
             assert_eq!(
-                value_field(&ConfigValue::from_json_text(value).expect("JSON")).to_string(),
+                to_spec_field(&ConfigValue::from_json_text(value).expect("JSON")).to_string(),
                 field
             );
         }

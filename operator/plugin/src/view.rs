@@ -16,7 +16,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::location::ConfigLocation;
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::output::print_notice;
-use crate::value::{RequestArgs, value_field};
+use crate::value::{RequestArgs, to_spec_field};
 
 pub(crate) struct EffectiveView {
     pub(crate) path: NamespacePath,
@@ -51,7 +51,7 @@ impl EffectiveView {
 
     /// Reads the namespace at `path` without using Kubernetes.
     pub(crate) async fn from_nodes(nodes: &NodeConnection, path: NamespacePath) -> Result<Self, Failure> {
-        let values = collect_pages(async |paging| nodes.client.effective(&path, &paging).await).await;
+        let values = collect_pages(async |paging| nodes.client.list_effective_values(&path, &paging).await).await;
         let values = values.map_err(|error| nodes.to_failure(&format!("read {path}"), &error))?;
         let values = values.into_iter().map(|value| (value.key.clone(), value)).collect();
         Ok(Self {
@@ -71,7 +71,7 @@ impl EffectiveView {
     }
 
     /// Returns the name of the `ConfigNamespace`, which a request needs, or fails if there is none.
-    pub(crate) fn object_name(&self) -> Result<&str, Failure> {
+    pub(crate) fn require_object_name(&self) -> Result<&str, Failure> {
         self.object.as_deref().ok_or_else(|| {
             FailureKind::NotFound.with_message(format!(
                 "no ConfigNamespace in this Kubernetes namespace declares {}; -n chooses another",
@@ -88,7 +88,7 @@ impl EffectiveView {
         changes: &BTreeMap<ConfigKey, Option<ConfigValue>>,
         request_args: &RequestArgs,
     ) -> Result<PublishRequest, Failure> {
-        let object = self.object_name()?;
+        let object = self.require_object_name()?;
         // The warning is only a hint, so continue if the caller may not list ConfigSets.
         let sets = connection.list::<ConfigSet>().await.unwrap_or_default();
         for set in sets.iter().filter(|set| set.spec.namespace_ref.name == object) {
@@ -104,7 +104,7 @@ impl EffectiveView {
             let live = self.own_value(key);
             let mut change = value
                 .as_ref()
-                .map_or_else(|| json!({"operation": "Delete"}), value_field);
+                .map_or_else(|| json!({"operation": "Delete"}), to_spec_field);
             change["key"] = json!(key);
             change["expectedVersion"] = json!(live.map_or(0, |live| live.version));
             change

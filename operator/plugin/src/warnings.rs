@@ -5,7 +5,7 @@ use confman_crds::PublishRequest;
 use confman_translate::text::escape_unprintable;
 
 use crate::output::print_notice;
-use crate::table::WAITING;
+use crate::table::WARNING;
 
 pub(crate) fn from_object(object: &PublishRequest) -> Vec<String> {
     let warnings = object.status.iter().flat_map(|status| &status.warnings);
@@ -24,12 +24,12 @@ fn format_line(key: &str, message: &str) -> String {
 }
 
 pub(crate) fn render(lines: &[String]) -> String {
-    let coloured = lines.iter().map(|line| format!("{WAITING}{line}{WAITING:#}\n"));
+    let coloured = lines.iter().map(|line| format!("{WARNING}{line}{WARNING:#}\n"));
     coloured.collect::<Vec<_>>().concat()
 }
 
 pub(crate) fn print_all(lines: &[String]) {
     for line in lines {
-        print_notice(&format!("{WAITING}{line}{WAITING:#}"));
+        print_notice(&format!("{WARNING}{line}{WARNING:#}"));
     }
 }

@@ -91,7 +91,7 @@ impl ServingCertificate {
 
 impl LoadedCertificate {
     async fn ensure(client: &Client, args: &AdmissionArgs) -> anyhow::Result<Self> {
-        let secret = ensure_secret(client, &args.namespace, &args.hosts()).await?;
+        let secret = ensure_secret(client, &args.namespace, &args.certificate_hosts()).await?;
         Self::from_secret(&secret, args.client_ca_file.as_deref())
     }
 
@@ -105,7 +105,9 @@ impl LoadedCertificate {
         let key = PrivateKeyDer::from_pem_slice(&entry(KEY_ENTRY)?)?;
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let verifier = match client_ca {
-            Some(file) => client_verifier(file, &provider).with_context(|| format!("read CA {}", file.display()))?,
+            Some(file) => {
+                build_client_verifier(file, &provider).with_context(|| format!("read CA {}", file.display()))?
+            }
             None => WebPkiClientVerifier::no_client_auth(),
         };
         let mut config = ServerConfig::builder_with_provider(provider)
@@ -115,7 +117,7 @@ impl LoadedCertificate {
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
         Ok(Self {
             ca_pem: String::from_utf8(entry(CA_ENTRY)?)?,
-            expires_at: renew_at(secret).unwrap_or_default() + RENEW_BEFORE_EXPIRY,
+            expires_at: read_renewal_time(secret).unwrap_or_default() + RENEW_BEFORE_EXPIRY,
             acceptor: TlsAcceptor::from(Arc::new(config)),
             has_client_ca: client_ca.is_some(),
         })
@@ -123,7 +125,7 @@ impl LoadedCertificate {
 }
 
 /// Builds a verifier that accepts either no client certificate or one issued by the CA in `file`.
-fn client_verifier(file: &Path, provider: &Arc<CryptoProvider>) -> anyhow::Result<Arc<dyn ClientCertVerifier>> {
+fn build_client_verifier(file: &Path, provider: &Arc<CryptoProvider>) -> anyhow::Result<Arc<dyn ClientCertVerifier>> {
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_file_iter(file)? {
         roots.add(certificate?)?;
@@ -152,11 +154,11 @@ async fn ensure_secret(client: &Client, namespace: &str, hosts: &[String]) -> an
 }
 
 fn is_renewal_due(secret: &Secret) -> bool {
-    renew_at(secret).is_none_or(|due| due <= Timestamp::now())
+    read_renewal_time(secret).is_none_or(|due| due <= Timestamp::now())
 }
 
-fn renew_at(secret: &Secret) -> Option<Timestamp> {
-    secret::text(secret, RENEW_AT_ENTRY)?.parse().ok()
+fn read_renewal_time(secret: &Secret) -> Option<Timestamp> {
+    secret::entry_text(secret, RENEW_AT_ENTRY)?.parse().ok()
 }
 
 /// Issues a new CA and leaf as Secret data. The CA bundle also keeps the first certificate of `previous_ca`.

@@ -22,13 +22,13 @@ pub(super) async fn check_against_api_server(client: &Client, local: Timestamp) 
     check_skew(local, date.as_bytes())
 }
 
-fn check_skew(own: Timestamp, date: &[u8]) -> anyhow::Result<()> {
-    let theirs = DateTimeParser::new()
+fn check_skew(local: Timestamp, date: &[u8]) -> anyhow::Result<()> {
+    let server_time = DateTimeParser::new()
         .parse_timestamp(date)
         .context("read the Date of the API server")?;
     anyhow::ensure!(
-        own.duration_since(theirs).abs() <= MAX_CLOCK_SKEW,
-        "the stamp keys are left as they are: the clock of this pod says {own:.0} and that of the API server {theirs}. Set the clock \
+        local.duration_since(server_time).abs() <= MAX_CLOCK_SKEW,
+        "the stamp keys are left as they are: the clock of this pod says {local:.0} and that of the API server {server_time}. Set the clock \
          of the machine that is wrong"
     );
     Ok(())

@@ -16,11 +16,11 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let digest = translate::governance_digest(&new.spec)?;
     validate("spec", &new.spec)?;
     let cluster_ref = &new.spec.cluster_ref;
-    let cluster = admission.lookup.cluster(&request.namespace, cluster_ref).await;
+    let cluster = admission.lookup.resolve_cluster(&request.namespace, cluster_ref).await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
     // The digest does not cover plain rollout stages, so only a new stamp records who changed them.
     let safeguards = |namespace: &ConfigNamespace| {
-        translate::rollout::safeguards(&namespace.spec.projections, namespace.spec.watch.as_ref())
+        translate::rollout::convert_safeguards(&namespace.spec.projections, namespace.spec.watch.as_ref())
     };
     let with_same_safeguards = old.as_ref().filter(|old| safeguards(old) == safeguards(&new));
     let write = GovernanceWrite {
@@ -47,7 +47,7 @@ pub(super) fn expired_freeze_warning(request: &AdmissionRequest<'_>) -> Option<S
 }
 
 /// Warns if the default undo window is too short for the rollouts in the spec.
-pub(super) fn soak_warning(request: &AdmissionRequest<'_>) -> Option<String> {
+pub(super) fn undo_window_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     let is_spec = request.resource.resource == "confignamespaces" && request.sub_resource.is_empty();
     let object: ConfigNamespace = parse(request.object.filter(|_| is_spec)?).ok()?;
     translate::rollout::soak_warning(&object.spec)

@@ -9,7 +9,7 @@ use confman_translate::{self as translate};
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use super::lookup::Lookup;
+use super::lookup::ApiServerLookup;
 use super::review::{
     AdmissionRequest, AdmissionResult, Denial, PatchOp, check_object_depth, parse, require_object, validate,
 };
@@ -52,9 +52,9 @@ async fn stamp_edit(
         return Err(Denial::invalid("metadata.generateName: give the ConfigSet a name"));
     }
     let cluster = admission.lookup.cluster_for_request(request, &spec).await?;
-    let nonce = signer::nonce()?;
+    let nonce = signer::generate_nonce()?;
     let statement = RequesterStatement {
-        user: signer::stamped_user(&request.user_info, &cluster)?,
+        user: signer::to_stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
         kubernetes_namespace: request.namespace.clone(),
         name: request_name(name, &nonce),
@@ -65,7 +65,7 @@ async fn stamp_edit(
     let terms = spec.terms();
     let deletes = spec.changes.into_iter().filter(|change| change.operation == "Delete");
     Ok(ConfigSetEdit {
-        requested_by: translate::requested_by(&admission.signer.mac(statement, request.dry_run)?),
+        requested_by: translate::to_requested_by(&admission.signer.attach_mac(statement, request.dry_run)?),
         reason: spec.reason,
         contributors: spec.on_behalf_of,
         deletes: deletes.map(|change| change.key).collect(),
@@ -74,7 +74,7 @@ async fn stamp_edit(
 }
 
 /// Warns if an edit will overwrite drifted keys, or if its `publishAt` has already passed.
-pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
+pub(super) fn edit_warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     if request.resource.resource != "configsets" {
         return Vec::new();
     }
@@ -103,7 +103,7 @@ pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
 /// Denies a request that belongs to a `ConfigSet` unless it exactly matches the latest stored edit. The operator
 /// creates these requests, so only the `ConfigSet` proves who the author is.
 pub(super) async fn check_matches_latest_edit(
-    lookup: &Lookup,
+    lookup: &ApiServerLookup,
     namespace: &str,
     name: &str,
     spec: &PublishRequestSpec,

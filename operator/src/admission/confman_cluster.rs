@@ -31,7 +31,7 @@ pub(super) fn root_admins_warning(request: &AdmissionRequest<'_>) -> Option<Stri
 pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (old, new) = parse_old_and_new(request)?;
     let status = old.status.as_ref();
-    let written = GovernanceWrite {
+    let write = GovernanceWrite {
         new: &new.metadata,
         old: Some(&old.metadata),
         active_stamp: status.and_then(|it| it.signed_governance_stamp.as_deref().or(it.governance_stamp.as_deref())),
@@ -44,7 +44,7 @@ pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -
         digest: translate::cluster_governance(&new.spec)?.digest(),
     };
     validate("spec", &new.spec)?;
-    governance::stamp_governance(admission, request, written)
+    governance::stamp_governance(admission, request, write)
 }
 
 /// Stamps each new or changed review of a governance loosening in a status update.

@@ -7,7 +7,7 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::Decision;
 use confman_api::principal::Principal;
 use confman_api::stamp::{GovernanceStatement, ReviewStatement, Signed};
-use confman_crds::{ClusterRef, GOVERNANCE_STAMP, PendingGovernance, RESTAMP_VALUE, Review};
+use confman_crds::{ClusterRef, GOVERNANCE_STAMP_ANNOTATION, PendingGovernance, RESTAMP_VALUE, Review};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::json;
 
@@ -35,17 +35,19 @@ pub(super) fn stamp_governance(
     write: GovernanceWrite<'_>,
 ) -> AdmissionResult {
     let active_stamp = write.active_stamp.and_then(|text| Digest::parse(text).ok());
-    let old = write.old.filter(|_| stamp_annotation(write.new) != Some(RESTAMP_VALUE));
-    let stored = old.and_then(stamp_annotation);
+    let old = write
+        .old
+        .filter(|_| get_stamp_annotation(write.new) != Some(RESTAMP_VALUE));
+    let stored = old.and_then(get_stamp_annotation);
     if let Some(stamp) = stored.filter(|text| is_stamp_reusable(text, &write, active_stamp)) {
-        return Ok(set_stamp_annotation(write.new, stamp));
+        return Ok(patch_stamp_annotation(write.new, stamp));
     }
     let name = write.new.name.as_deref().unwrap_or(&request.name);
     if name.is_empty() {
         return Err(Denial::invalid("metadata.generateName: give the object a name"));
     }
     let statement = GovernanceStatement {
-        user: super::signer::stamped_user(&request.user_info, &write.cluster)?,
+        user: super::signer::to_stamped_user(&request.user_info, &write.cluster)?,
         cluster_id: write.cluster.id,
         kubernetes_namespace: request.namespace.clone(),
         name: name.to_owned(),
@@ -54,22 +56,25 @@ pub(super) fn stamp_governance(
         previous: active_stamp,
         time: super::signer::now(),
     };
-    let stamp = admission.signer.mac(statement, request.dry_run)?;
-    Ok(set_stamp_annotation(write.new, &annotation_text(&stamp)))
+    let stamp = admission.signer.attach_mac(statement, request.dry_run)?;
+    Ok(patch_stamp_annotation(write.new, &stamp_to_annotation(&stamp)))
 }
 
 /// Serializes a stamp as canonical JSON: sorted members, no whitespace. CEL cannot parse JSON, so the policy
 /// `confman-governance-stamp` finds the author by matching this exact form.
-pub(super) fn annotation_text(stamp: &Signed<GovernanceStatement>) -> String {
+pub(super) fn stamp_to_annotation(stamp: &Signed<GovernanceStatement>) -> String {
     canonical_json(stamp)
 }
 
 pub(super) fn remove_stamp(new: &ObjectMeta) -> Vec<PatchOp> {
-    Vec::from_iter(stamp_annotation(new).map(|_| PatchOp::remove(annotation_path())))
+    Vec::from_iter(get_stamp_annotation(new).map(|_| PatchOp::remove(stamp_annotation_pointer())))
 }
 
-fn annotation_path() -> String {
-    format!("/metadata/annotations/{}", GOVERNANCE_STAMP.replace('/', "~1"))
+fn stamp_annotation_pointer() -> String {
+    format!(
+        "/metadata/annotations/{}",
+        GOVERNANCE_STAMP_ANNOTATION.replace('/', "~1")
+    )
 }
 
 /// Whether the stamp in `text` covers this cluster and these fields, and is the active stamp or its direct successor.
@@ -83,21 +88,21 @@ fn is_stamp_reusable(text: &str, write: &GovernanceWrite<'_>, active_stamp: Opti
     signed.statement.cluster_id == write.cluster.id && covers_fields && follows
 }
 
-fn stamp_annotation(metadata: &ObjectMeta) -> Option<&str> {
+fn get_stamp_annotation(metadata: &ObjectMeta) -> Option<&str> {
     let annotations = metadata.annotations.as_ref()?;
-    annotations.get(GOVERNANCE_STAMP).map(String::as_str)
+    annotations.get(GOVERNANCE_STAMP_ANNOTATION).map(String::as_str)
 }
 
 /// Manifests may omit the annotation, and only admission may choose its value.
-fn set_stamp_annotation(new: &ObjectMeta, stamp: &str) -> Vec<PatchOp> {
-    if stamp_annotation(new) == Some(stamp) {
+fn patch_stamp_annotation(new: &ObjectMeta, stamp: &str) -> Vec<PatchOp> {
+    if get_stamp_annotation(new) == Some(stamp) {
         return Vec::new();
     }
     if new.annotations.is_none() {
-        let annotations = json!({ GOVERNANCE_STAMP: stamp });
+        let annotations = json!({ GOVERNANCE_STAMP_ANNOTATION: stamp });
         return vec![PatchOp::set("/metadata/annotations", annotations)];
     }
-    vec![PatchOp::set(annotation_path(), json!(stamp))]
+    vec![PatchOp::set(stamp_annotation_pointer(), json!(stamp))]
 }
 
 pub(super) enum ClusterSource<'a> {
@@ -144,18 +149,18 @@ pub(super) async fn stamp_reviews(
         }
         let (cluster, object_uid) = match &update.cluster {
             ClusterSource::Referenced(reference) => (
-                admission.lookup.cluster(&request.namespace, reference).await?,
+                admission.lookup.resolve_cluster(&request.namespace, reference).await?,
                 update.object.uid.clone().unwrap_or_default(),
             ),
             // Nodes know the UID of the cluster's original object, not that of an object that adopted the cluster.
             ClusterSource::Resolved(cluster) => (cluster.clone(), cluster.id.object_uid().to_owned()),
         };
         let statement = ReviewStatement {
-            user: super::signer::stamped_user(user, &cluster)?,
+            user: super::signer::to_stamped_user(user, &cluster)?,
             cluster_id: cluster.id,
             object_uid,
             requester: pending.requested_by.clone(),
-            digest: reviewed_digest(review)?,
+            digest: parse_reviewed_digest(review)?,
             decision,
             comment: review.comment.clone(),
             time: super::signer::now(),
@@ -180,8 +185,8 @@ fn check_review(
         return Err(Denial::forbidden(message));
     }
     if review.reviewed_digest != pending.digest {
-        let (reviewed, waits) = (&review.reviewed_digest, &pending.digest);
-        let message = format!("status.reviews: reviewedDigest is {reviewed}, the pending change has {waits}");
+        let (reviewed, pending_digest) = (&review.reviewed_digest, &pending.digest);
+        let message = format!("status.reviews: reviewedDigest is {reviewed}, the pending change has {pending_digest}");
         return Err(Denial::invalid(message));
     }
     match translate::parse_decision(&review.decision)? {
@@ -206,7 +211,7 @@ pub(super) fn check_reviewer(review: &Review, previous: Option<&Review>, user: &
     Ok(())
 }
 
-pub(super) fn reviewed_digest(review: &Review) -> Result<Digest, Denial> {
+pub(super) fn parse_reviewed_digest(review: &Review) -> Result<Digest, Denial> {
     Digest::parse(&review.reviewed_digest)
         .map_err(|error| Denial::invalid(format!("status.reviews: reviewedDigest: {error}")))
 }
@@ -218,6 +223,6 @@ pub(super) fn stamp_review(
     index: usize,
     statement: ReviewStatement,
 ) -> Result<PatchOp, Denial> {
-    let stamp = translate::review_stamp(&admission.signer.mac(statement, request.dry_run)?);
+    let stamp = translate::to_review_stamp(&admission.signer.attach_mac(statement, request.dry_run)?);
     Ok(PatchOp::set(format!("/status/reviews/{index}/stamp"), json!(stamp)))
 }

@@ -105,7 +105,7 @@ impl KeyRing {
     }
 
     /// Returns, for each of `clusters`, every key's voucher for its successor.
-    pub(super) fn vouchers(&self, clusters: &[ClusterId]) -> anyhow::Result<Vec<Signed<StampKeyStatement>>> {
+    pub(super) fn sign_vouchers(&self, clusters: &[ClusterId]) -> anyhow::Result<Vec<Signed<StampKeyStatement>>> {
         let mut vouchers = Vec::new();
         for (older, newer) in self.pairs.iter().zip(self.pairs.iter().skip(1)) {
             for cluster_id in clusters {
@@ -147,7 +147,7 @@ mod tests {
             if known.is_empty() {
                 known.push((current.public.key_id.clone(), day - 21));
             }
-            for voucher in ring.vouchers(&cluster).expect("valid keys") {
+            for voucher in ring.sign_vouchers(&cluster).expect("valid keys") {
                 let new = &voucher.statement.key.key_id;
                 let vouches = known.iter().any(|(id, _)| *id == voucher.key_id);
                 if vouches && !known.iter().any(|(id, _)| id == new) {
@@ -167,7 +167,7 @@ mod tests {
     fn voucher_verifies_with_previous_key() {
         let both = rotated(&rotated(&KeyRing::default(), 0), 60);
         let cluster = ClusterId::parse("cluster-1").expect("an id");
-        let vouchers = both.vouchers(std::slice::from_ref(&cluster)).expect("valid keys");
+        let vouchers = both.sign_vouchers(std::slice::from_ref(&cluster)).expect("valid keys");
         let [voucher] = vouchers.as_slice() else {
             unreachable!("{vouchers:?}");
         };
@@ -184,7 +184,7 @@ mod tests {
             unreachable!("{} keys", after.pairs.len());
         };
         assert_ne!(only.public.key_id, first.pairs[0].public.key_id);
-        let vouchers = after.vouchers(&[ClusterId::parse("cluster-1").expect("an id")]);
+        let vouchers = after.sign_vouchers(&[ClusterId::parse("cluster-1").expect("an id")]);
         assert!(vouchers.expect("valid keys").is_empty());
     }
 }

@@ -66,18 +66,18 @@ impl StampKeys {
     }
 
     /// The key that signs new stamps. `None` if every key has expired.
-    pub(super) fn current(&self, now: Timestamp) -> Option<&StampKeyPair> {
+    pub(super) fn current_key(&self, now: Timestamp) -> Option<&StampKeyPair> {
         let current = self.ring.current_and_next(now).first();
         current.filter(|pair| !pair.is_expired(now))
     }
 
-    pub(super) fn find(&self, key_id: &str) -> Option<&StampKeyPair> {
+    pub(super) fn find_by_id(&self, key_id: &str) -> Option<&StampKeyPair> {
         let mut all = self.ring.pairs.iter().chain(&self.retired);
         all.find(|pair| pair.public.key_id == key_id)
     }
 
     /// Returns, in registration order, the vouchers that chain each of `clusters` from any unexpired key to the newest.
-    pub(super) fn vouchers(
+    pub(super) fn sign_vouchers(
         &self,
         clusters: &[ClusterId],
         now: Timestamp,
@@ -88,17 +88,17 @@ impl StampKeys {
                 vouchers.push(pair.vouch_for(first, cluster_id)?);
             }
         }
-        vouchers.extend(self.ring.vouchers(clusters)?);
+        vouchers.extend(self.ring.sign_vouchers(clusters)?);
         Ok(vouchers)
     }
 
     /// Returns signed orders for each of `clusters` to stop accepting the exposed keys.
-    pub(super) fn retirements(
+    pub(super) fn sign_retirements(
         &self,
         clusters: &[ClusterId],
         now: Timestamp,
     ) -> anyhow::Result<Vec<Signed<KeyRetirementStatement>>> {
-        let Some(current) = self.current(now) else {
+        let Some(current) = self.current_key(now) else {
             return Ok(Vec::new());
         };
         let retire = |(pair, cluster_id): (&StampKeyPair, &ClusterId)| {
@@ -144,7 +144,11 @@ mod tests {
     }
 
     fn current_id(keys: &StampKeys, day: i64) -> String {
-        keys.current(on_day(day)).expect("a current key").public.key_id.clone()
+        keys.current_key(on_day(day))
+            .expect("a current key")
+            .public
+            .key_id
+            .clone()
     }
 
     #[test]
@@ -152,9 +156,9 @@ mod tests {
         let first = renew(&StampKeys::default(), 0);
         let later = renew(&renew(&first, 60), 90);
         assert_ne!(current_id(&later, 90), current_id(&first, 0));
-        assert!(later.find(&current_id(&first, 0)).is_some());
+        assert!(later.find_by_id(&current_id(&first, 0)).is_some());
         let cluster = [ClusterId::parse("cluster-1").expect("an id")];
-        assert_eq!(later.retirements(&cluster, on_day(90)).expect("valid keys"), []);
+        assert_eq!(later.sign_retirements(&cluster, on_day(90)).expect("valid keys"), []);
     }
 
     #[test]
@@ -166,13 +170,13 @@ mod tests {
         let (old, new) = (current_id(&before, 1), current_id(&after, 1));
         assert_ne!(old, new);
         let cluster = [ClusterId::parse("cluster-1").expect("an id")];
-        let vouchers = after.vouchers(&cluster, on_day(1)).expect("valid keys");
+        let vouchers = after.sign_vouchers(&cluster, on_day(1)).expect("valid keys");
         let vouchers: Vec<_> = vouchers
             .into_iter()
             .map(|v| (v.key_id, v.statement.key.key_id))
             .collect();
         assert_eq!(vouchers, [(old.clone(), new.clone())]);
-        let retirements = after.retirements(&cluster, on_day(1)).expect("valid keys");
+        let retirements = after.sign_retirements(&cluster, on_day(1)).expect("valid keys");
         let retirements: Vec<_> = retirements
             .into_iter()
             .map(|r| (r.key_id, r.statement.key_id))

@@ -21,7 +21,7 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::review::{AdmissionRequest, AdmissionResult, Denial, PatchOp, parse, require_object, validate};
-use super::signer::{now, stamped_user};
+use super::signer::{now, to_stamped_user};
 use super::state::Admission;
 use crate::runtime::signal::sleep_unless_stopped;
 
@@ -36,9 +36,12 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     validate("spec", &object.spec)?;
     let public_key = parse_public_key(&object)?;
     let cluster_ref = &object.spec.cluster_ref;
-    let cluster = admission.lookup.cluster(&request.namespace, cluster_ref).await?;
+    let cluster = admission
+        .lookup
+        .resolve_cluster(&request.namespace, cluster_ref)
+        .await?;
     let statement = LoginStatement {
-        user: stamped_user(&request.user_info, &cluster)?,
+        user: to_stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
         public_key,
         time: now(),
@@ -49,7 +52,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
              spec.identity.groups of the ConfmanCluster",
         ));
     }
-    let stamp = admission.signer.mac(statement, request.dry_run)?;
+    let stamp = admission.signer.attach_mac(statement, request.dry_run)?;
     let StampedUser { username, uid, groups } = stamp.statement.user;
     let user = LoginUser {
         username,
@@ -64,7 +67,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
 
 /// Writes the signed login into the status. Only the object's name is taken from the admission request; everything else
 /// is read from the API server.
-pub(super) async fn on_status(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
+pub(super) async fn on_status_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let stored = admission.lookup.get_object(&request.namespace, &request.name).await?;
     let object: ConfmanLogin = stored.ok_or_else(|| Denial::conflict("Kubernetes has not stored this ConfmanLogin"))?;
     admission.check_guards(&request.namespace)?;
@@ -78,7 +81,10 @@ pub(super) async fn on_status(admission: &Admission, request: &AdmissionRequest<
         ));
     }
     let cluster_ref = &object.spec.cluster_ref;
-    let cluster = admission.lookup.cluster(&request.namespace, cluster_ref).await?;
+    let cluster = admission
+        .lookup
+        .resolve_cluster(&request.namespace, cluster_ref)
+        .await?;
     admission.lookup.check_owns_cluster_id(&cluster).await?;
     let verified = admission.signer.verify_mac(Signed {
         statement: LoginStatement {

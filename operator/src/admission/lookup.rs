@@ -62,11 +62,11 @@ impl AdmissionRequest<'_> {
 /// Reads directly from the API server, so that a stamp is never based on a stale cache. Names become part of the
 /// request path, so callers must validate the spec first.
 #[derive(Clone)]
-pub struct Lookup {
+pub struct ApiServerLookup {
     client: Client,
 }
 
-impl Lookup {
+impl ApiServerLookup {
     pub fn new(client: Client) -> Self {
         Self { client }
     }
@@ -76,20 +76,21 @@ impl Lookup {
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
     {
-        if !is_object_name(kubernetes_namespace) || !is_object_name(name) {
+        if !is_valid_object_name(kubernetes_namespace) || !is_valid_object_name(name) {
             return Ok(None);
         }
         let api = Api::<K>::namespaced(self.client.clone(), kubernetes_namespace);
         match api.get_opt(name).await {
             // The webhook never admits an unparsable object, so treat one as missing.
             Err(kube::Error::SerdeError(_)) => Ok(None),
-            found => found.map_err(|error| lookup_failed(&error)),
+            found => found.map_err(|error| to_lookup_denial(&error)),
         }
     }
 
     pub async fn cluster_of_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<TargetCluster, Denial> {
-        let namespace = self.config_namespace(kubernetes_namespace, name).await?;
-        self.cluster(kubernetes_namespace, &namespace.spec.cluster_ref).await
+        let namespace = self.get_config_namespace(kubernetes_namespace, name).await?;
+        self.resolve_cluster(kubernetes_namespace, &namespace.spec.cluster_ref)
+            .await
     }
 
     /// Resolves the cluster for a new publish request. Denies the request if its config namespace forbids its terms.
@@ -100,20 +101,21 @@ impl Lookup {
     ) -> Result<TargetCluster, Denial> {
         let found = async {
             let namespace = self
-                .config_namespace(&request.namespace, &spec.namespace_ref.name)
+                .get_config_namespace(&request.namespace, &spec.namespace_ref.name)
                 .await?;
             // Flux first dry-runs a whole commit, which may also contain the workflow change that allows these terms.
             if !request.dry_run {
                 terms::check_allowed(terms::from_request(spec)?, &namespace)?;
             }
-            self.cluster(&request.namespace, &namespace.spec.cluster_ref).await
+            self.resolve_cluster(&request.namespace, &namespace.spec.cluster_ref)
+                .await
         };
         request.cluster_or_placeholder(found.await)
     }
 
-    async fn config_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<ConfigNamespace, Denial> {
+    async fn get_config_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<ConfigNamespace, Denial> {
         let api = Api::<ConfigNamespace>::namespaced(self.client.clone(), kubernetes_namespace);
-        let found = api.get_opt(name).await.map_err(|error| lookup_failed(&error))?;
+        let found = api.get_opt(name).await.map_err(|error| to_lookup_denial(&error))?;
         found.ok_or_else(|| {
             Denial::conflict(format!(
                 "spec.namespaceRef.name: there is no ConfigNamespace {name} in Kubernetes namespace \
@@ -123,11 +125,15 @@ impl Lookup {
     }
 
     /// Resolves `reference`, whose namespace defaults to `kubernetes_namespace`.
-    pub async fn cluster(&self, kubernetes_namespace: &str, reference: &ClusterRef) -> Result<TargetCluster, Denial> {
+    pub async fn resolve_cluster(
+        &self,
+        kubernetes_namespace: &str,
+        reference: &ClusterRef,
+    ) -> Result<TargetCluster, Denial> {
         let kubernetes_namespace = reference.namespace.as_deref().unwrap_or(kubernetes_namespace);
         let name = &reference.name;
         let api = Api::<ConfmanCluster>::namespaced(self.client.clone(), kubernetes_namespace);
-        let found = api.get_opt(name).await.map_err(|error| lookup_failed(&error))?;
+        let found = api.get_opt(name).await.map_err(|error| to_lookup_denial(&error))?;
         let cluster = found.ok_or_else(|| {
             Denial::conflict(format!(
                 "spec.clusterRef.name: there is no ConfmanCluster {name} in Kubernetes namespace \
@@ -142,7 +148,7 @@ impl Lookup {
         let all = Api::<ConfmanCluster>::all(self.client.clone())
             .list(&ListParams::default())
             .await;
-        let mut holders = all.map_err(|error| lookup_failed(&error))?.items;
+        let mut holders = all.map_err(|error| to_lookup_denial(&error))?.items;
         holders.retain(|holder| cluster_id(holder) == cluster.id.as_str());
         // An object that adopted the ID always ranks after the object that created it.
         let first = holders.iter().min_by_key(|holder| {
@@ -189,19 +195,19 @@ impl Lookup {
         };
         let api = Api::<SubjectAccessReview>::all(self.client.clone());
         let response = api.create(&PostParams::default(), &review).await;
-        let status = response.map_err(|error| lookup_failed(&error))?.status;
+        let status = response.map_err(|error| to_lookup_denial(&error))?.status;
         Ok(status.is_some_and(|status| status.allowed))
     }
 }
 
 /// Whether `name` is safe as one segment of a request path.
-fn is_object_name(name: &str) -> bool {
+fn is_valid_object_name(name: &str) -> bool {
     let is_alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     let is_allowed = |c: char| is_alphanumeric(c) || matches!(c, '-' | '.');
     name.len() <= 253 && name.starts_with(is_alphanumeric) && name.chars().all(is_allowed)
 }
 
-fn lookup_failed(error: &kube::Error) -> Denial {
+fn to_lookup_denial(error: &kube::Error) -> Denial {
     Denial::internal(format!(
         "admission cannot read from the Kubernetes API server: {error}; try again"
     ))

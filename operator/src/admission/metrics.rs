@@ -11,7 +11,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use super::review::{AdmissionResult, Denial};
-use crate::telemetry::metrics::Exposition;
+use crate::telemetry::metrics::MetricsRegistry;
 
 /// Histogram buckets in seconds, up to the API server's webhook timeout of ten seconds.
 const LATENCY_BUCKETS: [f64; 8] = [0.005, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 10.0];
@@ -34,7 +34,7 @@ type LatencyHistograms = Family<ResultLabel, Histogram, fn() -> Histogram>;
 /// The metrics of the admission service. Cheap to clone.
 #[derive(Clone)]
 pub struct Metrics {
-    pub exposition: Exposition,
+    pub exposition: MetricsRegistry,
     review_latency: LatencyHistograms,
     sign_latency: LatencyHistograms,
     renewal_failures: Counter,
@@ -80,7 +80,7 @@ impl Default for Metrics {
             stamp_key_expiry.clone(),
         );
         Self {
-            exposition: Exposition::new(registry),
+            exposition: MetricsRegistry::new(registry),
             review_latency,
             sign_latency,
             renewal_failures,
@@ -134,7 +134,7 @@ mod tests {
         let admission = Metrics::default();
         admission.record_review(&Ok(Vec::new()), Duration::ZERO);
         admission.record_signing(&Ok(()), Duration::ZERO);
-        metrics.exposition.text() + &admission.exposition.text()
+        metrics.exposition.render() + &admission.exposition.render()
     }
 
     #[test]

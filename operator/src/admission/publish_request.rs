@@ -11,7 +11,7 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use super::config_set::check_matches_latest_edit;
-use super::governance::{check_reviewer, reviewed_digest, stamp_review};
+use super::governance::{check_reviewer, parse_reviewed_digest, stamp_review};
 use super::review::{
     AdmissionRequest, AdmissionResult, Denial, PatchOp, UserInfo, check_object_depth, parse, require_object, validate,
 };
@@ -38,7 +38,7 @@ struct RawSpecValue<'a> {
 }
 
 #[derive(Deserialize)]
-struct RequestObject {
+struct PublishRequestObject {
     metadata: ObjectMeta,
     spec: PublishRequestSpec,
     #[serde(default)]
@@ -49,7 +49,7 @@ struct RequestObject {
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let raw = require_object(request.object)?;
     check_nesting_depth(raw)?;
-    let object: RequestObject = parse(raw)?;
+    let object: PublishRequestObject = parse(raw)?;
     let name = object.metadata.name.as_deref().unwrap_or(&request.name);
     if name.is_empty() {
         return Err(Denial::invalid(
@@ -67,26 +67,26 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     translate::terms::check_schedule(spec.terms, super::signer::now())?;
     let cluster = admission.lookup.cluster_for_request(request, &object.spec).await?;
     let statement = RequesterStatement {
-        user: super::signer::stamped_user(&request.user_info, &cluster)?,
+        user: super::signer::to_stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
         kubernetes_namespace: request.namespace.clone(),
         name: name.to_owned(),
         spec_digest: spec_digest(&spec),
-        nonce: super::signer::nonce()?,
+        nonce: super::signer::generate_nonce()?,
         time: super::signer::now(),
     };
-    let stamp = admission.signer.mac(statement, request.dry_run)?;
-    let requested_by = json!(translate::requested_by(&stamp));
+    let stamp = admission.signer.attach_mac(statement, request.dry_run)?;
+    let requested_by = json!(translate::to_requested_by(&stamp));
     Ok(vec![PatchOp::set("/spec/requestedBy", requested_by)])
 }
 
 /// Warns if a new request has a number so large that the API server may have rounded it.
-pub(super) fn warnings(request: &AdmissionRequest<'_>) -> Vec<&'static str> {
+pub(super) fn rounding_warnings(request: &AdmissionRequest<'_>) -> Vec<&'static str> {
     const ROUNDING_WARNING: &str = "spec.value: it has a number over 9007199254740992, which the API server may have rounded before \
                            anybody saw it; give the value as `json` where each digit counts";
     let is_new = request.resource.resource == "publishrequests" && request.operation == Operation::Create;
     let object = request.object.filter(|_| is_new);
-    let object = object.and_then(|raw| serde_json::from_str::<RequestObject>(raw.get()).ok());
+    let object = object.and_then(|raw| serde_json::from_str::<PublishRequestObject>(raw.get()).ok());
     let mut values = object.iter().flat_map(|object| {
         let change_values = object.spec.changes.iter().flat_map(|change| &change.value);
         object.spec.value.iter().chain(change_values)
@@ -126,8 +126,8 @@ fn check_requested_by(given: Option<&RequestedBy>, user: &UserInfo) -> Result<()
 
 /// Stamps each new or changed review in a status update.
 pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
-    let new: RequestObject = parse(require_object(request.object)?)?;
-    let old: RequestObject = parse(require_object(request.old_object)?)?;
+    let new: PublishRequestObject = parse(require_object(request.object)?)?;
+    let old: PublishRequestObject = parse(require_object(request.old_object)?)?;
     let mut patch = Vec::new();
     for (index, review) in new.status.reviews.iter().enumerate() {
         let mut old_reviews = old.status.reviews.iter();
@@ -136,7 +136,7 @@ pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<
             continue;
         }
         let decision = check_review(admission, request, &old, review, previous).await?;
-        let statement = review_statement(admission, request, &old, review, decision).await?;
+        let statement = build_review_statement(admission, request, &old, review, decision).await?;
         patch.push(stamp_review(admission, request, index, statement)?);
     }
     Ok(patch)
@@ -146,7 +146,7 @@ pub(super) async fn on_review(admission: &Admission, request: &AdmissionRequest<
 async fn check_review(
     admission: &Admission,
     request: &AdmissionRequest<'_>,
-    object: &RequestObject,
+    object: &PublishRequestObject,
     review: &Review,
     previous: Option<&Review>,
 ) -> Result<Decision, Denial> {
@@ -162,8 +162,8 @@ async fn check_review(
     let config_namespace = &object.spec.namespace_ref.name;
     let (lookup, namespace) = (&admission.lookup, &request.namespace);
     let may_approve = lookup.is_authorized(user, "approve", "confignamespaces", namespace, config_namespace);
-    let is_own_withdraw_or_undo =
-        matches!(decision, Decision::Withdraw | Decision::Undo) && requester(object) == Some(user.username.as_str());
+    let is_own_withdraw_or_undo = matches!(decision, Decision::Withdraw | Decision::Undo)
+        && requester_username(object) == Some(user.username.as_str());
     if !is_own_withdraw_or_undo && !may_approve.await? {
         return Err(Denial::forbidden(format!(
             "{} may not approve for config namespace {config_namespace}: the verb `approve` on \
@@ -174,12 +174,16 @@ async fn check_review(
     Ok(decision)
 }
 
-fn requester(object: &RequestObject) -> Option<&str> {
+fn requester_username(object: &PublishRequestObject) -> Option<&str> {
     Some(&object.spec.requested_by.as_ref()?.username)
 }
 
-fn check_separation_of_duties(object: &RequestObject, user: &UserInfo, decision: Decision) -> Result<(), Denial> {
-    let is_requester = requester(object) == Some(user.username.as_str());
+fn check_separation_of_duties(
+    object: &PublishRequestObject,
+    user: &UserInfo,
+    decision: Decision,
+) -> Result<(), Denial> {
+    let is_requester = requester_username(object) == Some(user.username.as_str());
     match decision {
         Decision::Withdraw if !is_requester => Err(Denial::forbidden("only the requester withdraws a request")),
         Decision::Approve | Decision::Reject if is_requester => Err(Denial::forbidden(format!(
@@ -198,7 +202,7 @@ fn check_separation_of_duties(object: &RequestObject, user: &UserInfo, decision:
 }
 
 /// Requires the review to name the digest that the cluster accepted, and the request to be open or still undoable.
-fn check_digest_and_state(object: &RequestObject, review: &Review) -> Result<(), Denial> {
+fn check_digest_and_state(object: &PublishRequestObject, review: &Review) -> Result<(), Denial> {
     let Some(digest) = &object.status.digest else {
         return Err(Denial::conflict(
             "the cluster has not accepted this request yet; try again in a moment",
@@ -225,21 +229,21 @@ fn check_digest_and_state(object: &RequestObject, review: &Review) -> Result<(),
     }
 }
 
-async fn review_statement(
+async fn build_review_statement(
     admission: &Admission,
     request: &AdmissionRequest<'_>,
-    object: &RequestObject,
+    object: &PublishRequestObject,
     review: &Review,
     decision: Decision,
 ) -> Result<ReviewStatement, Denial> {
-    let digest = reviewed_digest(review)?;
+    let digest = parse_reviewed_digest(review)?;
     let (lookup, name) = (&admission.lookup, &object.spec.namespace_ref.name);
     let cluster = lookup.cluster_of_namespace(&request.namespace, name).await?;
     Ok(ReviewStatement {
-        user: super::signer::stamped_user(&request.user_info, &cluster)?,
+        user: super::signer::to_stamped_user(&request.user_info, &cluster)?,
         cluster_id: cluster.id,
         object_uid: object.metadata.uid.clone().unwrap_or_default(),
-        requester: requester(object).unwrap_or_default().to_owned(),
+        requester: requester_username(object).unwrap_or_default().to_owned(),
         digest,
         decision,
         comment: review.comment.clone(),

@@ -121,8 +121,8 @@ pub(super) fn require_object(raw: Option<&RawValue>) -> Result<&RawValue, Denial
 pub(super) fn check_object_depth(raw: &RawValue) -> Result<(), Denial> {
     const MAX_DEPTH: usize = 100;
     match confman_translate::nesting_depth(raw.get().as_bytes()) {
-        deep if deep > MAX_DEPTH => Err(Denial::invalid(format!(
-            "the object is nested {deep} levels deep, the limit is {MAX_DEPTH}"
+        depth if depth > MAX_DEPTH => Err(Denial::invalid(format!(
+            "the object is nested {depth} levels deep, the limit is {MAX_DEPTH}"
         ))),
         _ => Ok(()),
     }
@@ -130,8 +130,8 @@ pub(super) fn check_object_depth(raw: &RawValue) -> Result<(), Denial> {
 
 /// The denial names the field that has the wrong type.
 pub(super) fn parse<T: DeserializeOwned>(raw: &RawValue) -> Result<T, Denial> {
-    let mut text = serde_json::Deserializer::from_str(raw.get());
-    serde_path_to_error::deserialize(&mut text).map_err(|error| {
+    let mut deserializer = serde_json::Deserializer::from_str(raw.get());
+    serde_path_to_error::deserialize(&mut deserializer).map_err(|error| {
         let (field, cause) = (error.path().to_string(), error.into_inner().to_string());
         // Drop the line and column: they refer to the API server's JSON, not to the user's manifest.
         let cause = cause.split(" at line ").next().unwrap_or_default();

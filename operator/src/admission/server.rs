@@ -26,20 +26,20 @@ use super::{ServingCertificate, config_namespace, config_set, confman_cluster, l
 use crate::signing_api::{self, SignRequest};
 
 /// An admission review contains the old and the new object, each up to about 3 MiB with `managedFields`.
-const MAX_BODY_BYTES: usize = 8 * 1024 * 1024;
+const MAX_REVIEW_BODY_BYTES: usize = 8 * 1024 * 1024;
 const MAX_SIGN_BODY_BYTES: usize = 4096;
 const MAX_CONNECTIONS: u16 = 512;
 /// Delay after a failed `accept`, most likely for lack of file descriptors, so that other connections can close.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Below the API server's 10 s limit, so that the user sees admission's error rather than a generic timeout.
-const REVIEW_TIMEOUT: Duration = Duration::from_secs(8);
+const HANDLER_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How long to keep accepting after the stop signal, because kube-proxy briefly still routes connections here.
 const SHUTDOWN_DELAY: Duration = Duration::from_secs(5);
 /// Interval between HTTP/2 keep-alive pings, and also the timeout for the reply.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(20);
-const MAX_STREAMS: u32 = 64;
+const MAX_HTTP2_STREAMS: u32 = 64;
 
 #[derive(Clone, Copy)]
 struct ConnectionLimits {
@@ -66,7 +66,7 @@ pub async fn serve(
 ) {
     let router = Router::new()
         .route("/review", post(handle_review))
-        .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
+        .layer(DefaultBodyLimit::max(MAX_REVIEW_BODY_BYTES))
         .route(
             signing_api::PATH,
             post(handle_sign).layer(DefaultBodyLimit::max(MAX_SIGN_BODY_BYTES)),
@@ -85,8 +85,8 @@ pub async fn serve(
     }
     closing.cancel();
     let all_closed = connections.acquire_many(MAX_CONNECTIONS.into());
-    let limit = CONNECTION_LIMITS.grace_period + HANDSHAKE_TIMEOUT;
-    if tokio::time::timeout(limit, all_closed).await.is_err() {
+    let drain_timeout = CONNECTION_LIMITS.grace_period + HANDSHAKE_TIMEOUT;
+    if tokio::time::timeout(drain_timeout, all_closed).await.is_err() {
         tracing::warn!("some connections did not close in time");
     }
 }
@@ -144,7 +144,7 @@ where
         .timer(TokioTimer::new())
         .keep_alive_interval(KEEP_ALIVE_INTERVAL)
         .keep_alive_timeout(KEEP_ALIVE_INTERVAL)
-        .max_concurrent_streams(MAX_STREAMS);
+        .max_concurrent_streams(MAX_HTTP2_STREAMS);
     let connection = builder.serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
     let mut connection = std::pin::pin!(connection);
     let should_close = async {
@@ -168,14 +168,14 @@ where
 }
 
 /// Completes once no request has been in flight for `limit`.
-async fn wait_until_idle(mut in_flight: watch::Receiver<usize>, limit: Duration) {
+async fn wait_until_idle(mut in_flight: watch::Receiver<usize>, idle_timeout: Duration) {
     loop {
         let is_busy = *in_flight.borrow_and_update() > 0;
         if is_busy {
             if in_flight.changed().await.is_err() {
                 return;
             }
-        } else if tokio::time::timeout(limit, in_flight.changed()).await.is_err() {
+        } else if tokio::time::timeout(idle_timeout, in_flight.changed()).await.is_err() {
             return;
         }
     }
@@ -207,12 +207,12 @@ async fn handle_sign(State(admission): State<Admission>, body: Bytes) -> Respons
         Err(error) => return (StatusCode::BAD_REQUEST, format!("not a signing request: {error}")).into_response(),
     };
     let started = Instant::now();
-    let result = tokio::time::timeout(REVIEW_TIMEOUT, stored::sign(&admission, &request)).await;
+    let result = tokio::time::timeout(HANDLER_TIMEOUT, stored::sign(&admission, &request)).await;
     let result = result.unwrap_or_else(|_| Err(timeout_denial()));
     admission.metrics.record_signing(&result, started.elapsed());
     match result {
         Ok(response) => json_response(&serde_json::json!(response)),
-        Err(denied) => (denied.status(), denied.message().to_owned()).into_response(),
+        Err(denial) => (denial.status(), denial.message().to_owned()).into_response(),
     }
 }
 
@@ -242,25 +242,25 @@ async fn handle_review(
         Err(error) => return (StatusCode::BAD_REQUEST, format!("not an AdmissionReview: {error}")).into_response(),
     };
     let (request, started) = (review.request, Instant::now());
-    let timed = tokio::time::timeout(REVIEW_TIMEOUT, dispatch(&admission, &request)).await;
-    let result = timed.unwrap_or_else(|_| Err(timeout_denial()));
+    let timed_result = tokio::time::timeout(HANDLER_TIMEOUT, dispatch(&admission, &request)).await;
+    let result = timed_result.unwrap_or_else(|_| Err(timeout_denial()));
     admission.metrics.record_review(&result, started.elapsed());
-    if let Err(denied) = &result {
+    if let Err(denial) = &result {
         tracing::info!(
             resource = request.resource.resource,
             sub_resource = request.sub_resource,
             namespace = request.namespace,
             name = request.name,
             user = request.user_info.username,
-            message = denied.message(),
+            message = denial.message(),
             "refused"
         );
     }
-    let mut extra_warnings = config_set::warnings(&request);
+    let mut extra_warnings = config_set::edit_warnings(&request);
     extra_warnings.extend(confman_cluster::root_admins_warning(&request));
     extra_warnings.extend(config_namespace::expired_freeze_warning(&request));
-    extra_warnings.extend(config_namespace::soak_warning(&request));
-    let mut warnings: Vec<&str> = publish_request::warnings(&request);
+    extra_warnings.extend(config_namespace::undo_window_warning(&request));
+    let mut warnings: Vec<&str> = publish_request::rounding_warnings(&request);
     warnings.extend(extra_warnings.iter().map(String::as_str));
     json_response(&response_json(&request.uid, &result, &warnings))
 }
@@ -279,7 +279,7 @@ async fn dispatch(admission: &Admission, request: &AdmissionRequest<'_>) -> Admi
         (("confmanclusters", ""), Operation::Update) => confman_cluster::on_update(admission, request),
         (("confmanclusters", "status"), Operation::Update) => confman_cluster::on_review(admission, request).await,
         (("confmanlogins", ""), Operation::Create) => login::on_create(admission, request).await,
-        (("confmanlogins", "status"), Operation::Update) => login::on_status(admission, request).await,
+        (("confmanlogins", "status"), Operation::Update) => login::on_status_update(admission, request).await,
         _ => Err(Denial::internal(
             "this webhook is registered for a resource that it does not know",
         )),

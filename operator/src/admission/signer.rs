@@ -34,8 +34,8 @@ pub struct Signer {
 
 impl Signer {
     /// Loads the keys from their Secret, creating or rotating them as needed. Concurrent replicas get the same keys.
-    pub async fn ensure(client: &Client, namespace: &str) -> anyhow::Result<Self> {
-        let keys = ensure_keys(client, namespace).await?;
+    pub async fn load_or_create(client: &Client, namespace: &str) -> anyhow::Result<Self> {
+        let keys = load_and_rotate_keys(client, namespace).await?;
         publish_public_keys(client, namespace, &keys).await?;
         Ok(Self {
             keys: RwLock::new(keys),
@@ -44,7 +44,7 @@ impl Signer {
 
     /// Reloads the keys from their Secret, rotates them if due, and publishes the public keys.
     pub async fn renew(&self, client: &Client, namespace: &str) -> anyhow::Result<()> {
-        let fresh = Self::ensure(client, namespace).await?;
+        let fresh = Self::load_or_create(client, namespace).await?;
         *self.keys.write() = fresh.keys.into_inner();
         Ok(())
     }
@@ -52,15 +52,15 @@ impl Signer {
     /// Empty if every key has expired.
     pub fn current_key_id(&self) -> String {
         let keys = self.keys.read();
-        let current = keys.current(now());
+        let current = keys.current_key(now());
         current.map(|pair| pair.public.key_id.clone()).unwrap_or_default()
     }
 
     /// Returns when the newest key expires. Nothing can be signed after that unless a new key is created.
     pub fn expires_at(&self) -> jiff::Timestamp {
-        let end = self.keys.read().ring.expires_at();
-        let end = end.and_then(|end| jiff::Timestamp::from_millisecond(end.as_millis()).ok());
-        end.unwrap_or_default()
+        let expiry = self.keys.read().ring.expires_at();
+        let expiry = expiry.and_then(|expiry| jiff::Timestamp::from_millisecond(expiry.as_millis()).ok());
+        expiry.unwrap_or_default()
     }
 
     /// Signs `statement` with the current key, except on a dry run. Nodes trust the result, so the statement must come
@@ -70,7 +70,7 @@ impl Signer {
     /// If every key has expired, which means that rotation has failed for a month. No node would accept the stamp.
     pub fn sign<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> {
         let keys = self.keys.read();
-        let Some(pair) = keys.current(now()) else {
+        let Some(pair) = keys.current_key(now()) else {
             return Err(Denial::internal(
                 "the stamp keys of admission have expired and no new one could be created: nothing can be signed. The log of \
                  the admission service says why",
@@ -88,7 +88,7 @@ impl Signer {
 
     /// Returns `statement` with a MAC in place of a signature, as the webhook writes it into objects. The MAC proves
     /// that the webhook saw the statement; nodes do not accept it.
-    pub fn mac<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> {
+    pub fn attach_mac<S: Statement>(&self, statement: S, dry_run: bool) -> Result<Signed<S>, Denial> {
         let signed = self.sign(statement, dry_run)?;
         Ok(if dry_run { signed } else { with_mac(signed) })
     }
@@ -98,7 +98,7 @@ impl Signer {
     pub fn verify_mac<S: Statement>(&self, stored: Signed<S>) -> Result<Signed<S>, Denial> {
         let (expected, key_id) = (signed_digest(&stored), &stored.key_id);
         let keys = self.keys.read();
-        let pair = keys.find(key_id);
+        let pair = keys.find_by_id(key_id);
         let pair = pair.ok_or_else(|| Denial::invalid(format!("admission has no stamp key {key_id:?}")))?;
         let signed = pair.sign(stored.statement).map_err(|error| key_error(&error))?;
         if bool::from(stamp_digest(&signed).as_bytes().as_slice().ct_eq(expected.as_bytes())) {
@@ -115,7 +115,7 @@ impl Signer {
         let is_expired = self
             .keys
             .read()
-            .find(&verified.key_id)
+            .find_by_id(&verified.key_id)
             .is_none_or(|pair| pair.is_expired(now()));
         if is_expired {
             return Ok(verified);
@@ -125,7 +125,7 @@ impl Signer {
 
     /// Returns the vouchers that introduce the current keys to a cluster.
     pub(super) fn vouchers(&self, cluster_id: &ClusterId) -> Result<Vec<Signed<StampKeyStatement>>, Denial> {
-        let vouchers = self.keys.read().vouchers(std::slice::from_ref(cluster_id), now());
+        let vouchers = self.keys.read().sign_vouchers(std::slice::from_ref(cluster_id), now());
         vouchers.map_err(|error| key_error(&error))
     }
 }
@@ -135,19 +135,21 @@ fn key_error(error: &anyhow::Error) -> Denial {
 }
 
 /// Reads the keys from the Secret, rotates them if due, and writes back any change.
-async fn ensure_keys(client: &Client, namespace: &str) -> anyhow::Result<StampKeys> {
+async fn load_and_rotate_keys(client: &Client, namespace: &str) -> anyhow::Result<StampKeys> {
     let api = Api::<Secret>::namespaced(client.clone(), namespace);
-    let found = api.get_opt(NAME).await.context("read the Secret")?;
-    let data = found.as_ref().map(|secret| secret.data.clone().unwrap_or_default());
+    let existing_secret = api.get_opt(NAME).await.context("read the Secret")?;
+    let data = existing_secret
+        .as_ref()
+        .map(|secret| secret.data.clone().unwrap_or_default());
     let keys = data.as_ref().map(StampKeys::parse).transpose()?.unwrap_or_default();
-    let time = jiff::Timestamp::now();
-    let Some(renewed) = keys.rotate(Timestamp::from_millis(time.as_millisecond()))? else {
+    let now = jiff::Timestamp::now();
+    let Some(renewed) = keys.rotate(Timestamp::from_millis(now.as_millisecond()))? else {
         return Ok(keys);
     };
-    clock::check_against_api_server(client, time).await?;
+    clock::check_against_api_server(client, now).await?;
     let mut data = data.unwrap_or_default();
     data.extend(renewed.to_secret_entries()?);
-    let written = secret::write(&api, NAME, found, data).await;
+    let written = secret::write(&api, NAME, existing_secret, data).await;
     if written.context("write the Secret")?.is_none() {
         // Another replica wrote the Secret first; use its keys.
         return StampKeys::parse(&api.get(NAME).await?.data.unwrap_or_default());
@@ -168,30 +170,34 @@ async fn publish_public_keys(client: &Client, namespace: &str, keys: &StampKeys)
         .collect();
     let now = now();
     let pairs = keys.ring.current_and_next(now);
-    let public: Vec<_> = pairs.iter().map(|pair| &pair.public).collect();
-    let (vouchers, retirements) = (keys.vouchers(&ids, now)?, keys.retirements(&ids, now)?);
-    let map = ConfigMap {
+    let public_keys: Vec<_> = pairs.iter().map(|pair| &pair.public).collect();
+    let (vouchers, retirements) = (keys.sign_vouchers(&ids, now)?, keys.sign_retirements(&ids, now)?);
+    let config_map = ConfigMap {
         metadata: ObjectMeta {
             name: Some(NAME.to_owned()),
             namespace: Some(namespace.to_owned()),
             ..ObjectMeta::default()
         },
         data: Some(BTreeMap::from([
-            (PUBLIC_ENTRY.to_owned(), json!(public).to_string()),
+            (PUBLIC_ENTRY.to_owned(), json!(public_keys).to_string()),
             (VOUCHERS_ENTRY.to_owned(), json!(vouchers).to_string()),
             (RETIREMENTS_ENTRY.to_owned(), json!(retirements).to_string()),
         ])),
         ..ConfigMap::default()
     };
     let api = Api::<ConfigMap>::namespaced(client.clone(), namespace);
-    api.patch(NAME, &PatchParams::apply(FIELD_MANAGER).force(), &Patch::Apply(&map))
-        .await
-        .context("write the ConfigMap of public keys")?;
+    api.patch(
+        NAME,
+        &PatchParams::apply(FIELD_MANAGER).force(),
+        &Patch::Apply(&config_map),
+    )
+    .await
+    .context("write the ConfigMap of public keys")?;
     Ok(())
 }
 
 /// Converts `user` for a stamp, keeping only the groups that match the cluster's patterns, sorted.
-pub(super) fn stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Result<StampedUser, Denial> {
+pub(super) fn to_stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Result<StampedUser, Denial> {
     let patterns = &cluster.group_patterns;
     let is_relevant = |group: &&String| {
         let group_subject = Principal::group(group);
@@ -207,11 +213,11 @@ pub(super) fn stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Result<S
         }
     };
     let groups: BTreeSet<_> = user.groups.iter().filter(is_relevant).cloned().collect();
-    let most = StampedUser::max_groups(cluster.version);
-    if groups.len() > most {
+    let max_groups = StampedUser::max_groups(cluster.version);
+    if groups.len() > max_groups {
         let (count, (namespace, name)) = (groups.len(), &cluster.namespaced_name);
         return Err(Denial::forbidden(format!(
-            "you are in {count} groups that count in ConfmanCluster {name}, and a stamp carries at most {most}. Whoever governs that \
+            "you are in {count} groups that count in ConfmanCluster {name}, and a stamp carries at most {max_groups}. Whoever governs that \
              cluster can name those that roles are given to, in spec.identity.groups: kubectl -n {namespace} edit confmancluster {name}"
         )));
     }
@@ -223,7 +229,7 @@ pub(super) fn stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Result<S
 }
 
 /// Makes a stamp single-use.
-pub(super) fn nonce() -> Result<String, Denial> {
+pub(super) fn generate_nonce() -> Result<String, Denial> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|_| Denial::internal("admission has no randomness; try again"))?;
     Ok(hex::encode(bytes))
@@ -259,7 +265,7 @@ mod tests {
                 group_patterns: patterns.iter().map(|pattern| (*pattern).to_owned()).collect(),
                 version: 1,
             };
-            stamped_user(&user, &cluster).map(|user| user.groups)
+            to_stamped_user(&user, &cluster).map(|user| user.groups)
         };
         let denied = stamped(&groups, &[]).expect_err("72 are too many");
         for part in [
@@ -314,7 +320,7 @@ mod tests {
         let resigned = signer.sign_with_current_key(stamp.clone());
         assert_eq!(resigned, Ok(stamp.clone()), "an expired stamp stays expired");
 
-        let dry_run = signer.mac(stamp.statement, true).expect("a current key");
+        let dry_run = signer.attach_mac(stamp.statement, true).expect("a current key");
         let mut changed = stored;
         changed.statement.key.key_id.push('x');
         assert!(signer.verify_mac(dry_run).is_err() && signer.verify_mac(changed).is_err());

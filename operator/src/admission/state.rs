@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::lookup::Lookup;
+use super::lookup::ApiServerLookup;
 use super::metrics::Metrics;
 use super::review::Denial;
 use super::signer::Signer;
@@ -11,7 +11,7 @@ use crate::runtime::guards::AdmissionGuards;
 #[derive(Clone)]
 pub struct Admission {
     pub signer: Arc<Signer>,
-    pub lookup: Lookup,
+    pub lookup: ApiServerLookup,
     pub metrics: Metrics,
     /// Whether the admission policies, the webhook and the CRD rules are unaltered.
     pub guards: AdmissionGuards,

@@ -5,12 +5,12 @@ use confman_api::ids::{ClusterId, NamespacePath};
 use confman_api::internal::Decision;
 use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement, Signed};
-use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP, PublishRequest, Review};
+use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION, PublishRequest, Review};
 use confman_translate as translate;
 use kube::ResourceExt;
 
 use super::config_set::check_matches_latest_edit;
-use super::governance::annotation_text;
+use super::governance::stamp_to_annotation;
 use super::review::Denial;
 use super::state::Admission;
 use crate::names::original_uid;
@@ -129,11 +129,11 @@ fn find_in_cluster(object: &ConfmanCluster, mac: &[u8]) -> Result<Option<StoredS
 
 fn find_governance_stamp(object: &impl ResourceExt, mac: &[u8]) -> Result<Option<Signed<GovernanceStatement>>, Denial> {
     let annotations = object.annotations();
-    let Some(stamp) = translate::mac::governance_stamp(annotations).filter(|stamp| stamp.signature == mac) else {
+    let Some(stamp) = translate::mac::parse_governance_stamp(annotations).filter(|stamp| stamp.signature == mac) else {
         return Ok(None);
     };
     // In non-canonical JSON, the admission policy may have matched a different author than the parser reads.
-    if annotations.get(GOVERNANCE_STAMP) != Some(&annotation_text(&stamp)) {
+    if annotations.get(GOVERNANCE_STAMP_ANNOTATION) != Some(&stamp_to_annotation(&stamp)) {
         return Err(Denial::invalid("the stamp is not in the form that admission writes"));
     }
     let statement = &stamp.statement;
@@ -149,7 +149,7 @@ fn find_review_stamp<'a>(
     mac: &[u8],
 ) -> Result<Option<StoredStamp>, Denial> {
     let found = reviews.find_map(|review| {
-        let stamp = translate::signed_review(review, review.stamp.as_ref()?).ok()?;
+        let stamp = translate::to_signed_review(review, review.stamp.as_ref()?).ok()?;
         (stamp.signature == mac).then_some((review, stamp))
     });
     let Some((review, stamp)) = found else {
@@ -160,9 +160,9 @@ fn find_review_stamp<'a>(
     Ok(Some(StoredStamp::Review(stamp)))
 }
 
-fn ensure_stamp_matches(matches: bool, otherwise: &str) -> Result<(), Denial> {
+fn ensure_stamp_matches(matches: bool, mismatch: &str) -> Result<(), Denial> {
     if matches {
         return Ok(());
     }
-    Err(Denial::invalid(format!("the stamp was made for {otherwise}")))
+    Err(Denial::invalid(format!("the stamp was made for {mismatch}")))
 }

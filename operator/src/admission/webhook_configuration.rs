@@ -14,17 +14,17 @@ pub(super) async fn inject_ca_bundle(client: &Client, name: &str, ca_pem: String
         .get_opt(name)
         .await?
         .with_context(|| format!("there is no MutatingWebhookConfiguration {name}; is everything installed?"))?;
-    let wanted = ca_pem.as_bytes();
+    let ca_bytes = ca_pem.as_bytes();
     let webhooks = configuration.webhooks.unwrap_or_default();
     let patch: Vec<_> = webhooks
         .iter()
         .enumerate()
         .filter(|(_, webhook)| {
-            let present = webhook.client_config.ca_bundle.as_ref();
-            present.map(|bundle| bundle.0.as_slice()) != Some(wanted)
+            let current_bundle = webhook.client_config.ca_bundle.as_ref();
+            current_bundle.map(|bundle| bundle.0.as_slice()) != Some(ca_bytes)
         })
         .map(|(index, _)| {
-            json!({"op": "add", "path": format!("/webhooks/{index}/clientConfig/caBundle"), "value": STANDARD.encode(wanted)})
+            json!({"op": "add", "path": format!("/webhooks/{index}/clientConfig/caBundle"), "value": STANDARD.encode(ca_bytes)})
         })
         .collect();
     if patch.is_empty() {

@@ -47,7 +47,7 @@ pub struct CheckArgs {
 
 pub fn print_crds() -> anyhow::Result<()> {
     let mut out = std::io::stdout().lock();
-    for manifest in confman_crds::manifest::all()? {
+    for manifest in confman_crds::manifest::generate_all()? {
         writeln!(out, "---\n{}", manifest.yaml)?;
     }
     Ok(())

@@ -29,12 +29,14 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 pub type CheckResult = (&'static str, Result<(), String>);
 
 /// Runs the three checks of the installation in `namespace` concurrently, retrying each for up to `timeout`.
-pub async fn check(client: &Client, namespace: &str, timeout: Duration) -> [CheckResult; 3] {
-    let before = lease_renew_time(client, namespace).await;
+pub async fn check_installation(client: &Client, namespace: &str, timeout: Duration) -> [CheckResult; 3] {
+    let initial_renew_time = read_lease_renew_time(client, namespace).await;
     let checks = (
         retry_until_ok(timeout, async || check_webhook(client, namespace).await),
         retry_until_ok(timeout, async || check_policies(client, namespace).await),
-        retry_until_ok(timeout, async || check_leader(client, namespace, &before).await),
+        retry_until_ok(timeout, async || {
+            check_leader(client, namespace, &initial_renew_time).await
+        }),
     );
     let (admission, policies, operator) = tokio::join!(checks.0, checks.1, checks.2);
     [
@@ -54,17 +56,17 @@ async fn retry_until_ok(timeout: Duration, attempt: impl AsyncFn() -> Result<(),
     }
 }
 
-pub async fn run_with(args: &CheckArgs) -> anyhow::Result<()> {
-    let client = Client::try_from(crate::runtime::kube_config::infer().await?)?;
-    let mut results = Vec::from(Box::pin(check(&client, &args.namespace, CHECK_TIMEOUT)).await);
+pub async fn run_with_args(args: &CheckArgs) -> anyhow::Result<()> {
+    let client = Client::try_from(crate::runtime::kube_config::load().await?)?;
+    let mut results = Vec::from(Box::pin(check_installation(&client, &args.namespace, CHECK_TIMEOUT)).await);
     if let Some(address) = &args.expect_blocked {
         // A new pod's traffic may pass until the network plugin has applied the policy.
         let result = retry_until_ok(CHECK_TIMEOUT, async || check_port_blocked(address).await).await;
         results.push(("the network policy closes admission's port", result));
     }
-    let lines = results.iter().map(|(what, result)| match result {
-        Ok(()) => format!("ok      {what}\n"),
-        Err(why) => format!("FAILED  {what}: {why}\n"),
+    let lines = results.iter().map(|(description, result)| match result {
+        Ok(()) => format!("ok      {description}\n"),
+        Err(why) => format!("FAILED  {description}: {why}\n"),
     });
     std::io::Write::write_all(&mut std::io::stdout(), lines.collect::<Vec<_>>().concat().as_bytes())?;
     anyhow::ensure!(results.iter().all(|(_, result)| result.is_ok()), "not everything works");
@@ -122,18 +124,18 @@ where
 }
 
 /// Succeeds once the Lease's renewal time differs from `before`, which shows that a leader is running.
-async fn check_leader(client: &Client, namespace: &str, before: &LeaseRenewTime) -> Result<(), String> {
-    let now = lease_renew_time(client, namespace).await;
-    if now.as_ref().is_ok_and(Option::is_some) && now != *before {
+async fn check_leader(client: &Client, namespace: &str, initial_renew_time: &LeaseRenewTime) -> Result<(), String> {
+    let renew_time = read_lease_renew_time(client, namespace).await;
+    if renew_time.as_ref().is_ok_and(Option::is_some) && renew_time != *initial_renew_time {
         return Ok(());
     }
-    now.and(Err(format!("nobody renews Lease {namespace}/{}", lease::NAME)))
+    renew_time.and(Err(format!("nobody renews Lease {namespace}/{}", lease::NAME)))
 }
 
 /// When the Lease was last renewed; `None` if there is no Lease.
 type LeaseRenewTime = Result<Option<MicroTime>, String>;
 
-async fn lease_renew_time(client: &Client, namespace: &str) -> LeaseRenewTime {
+async fn read_lease_renew_time(client: &Client, namespace: &str) -> LeaseRenewTime {
     let api = Api::<Lease>::namespaced(client.clone(), namespace);
     let found = api.get_opt(lease::NAME).await.map_err(|error| with_causes(&error))?;
     Ok(found.and_then(|lease| lease.spec?.renew_time))

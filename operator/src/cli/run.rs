@@ -27,11 +27,11 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub async fn run(args: impl Into<RunConfig>) -> anyhow::Result<()> {
     let stop = stop_on_signal()?;
-    let config = crate::runtime::kube_config::infer().await?;
+    let config = crate::runtime::kube_config::load().await?;
     run_with_config(config, args, stop).await
 }
 
-enum TermEnd {
+enum LeadershipEnd {
     Shutdown,
     /// The lease could not be renewed in time, or another replica holds it.
     LeaseLost,
@@ -45,7 +45,7 @@ pub async fn run_with_config(
     let args = args.into();
     // After losing the lease, start over with fresh state instead of exiting. Exiting would trigger the kubelet's
     // restart backoff of up to five minutes, leaving no leader after a period of API server slowness.
-    while let TermEnd::LeaseLost = run_term(&config, &args, &stop).await? {
+    while let LeadershipEnd::LeaseLost = acquire_lease_and_run(&config, &args, &stop).await? {
         tracing::warn!("the lease is lost: the API server was too slow, or another operator has it");
         if stop.is_cancelled() {
             break;
@@ -54,10 +54,14 @@ pub async fn run_with_config(
     Ok(())
 }
 
-async fn run_term(config: &Config, run: &RunConfig, stop: &CancellationToken) -> anyhow::Result<TermEnd> {
-    let RunConfig { args, node_image } = run;
+async fn acquire_lease_and_run(
+    config: &Config,
+    run_config: &RunConfig,
+    stop: &CancellationToken,
+) -> anyhow::Result<LeadershipEnd> {
+    let RunConfig { args, node_image } = run_config;
     let client = request_client(config).context("make a client for calls")?;
-    let watch_client = watches::client(config).context("make a client for watches")?;
+    let watch_client = watches::build_client(config).context("make a client for watches")?;
     let mut context = Context::new(client.clone(), args)?;
     context.node_image.clone_from(node_image);
     let listener = confman_api::listen::bind(args.observe_address)
@@ -70,53 +74,58 @@ async fn run_term(config: &Config, run: &RunConfig, stop: &CancellationToken) ->
     let lease = LeaseLock::new(client, &args.namespace, &args.identity);
     tracing::info!(identity = args.identity, "waiting for the lease");
     if !lease.acquire(stop).await {
-        return Ok(TermEnd::Shutdown);
+        return Ok(LeadershipEnd::Shutdown);
     }
     tracing::info!("this process leads");
     metrics.set_leader(true);
-    let term_end = run_as_leader(watch_client, context, &lease, stop).await;
+    let leadership_end = run_as_leader(watch_client, context, &lease, stop).await;
     metrics.set_leader(false);
     // Free the port, which the next term binds again.
     server_task.abort();
     let _ = server_task.await;
-    Ok(term_end)
+    Ok(leadership_end)
 }
 
-async fn run_as_leader(watch_client: Client, context: Context, lease: &LeaseLock, stop: &CancellationToken) -> TermEnd {
+async fn run_as_leader(
+    watch_client: Client,
+    context: Context,
+    lease: &LeaseLock,
+    stop: &CancellationToken,
+) -> LeadershipEnd {
     let (stop_renewal, lock) = (CancellationToken::new(), lease.clone());
     let _stop_guard = stop_renewal.clone().drop_guard();
-    let token = stop_renewal.clone();
+    let renewal_token = stop_renewal.clone();
     // Renew in a separate task, so that busy controllers cannot delay the renewal.
-    let mut holding = tokio::spawn(async move { lock.hold(&token).await });
-    let work = run_controllers(watch_client, context, stop.child_token());
+    let mut renewal_task = tokio::spawn(async move { lock.hold(&renewal_token).await });
+    let controllers = run_controllers(watch_client, context, stop.child_token());
     let drain_deadline = async {
         stop.cancelled().await;
         tokio::time::sleep(DRAIN_TIMEOUT).await;
     };
     tokio::select! {
         // Completes after `stop`, once all running reconciles have finished. The lease is renewed until then.
-        () = work => {}
+        () = controllers => {}
         () = drain_deadline => tracing::warn!("some reconciles did not finish in time; the next leader retries them"),
         // Do not drain: running reconciles could conflict with the next leader's.
-        _ = &mut holding => return TermEnd::LeaseLost,
+        _ = &mut renewal_task => return LeadershipEnd::LeaseLost,
     }
     stop_renewal.cancel();
     // Wait for any renewal in flight, which must not land after the release.
-    let _ = holding.await;
+    let _ = renewal_task.await;
     lease.release().await;
-    TermEnd::Shutdown
+    LeadershipEnd::Shutdown
 }
 
 async fn run_controllers(watch_client: Client, mut context: Context, stop: CancellationToken) {
-    let clusters = cluster::controller(&watch_client, &context);
+    let clusters = cluster::build_controller(&watch_client, &context);
     let (namespace_tx, namespace_rx) = mpsc::unbounded();
     let (request_tx, request_rx) = mpsc::unbounded();
-    let namespaces = namespace::controller(&watch_client, &context).reconcile_on(namespace_rx);
-    let requests = request::controller(&watch_client, &context).reconcile_on(request_rx);
+    let namespaces = namespace::build_controller(&watch_client, &context).reconcile_on(namespace_rx);
+    let requests = request::build_controller(&watch_client, &context).reconcile_on(request_rx);
     let (set_tx, set_rx) = mpsc::unbounded();
-    let sets = config_set::controller(&watch_client, &context).reconcile_on(set_rx);
+    let sets = config_set::build_controller(&watch_client, &context).reconcile_on(set_rx);
     let (rollout_tx, rollout_rx) = mpsc::unbounded();
-    let rollouts = rollout::controller(&watch_client, &context).reconcile_on(rollout_rx);
+    let rollouts = rollout::build_controller(&watch_client, &context).reconcile_on(rollout_rx);
     let rollout_store = rollouts.store();
     context.set_stores(Stores {
         clusters: clusters.store(),
@@ -132,7 +141,7 @@ async fn run_controllers(watch_client: Client, mut context: Context, stop: Cance
         sets: set_tx,
         rollouts: rollout_tx,
     };
-    let all = async {
+    let all_tasks = async {
         tokio::join!(
             context
                 .guards
@@ -155,7 +164,7 @@ async fn run_controllers(watch_client: Client, mut context: Context, stop: Cance
         !is_listed || context.stores().wait_until_ready().now_or_never().is_none()
     };
     tokio::select! {
-        _ = all => {}
+        _ = all_tasks => {}
         true = stopped_early => {}
     }
 }

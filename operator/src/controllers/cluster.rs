@@ -38,7 +38,7 @@ use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
 
-const CONCURRENCY: u16 = 4;
+const MAX_CONCURRENT_RECONCILES: u16 = 4;
 /// Polling is needed because a leader change causes no Kubernetes event.
 const READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
 const NOT_READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(2);
@@ -47,7 +47,7 @@ const CHANGING_REQUEUE_INTERVAL: Duration = Duration::from_secs(1);
 /// Polling is needed because the fix is usually made in an object that is not watched.
 const STALLED_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
 
-pub fn controller(client: &Client, context: &Context) -> Controller<ConfmanCluster> {
+pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfmanCluster> {
     Controller::new(context.watched_api::<ConfmanCluster>(client), watches::config())
         .owns(context.watched_api::<StatefulSet>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
@@ -55,7 +55,7 @@ pub fn controller(client: &Client, context: &Context) -> Controller<ConfmanClust
 
 pub async fn run(controller: Controller<ConfmanCluster>, context: Arc<Context>, stop: CancellationToken) {
     controller
-        .with_config(Config::default().concurrency(CONCURRENCY))
+        .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |result| {
@@ -75,7 +75,7 @@ async fn reconcile(cluster: Arc<ConfmanCluster>, context: Arc<Context>) -> Resul
         context.backoffs.reset(&cluster.uid().unwrap_or_default());
         return result;
     };
-    let Some(cause) = permanent_errors::stall_reason(&error, &cluster, &context.namespace) else {
+    let Some(cause) = permanent_errors::stall_cause(&error, &cluster, &context.namespace) else {
         context.publish_failure_event(cluster.as_ref(), &error).await;
         return Err(error);
     };
@@ -96,7 +96,7 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
     let governance = governance::reconcile_governance(&observed, context).await;
     let status = status::compute_status(&observed, &plan, &result, governance.as_ref(), &conditions::now());
     status::write(cluster, &status, context).await?;
-    if result.initialised {
+    if result.bootstrapped {
         context.publish_event(cluster, bootstrapped_event(cluster)).await;
     }
     let mut events = result.events;

@@ -3,7 +3,7 @@
 pub(super) mod plan;
 pub(super) mod source;
 
-use confman_crds::{ConfigNamespace, PROJECTION, PROJECTION_DIGEST, PROJECTION_OWNER};
+use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt as _};
@@ -65,14 +65,14 @@ pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context
     {
         // Its `ConfigNamespace` was deleted, so drop the ownership annotations and let `object` adopt it.
         let annotations = existing.annotations_mut();
-        annotations.retain(|name, _| name != PROJECTION_OWNER && name != PROJECTION_DIGEST);
+        annotations.retain(|name, _| name != PROJECTION_OWNER_ANNOTATION && name != PROJECTION_DIGEST_ANNOTATION);
     }
     Ok(existing)
 }
 
 /// Whether `existing` is the projection of another `ConfigNamespace` that has been deleted.
 async fn is_orphan(object: &ConfigNamespace, existing: &ConfigMap, context: &Context) -> Result<bool, Error> {
-    let owner = existing.annotations().get(PROJECTION_OWNER);
+    let owner = existing.annotations().get(PROJECTION_OWNER_ANNOTATION);
     let Some(owner) = owner.filter(|owner| **owner != object.name_any()) else {
         return Ok(false);
     };
@@ -124,9 +124,9 @@ pub(super) async fn delete_unused(
     context: &Context,
 ) -> Result<(), Error> {
     let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
-    let found = api.list_metadata(&ListParams::default().labels(PROJECTION)).await;
+    let found = api.list_metadata(&ListParams::default().labels(PROJECTION_LABEL)).await;
     for map in found.map_err(Error::kubernetes("list ConfigMaps"))?.items {
-        let is_own = map.annotations().get(PROJECTION_OWNER) == Some(&object.name_any());
+        let is_own = map.annotations().get(PROJECTION_OWNER_ANNOTATION) == Some(&object.name_any());
         if is_own && is_unused(&map.name_any()) {
             delete(&api, &map.name_any(), map.uid()).await?;
         }

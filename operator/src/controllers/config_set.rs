@@ -27,13 +27,13 @@ use crate::runtime::context::Context;
 use crate::runtime::{conditions, patch, watches};
 use crate::telemetry::metrics::ControllerKind;
 
-const CONCURRENCY: u16 = 4;
+const MAX_CONCURRENT_RECONCILES: u16 = 4;
 const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 /// Small, because each listed object may hold 1 MiB of values.
 const LIST_PAGE_SIZE: u32 = 10;
 
 /// Watches `ConfigSet`s without their values.
-pub fn controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
+pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
     let config = watches::config().page_size(LIST_PAGE_SIZE);
     Controller::new(context.watched_api(client), config).trigger_backoff(watches::ConstantBackoff)
 }
@@ -44,29 +44,35 @@ pub async fn run(
     context: Arc<Context>,
     stop: CancellationToken,
 ) {
-    let owner = |request: RequestSummary| {
+    let owning_set = |request: RequestSummary| {
         let namespace = request.namespace().unwrap_or_default();
         let set = request.spec.config_set_ref;
         set.map(|set| ObjectRef::new(&set.name).within(&namespace))
     };
     let (sets, backoffs) = (controller.store(), context.backoffs.clone());
-    let dependents = move |namespace: ConfigNamespace| {
+    let namespace_dependents = move |namespace: ConfigNamespace| {
         let is_crash_looping = delivery::crash_looping_revisions(&namespace).is_some();
         watches::object_refs(&sets.state_filter(|set| {
-            set.is_for(namespace.metadata.namespace.as_ref(), &namespace.name_any())
-                && (set.status.is_delivering || is_crash_looping || backoffs.count(&set.uid().unwrap_or_default()) > 0)
+            set.targets_namespace(namespace.metadata.namespace.as_ref(), &namespace.name_any())
+                && (set.status.is_delivering
+                    || is_crash_looping
+                    || backoffs.retry_count(&set.uid().unwrap_or_default()) > 0)
         }))
     };
     // When two sets list the same key, both must report the conflict.
     let sets = controller.store();
     let siblings =
         move |changed: ConfigSetSummary| watches::object_refs(&sets.state_filter(|set| set.is_sibling_of(&changed)));
-    let paged = || watches::config().page_size(LIST_PAGE_SIZE);
+    let paged_config = || watches::config().page_size(LIST_PAGE_SIZE);
     controller
-        .watches(context.watched_api(client), paged().labels(CONFIG_SET_LABEL), owner)
-        .watches(context.watched_api(client), watches::config(), dependents)
-        .watches(context.watched_api(client), paged(), siblings)
-        .with_config(Config::default().concurrency(CONCURRENCY))
+        .watches(
+            context.watched_api(client),
+            paged_config().labels(CONFIG_SET_LABEL),
+            owning_set,
+        )
+        .watches(context.watched_api(client), watches::config(), namespace_dependents)
+        .watches(context.watched_api(client), paged_config(), siblings)
+        .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |result| {
@@ -99,13 +105,13 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
         return Ok(false);
     };
     let plan = plan::plan(&observed);
-    let published = execute::execute(&plan, &observed, client.as_ref(), context).await?;
+    let published_before_withdrawal = execute::execute(&plan, &observed, client.as_ref(), context).await?;
     let old = observed.set.status.as_ref();
-    let mut new = status::compute_status(&observed, &plan, published, &conditions::now());
-    let current = observed.current.as_ref();
+    let mut new = status::compute_status(&observed, &plan, published_before_withdrawal, &conditions::now());
+    let current = observed.current_request.as_ref();
     delivery::add_to_set_status(&mut new, &observed.set, current, client.as_ref(), context).await?;
     let api = context.namespaced_api::<ConfigSetSummary>(&summary.namespace().unwrap_or_default());
-    patch::status(&api, summary, old, &new).await?;
+    patch::patch_status(&api, summary, old, &new).await?;
     if let Some(event) = status::status_event(old, &new) {
         context.publish_event(&observed.set, event).await;
     }
@@ -150,11 +156,11 @@ mod tests {
         deleted.extra.uid = Some("u".to_owned());
         context.backoffs.next_delay("u");
         let context = Arc::new(context);
-        let sets = controller(&context.client, &context).reconcile_on(futures::stream::iter([deleted]));
+        let sets = build_controller(&context.client, &context).reconcile_on(futures::stream::iter([deleted]));
         let stop = CancellationToken::new();
         let running = Box::pin(run(sets, &context.client, Arc::clone(&context), stop));
         let evicted = async {
-            while context.backoffs.count("u") > 0 {
+            while context.backoffs.retry_count("u") > 0 {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };

@@ -21,7 +21,7 @@ pub(super) use self::report::{DeliveryReport, PublishedChange, ValueOrigin, chan
 use crate::error::Error;
 use crate::reason::Reason;
 use crate::request_state;
-use crate::rollout_phase::{has_rollouts, last_good_revision, to_revision};
+use crate::rollout_phase::{has_rollouts, last_good_revision, saturating_i64};
 use crate::runtime::conditions::{self, DeliveryReason};
 use crate::runtime::context::Context;
 
@@ -49,18 +49,19 @@ pub(super) async fn add_to_request_status(
     let name = &object.spec.namespace_ref.name;
     let namespace = get_rollout_status(&object.namespace().unwrap_or_default(), name, context).await?;
     let old = object.status.as_ref().map_or(&[][..], |old| &old.conditions);
-    let stored = report_from_status(old, &status.delivery);
+    let stored_report = report_from_status(old, &status.delivery);
     let report = match (&request.undone, &namespace) {
         (Some(undone), _) => {
             let why = undone.comment.as_ref().map(|why| format!(": {why}"));
             let message = format!("undone by {}{}", undone.by, why.unwrap_or_default());
-            (namespace.is_some() || stored.is_some()).then(|| DeliveryReport::new(DeliveryReason::Undone, message))
+            (namespace.is_some() || stored_report.is_some())
+                .then(|| DeliveryReport::new(DeliveryReason::Undone, message))
         }
-        (None, None) => stored.filter(|stored| stored.reason.is_final()),
+        (None, None) => stored_report.filter(|stored_report| stored_report.reason.is_final()),
         (None, Some((_, namespace))) => {
             let mut reported = status.conditions.iter();
-            let is_unchanged = reported.any(|found| found.reason == Reason::AlreadyPublished);
-            let change = if is_unchanged {
+            let was_already_published = reported.any(|found| found.reason == Reason::AlreadyPublished);
+            let change = if was_already_published {
                 find_original_change(request, namespace, client).await?
             } else {
                 Some(PublishedChange {
@@ -68,7 +69,7 @@ pub(super) async fn add_to_request_status(
                     origin: ValueOrigin::Own,
                 })
             };
-            request_report(change, name, namespace, stored)
+            request_report(change, name, namespace, stored_report)
         }
     };
     let condition = Vec::from_iter(report.as_ref().map(DeliveryReport::condition));
@@ -117,14 +118,14 @@ async fn has_unprocessed_publish(
     client: Option<&OperatorClient>,
 ) -> Result<bool, Error> {
     let rollouts = status.rollouts.iter().map(|rollout| rollout.revision);
-    let processed = rollouts
+    let processed_revision = rollouts
         .chain(status.watch_progress.iter().map(|watch| watch.revision))
         .min();
-    let Some((client, processed)) = client.zip(processed) else {
+    let Some((client, processed_revision)) = client.zip(processed_revision) else {
         return Ok(true);
     };
     let newer = client
-        .publications(path, false, processed.unsigned_abs(), u64::MAX)
+        .list_publications(path, false, processed_revision.unsigned_abs(), u64::MAX)
         .await;
     let is_stopped = namespace_report(status).is_some_and(|report| report.reason.needs_attention());
     Ok(!is_stopped && !newer.map_err(Error::node("list what was published"))?.is_empty())
@@ -179,12 +180,12 @@ async fn get_rollout_status(
     context: &Context,
 ) -> Result<Option<(NamespacePath, ConfigNamespaceStatus)>, Error> {
     let cached = context.stores().namespaces.get(&ObjectRef::new(name).within(namespace));
-    let has_none = |cached: &ConfigNamespace| {
+    let has_no_rollouts = |cached: &ConfigNamespace| {
         let is_unconfigured =
             cached.spec.watch.is_none() && cached.spec.projections.iter().all(|it| it.rollout.is_none());
         is_unconfigured && !cached.status.as_ref().is_some_and(has_rollouts)
     };
-    if cached.is_some_and(|cached| has_none(&cached)) {
+    if cached.is_some_and(|cached| has_no_rollouts(&cached)) {
         return Ok(None);
     }
     let found = context.namespaced_api::<ConfigNamespace>(namespace).get_opt(name).await;
@@ -198,7 +199,7 @@ async fn get_rollout_status(
 
 fn publish_index(request: &PublishRequestView) -> i64 {
     let published = request.steps.iter().find(|step| step.kind == StepKind::Published);
-    published.map_or(0, |step| to_revision(step.position.index))
+    published.map_or(0, |step| saturating_i64(step.position.index))
 }
 
 /// Returns the log index at which each rollout and the watch began.
@@ -214,21 +215,21 @@ async fn find_original_change(
     status: &ConfigNamespaceStatus,
     client: &OperatorClient,
 ) -> Result<Option<PublishedChange>, Error> {
-    let Some(first) = first_revisions(status).min() else {
+    let Some(first_index) = first_revisions(status).min() else {
         return Ok(None);
     };
-    let (first, published) = (first.unsigned_abs(), publish_index(request).unsigned_abs());
-    let writes = client.publications_of_keys(&request.namespace, &request.id, first);
+    let (first_index, published_index) = (first_index.unsigned_abs(), publish_index(request).unsigned_abs());
+    let writes = client.list_publications_for_request_keys(&request.namespace, &request.id, first_index);
     let writes = match writes.await {
         Ok(writes) => writes,
         Err(error) if error.is_transient() => return Err(Error::node("list what was published")(error)),
         // Nodes before version 0.3 cannot filter by key.
         Err(_) => {
-            let all = client.publications(&request.namespace, false, first, published);
+            let all = client.list_publications(&request.namespace, false, first_index, published_index);
             all.await.map_err(Error::node("list what was published"))?
         }
     };
-    let Some(written) = writes.iter().rfind(|write| write.index <= published) else {
+    let Some(written) = writes.iter().rfind(|write| write.index <= published_index) else {
         let finished = status.rollouts.iter().map(last_good_revision);
         let finished = finished.chain(status.watch_progress.iter().map(|watch| watch.delivered_revision));
         return Ok(finished.min().map(|revision| PublishedChange {
@@ -236,13 +237,13 @@ async fn find_original_change(
             origin: ValueOrigin::Earlier,
         }));
     };
-    let is_replaced = writes.last().is_some_and(|last| last.index > published);
+    let is_replaced = writes.last().is_some_and(|last| last.index > published_index);
     Ok(Some(PublishedChange {
         // The rollout of an undone change never finishes.
         revision: if written.is_undone {
             i64::MAX
         } else {
-            to_revision(written.index)
+            saturating_i64(written.index)
         },
         origin: if is_replaced {
             ValueOrigin::EarlierAndReplaced
@@ -258,22 +259,25 @@ fn request_report(
     change: Option<PublishedChange>,
     name: &str,
     status: &ConfigNamespaceStatus,
-    stored: Option<DeliveryReport>,
+    stored_report: Option<DeliveryReport>,
 ) -> Option<DeliveryReport> {
-    let began = first_revisions(status).min();
-    let is_older = |change: PublishedChange| change.origin == ValueOrigin::Own && Some(change.revision) <= began;
-    if stored.is_none() && change.is_some_and(is_older) {
+    let first_revision = first_revisions(status).min();
+    let predates_rollouts =
+        |change: PublishedChange| change.origin == ValueOrigin::Own && Some(change.revision) <= first_revision;
+    if stored_report.is_none() && change.is_some_and(predates_rollouts) {
         return None;
     }
     let report = change.and_then(|change| change_report(status, change));
-    let mut report = match (report, began) {
+    let mut report = match (report, first_revision) {
         (Some(report), _) => report,
-        (None, Some(_)) => return stored.filter(|stored| stored.reason.is_final()),
+        (None, Some(_)) => return stored_report.filter(|stored_report| stored_report.reason.is_final()),
         (None, None) => DeliveryReport::new(DeliveryReason::Queued, "the rollout has not begun"),
     };
     // Any other failure is already reported in the status of the rollout that it stops.
     let is_stopped = |found: &&Condition| {
-        found.type_ == "Projected" && found.status == "False" && (began.is_none() || found.reason == Reason::Forbidden)
+        found.type_ == "Projected"
+            && found.status == "False"
+            && (first_revision.is_none() || found.reason == Reason::Forbidden)
     };
     if let Some(stopped) = status.conditions.iter().find(is_stopped)
         && report.reason.is_in_progress()
@@ -281,5 +285,5 @@ fn request_report(
         let message = format!("ConfigNamespace {name}: {}", stopped.message);
         (report.reason, report.message) = (DeliveryReason::RolloutBlocked, message);
     }
-    prefer_final(stored, Some(report))
+    prefer_final(stored_report, Some(report))
 }

@@ -5,7 +5,7 @@ use confman_api::client::OperatorClient;
 use confman_api::internal::{Decision, ReviewOf, ReviewRequest};
 use confman_api::principal::Principal;
 use confman_api::projection::PendingGovernance;
-use confman_crds::{GOVERNANCE_STAMP, RESTAMP_VALUE, RefusedReview, Review};
+use confman_crds::{GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE, RefusedReview, Review};
 use confman_translate as translate;
 use kube::{Resource, ResourceExt as _};
 
@@ -21,12 +21,12 @@ use crate::runtime::signing::StampSigner;
 /// Returns a hint with the command by which a user with the `govern` verb gets the object stamped again.
 pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
     // If the annotation already says `again`, setting it is no change and admission is not called, so remove it.
-    let change = match object.annotations().get(GOVERNANCE_STAMP) {
+    let change = match object.annotations().get(GOVERNANCE_STAMP_ANNOTATION) {
         Some(stored) if stored == RESTAMP_VALUE => "-".to_owned(),
         _ => format!("={RESTAMP_VALUE} --overwrite"),
     };
     format!(
-        "To have it stamped in your name: kubectl -n {} annotate {} {} {GOVERNANCE_STAMP}{change}",
+        "To have it stamped in your name: kubectl -n {} annotate {} {} {GOVERNANCE_STAMP_ANNOTATION}{change}",
         object.namespace().unwrap_or_default(),
         K::kind(&()).to_lowercase(),
         object.name_any()
@@ -111,7 +111,7 @@ fn review_command(review: &Review, pending: &PendingGovernance) -> Result<Review
         Reason::NotStamped.with(message)
     })?;
     let signed =
-        translate::signed_review(review, stamp).map_err(|error| Reason::InvalidStamp.with(error.to_string()))?;
+        translate::to_signed_review(review, stamp).map_err(|error| Reason::InvalidStamp.with(error.to_string()))?;
     Ok(ReviewRequest {
         request_id: pending.request_id.clone(),
         review: ReviewOf::Stamped(Box::new(signed)),

@@ -37,13 +37,13 @@ use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
 
-const CONCURRENCY: u16 = 8;
+const MAX_CONCURRENT_RECONCILES: u16 = 8;
 /// Catches changes that no watch reported.
 const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 /// Delay before retrying a counts-only status update that was rate limited. Each retry makes the cluster count again.
 const COUNTS_RETRY_DELAY: Duration = Duration::from_secs(30);
 
-pub fn controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
+pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
     Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
 }
@@ -67,7 +67,7 @@ pub async fn run(
     };
     controller
         .watches(context.watched_api(client), watches::config(), cluster_dependents)
-        .with_config(Config::default().concurrency(CONCURRENCY))
+        .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |result| {
@@ -91,8 +91,8 @@ async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Resul
     if let Err(error) = &result {
         context.publish_failure_event(object.as_ref(), error).await;
     }
-    let (next, next_freeze_change) = result?;
-    let delay = match next {
+    let (requeue, next_freeze_change) = result?;
+    let delay = match requeue {
         Requeue::Backoff => context.backoffs.next_delay(&uid),
         Requeue::ShortBackoff => context.backoffs.next_user_action_delay(&uid),
         Requeue::After(delay) => {
@@ -139,13 +139,13 @@ async fn reconcile_namespace(
         Err(error) => (SyncResult::default(), Some(error)),
     };
     let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
-    let next_freeze_change = live.and_then(|live| freeze::next_change(live, jiff::Timestamp::now()));
-    let mut resync = RESYNC_INTERVAL;
+    let next_freeze_change = live.and_then(|live| freeze::next_transition_delay(live, jiff::Timestamp::now()));
+    let mut resync_delay = RESYNC_INTERVAL;
     if let Some(status) = status::compute_status(&observed, &plan, &result, &synced, &conditions::now()) {
         if status::differs_in_counts_only(&observed, &status)
             && !context.count_update_limiter().try_acquire(Instant::now())
         {
-            resync = resync.min(COUNTS_RETRY_DELAY);
+            resync_delay = resync_delay.min(COUNTS_RETRY_DELAY);
         } else {
             status::write(&observed, &status, context).await?;
         }
@@ -160,14 +160,14 @@ async fn reconcile_namespace(
         (&plan, &result),
         (Plan::Wait(..) | Plan::Stall(..), _) | (_, DeclareResult::Rejected(..) | DeclareResult::Pending(_))
     );
-    let next = if is_waiting {
+    let requeue = if is_waiting {
         Requeue::Backoff
     } else if synced.has_failed_condition() {
         Requeue::ShortBackoff
     } else {
-        Requeue::After((plan != Plan::Deleting).then_some(resync))
+        Requeue::After((plan != Plan::Deleting).then_some(resync_delay))
     };
-    Ok((next, next_freeze_change))
+    Ok((requeue, next_freeze_change))
 }
 
 /// Builds the Event for a declaration. It names the author only for a governance change, whose stamp the cluster has

@@ -38,13 +38,13 @@ use crate::runtime::{conditions, connect, watches};
 use crate::telemetry::metrics::ControllerKind;
 use crate::uid_map::Forget as _;
 
-const CONCURRENCY: u16 = 16;
+const MAX_CONCURRENT_RECONCILES: u16 = 16;
 
 /// Small, because each object may contain its value twice, and the client buffers a page twice.
 const LIST_PAGE_SIZE: u32 = 50;
 
 /// Has no generation predicate, because reviews are written to the status.
-pub fn controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
+pub fn build_controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
     let config = watches::config().page_size(LIST_PAGE_SIZE);
     Controller::new(context.watched_api::<RequestSummary>(client), config).trigger_backoff(watches::ConstantBackoff)
 }
@@ -56,7 +56,7 @@ pub async fn run(
     stop: CancellationToken,
 ) {
     let store = controller.store();
-    let (revisions, synced) = (context.revisions().clone(), context.synced_requests().clone());
+    let (revisions, synced_requests) = (context.declaration_cache().clone(), context.synced_requests().clone());
     // A new declaration triggers the namespace's open requests; any change triggers those that are being rolled out.
     let namespace_dependents = move |config_namespace: ConfigNamespace| {
         let change = revisions.record(&config_namespace);
@@ -64,9 +64,9 @@ pub async fn run(
         let crash_looping = delivery::crash_looping_revisions(&config_namespace).unwrap_or_default();
         let needs_reconcile = |summary: &RequestSummary| {
             let mut steps = summary.status.recorded.iter();
-            let has_crashed = steps.any(|step| crash_looping.contains(&step.index));
-            if has_crashed {
-                synced.by_uid.forget(&summary.uid().unwrap_or_default());
+            let is_crash_looping = steps.any(|step| crash_looping.contains(&step.index));
+            if is_crash_looping {
+                synced_requests.by_uid.forget(&summary.uid().unwrap_or_default());
             }
             let is_affected = match change {
                 DeclarationChange::None => false,
@@ -74,7 +74,7 @@ pub async fn run(
                 // A restored cluster may have lost requests that were already decided.
                 DeclarationChange::Cluster => true,
             };
-            (summary.status.is_delivering || is_affected || has_crashed)
+            (summary.status.is_delivering || is_affected || is_crash_looping)
                 && summary.namespace() == namespace
                 && summary.spec.namespace_ref.name == name
         };
@@ -85,14 +85,16 @@ pub async fn run(
     let cluster_dependents = move |cluster: ConfmanCluster| {
         let (names, is_serving) = (ClusterNames::for_cluster(&cluster), is_available(&cluster));
         let needs_reconcile = |summary: &RequestSummary| {
-            is_serving && backoffs.count(&summary.uid().unwrap_or_default()) > 0 && stores.may_target(summary, &names)
+            is_serving
+                && backoffs.retry_count(&summary.uid().unwrap_or_default()) > 0
+                && stores.may_target(summary, &names)
         };
         watches::object_refs(&requests.state_filter(needs_reconcile))
     };
     controller
         .watches(context.watched_api(client), watches::config(), cluster_dependents)
         .watches(context.watched_api(client), watches::config(), namespace_dependents)
-        .with_config(Config::default().concurrency(CONCURRENCY))
+        .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |result| {
@@ -157,9 +159,9 @@ async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) 
         return None;
     };
     // On an error, fall through to a full reconcile, which reports it.
-    let view = connection.client.publish_request(&id).await.ok().flatten();
+    let view = connection.client.get_publish_request(&id).await.ok().flatten();
     let view = view.filter(|view| synced.matches_view(uid, view))?;
-    let delay = requeue::delay(&view, jiff::Timestamp::now());
+    let delay = requeue::next_delay(&view, jiff::Timestamp::now());
     Some(requeue_or_evict(delay, uid, context))
 }
 
@@ -168,7 +170,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     let (observed, client) = match observe::observe(summary, context).await? {
         Observation::Deleted => return Ok(Requeue::Scheduled(requeue_or_evict(None, &uid, context))),
         Observation::Unreadable(why) => {
-            status::write(summary, None, None, &status::unreadable(summary, &why), context).await?;
+            status::write(summary, None, None, &status::unreadable_status(summary, &why), context).await?;
             return Ok(Requeue::Scheduled(Action::requeue(RESYNC_INTERVAL)));
         }
         Observation::Complete(observed, client) => (observed, client),
@@ -177,7 +179,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     let result = execute::execute(&plan, &observed, client.as_ref(), context).await;
     let (old, read_version) = (observed.object.status.as_ref(), observed.object.resource_version());
     if let Err(Error::Unsigned { reason, message }) = &result
-        && let Some(status) = status::awaiting_signature(&observed, Cause::from_code(reason, message), &now)
+        && let Some(status) = status::awaiting_signature_status(&observed, Cause::from_code(reason, message), &now)
     {
         status::write(summary, read_version.clone(), old, &status, context).await?;
     }
@@ -193,9 +195,9 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     }
     let view = result.request.as_ref();
     let delay = view.map_or(Some(RESYNC_INTERVAL), |request| {
-        requeue::delay(request, jiff::Timestamp::now())
+        requeue::next_delay(request, jiff::Timestamp::now())
     });
-    let next = match plan {
+    let requeue = match plan {
         Plan::Wait(..) => Requeue::Backoff,
         Plan::Deleting | Plan::Stall(..) | Plan::Submit(_) | Plan::Relay(_) => {
             Requeue::Scheduled(requeue_or_evict(delay, &uid, context))
@@ -208,7 +210,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     {
         context.synced_requests().remember(&uid, version, request);
     }
-    Ok(next)
+    Ok(requeue)
 }
 
 /// Requeues after `delay`. Without one the request is finished, so evicts it from the caches and waits for a change.

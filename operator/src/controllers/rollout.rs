@@ -40,18 +40,18 @@ use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
 use self::observe::RolloutOwner;
-use self::plan::STOPPED_POLL_INTERVAL;
+use self::plan::STALLED_POLL_INTERVAL;
 use self::progress::RolloutProgress;
 use crate::controllers::config_map;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
-use crate::rollout_phase::{has_rollouts, to_revision};
+use crate::rollout_phase::{has_rollouts, saturating_i64};
 use crate::runtime::connect;
 use crate::runtime::context::Context;
 use crate::runtime::watches;
 use crate::telemetry::metrics::ControllerKind;
 
-const CONCURRENCY: u16 = 16;
+const MAX_CONCURRENT_RECONCILES: u16 = 16;
 /// Poll interval while no change is being rolled out or monitored.
 const IDLE_POLL_INTERVAL: Duration = Duration::from_mins(2);
 /// Bounds the reconcile rate even if a plan makes no progress, as when an outdated CRD drops status fields.
@@ -59,7 +59,7 @@ const MIN_REQUEUE_DELAY: Duration = Duration::from_millis(250);
 /// Constant rather than exponential, because a harmful change may be running meanwhile.
 const RETRY_DELAY: Duration = Duration::from_secs(3);
 
-pub(crate) fn controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
+pub(crate) fn build_controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
     Controller::new(context.watched_api::<ConfigNamespace>(client), watches::config())
         .trigger_backoff(watches::ConstantBackoff)
 }
@@ -71,7 +71,7 @@ pub(crate) async fn run(controller: Controller<ConfigNamespace>, context: Arc<Co
         Action::requeue(RETRY_DELAY)
     };
     controller
-        .with_config(Config::default().concurrency(CONCURRENCY))
+        .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, context)
         .for_each(async |result| {
@@ -82,12 +82,12 @@ pub(crate) async fn run(controller: Controller<ConfigNamespace>, context: Arc<Co
         .await;
 }
 
-fn has_work(status: &ConfigNamespaceStatus) -> bool {
+fn has_rollout_work(status: &ConfigNamespaceStatus) -> bool {
     has_rollouts(status) || status.watch_progress.is_some()
 }
 
 async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
-    if !cached.status.as_ref().is_some_and(has_work) {
+    if !cached.status.as_ref().is_some_and(has_rollout_work) {
         return Ok(Action::await_change());
     }
     let started = Instant::now();
@@ -123,10 +123,10 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
         node_client: &connected.client,
         context,
     };
-    let Some(declared) = claimed_namespace(&owner).await? else {
-        return Ok(STOPPED_POLL_INTERVAL);
+    let Some(declared) = read_claimed_namespace(&owner).await? else {
+        return Ok(STALLED_POLL_INTERVAL);
     };
-    let before = progress.rollouts.clone();
+    let rollouts_before = progress.rollouts.clone();
     progress.prune(&owner).await?;
     // An error in one rollout must not keep the others from reverting a harmful change.
     let mut results = Vec::new();
@@ -134,18 +134,21 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
         results.push(Box::pin(advance_rollout(&owner, index, &mut progress)).await);
     }
     if let Some(settings) = &object.spec.watch {
-        let initial = watch::initial_progress(&connected.cluster_id, to_revision(declared.revision));
+        let initial = watch::initial_progress(&connected.cluster_id, saturating_i64(declared.revision));
         results.push(Box::pin(advance_watch(&owner, settings, initial, &mut progress)).await);
     }
-    execute::delete_unused(&owner, &before, &progress.rollouts).await?;
+    execute::delete_unused(&owner, &rollouts_before, &progress.rollouts).await?;
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
     Ok(delays.into_iter().flatten().fold(IDLE_POLL_INTERVAL, Duration::min))
 }
 
 /// Returns the config namespace if this object still claims its path; in a recreated cluster, another object may.
-async fn claimed_namespace(owner: &RolloutOwner<'_>) -> Result<Option<Declared>, Error> {
+async fn read_claimed_namespace(owner: &RolloutOwner<'_>) -> Result<Option<Declared>, Error> {
     let (namespace, name, uid) = (owner.namespace(), owner.object.name_any(), owner.object.uid());
-    let found = owner.node_client.namespaces_of(&owner.path, (&namespace, &name)).await;
+    let found = owner
+        .node_client
+        .list_namespaces_for_object(&owner.path, (&namespace, &name))
+        .await;
     let found = found.map_err(Error::node("read the config namespace"))?;
     let is_own = |it: &Declared| it.path == owner.path && it.claim.as_ref().map(|claim| &claim.uid) == uid.as_ref();
     Ok(found.into_iter().find(is_own))
@@ -159,13 +162,13 @@ async fn advance_rollout(
 ) -> Result<Option<Duration>, Error> {
     let projection = &owner.object.spec.projections[index];
     let invalid = |_| Error::Incomplete("valid rollout");
-    let stages = translate::rollout::stages(index, projection).map_err(invalid)?;
+    let stages = translate::rollout::resolve_stages(index, projection).map_err(invalid)?;
     let bake = translate::rollout::bake_time(index, projection).map_err(invalid)?;
     if stages.is_empty() {
         return Ok(None);
     }
     let name = &projection.config_map_name;
-    let step = async {
+    let attempt = async {
         let stored = progress.rollout(name).cloned();
         let observed = match owner.observe_rollout(projection, &stages, bake, stored).await? {
             Ok(observed) => observed,
@@ -178,7 +181,7 @@ async fn advance_rollout(
         execute::execute_rollout(owner, &observed, status, actions.steps, progress).await?;
         Ok(Ok(actions.requeue))
     };
-    let failure = match step.await {
+    let failure = match attempt.await {
         Ok(Ok(requeue)) => return Ok(requeue),
         Ok(Err(failure)) => failure,
         Err(error) => config_map::classify_denial(error, owner.object, owner.context)?,
@@ -187,7 +190,7 @@ async fn advance_rollout(
         plan::record_blocked(&mut status, failure);
         progress.store_rollout(&status, owner).await?;
     }
-    Ok(Some(STOPPED_POLL_INTERVAL))
+    Ok(Some(STALLED_POLL_INTERVAL))
 }
 
 /// Advances the watch, starting from `initial` unless progress is stored for this cluster ID.
@@ -198,21 +201,24 @@ async fn advance_watch(
     progress: &mut RolloutProgress,
 ) -> Result<Option<Duration>, Error> {
     let settings = translate::rollout::watch_settings(settings).map_err(|_| Error::Incomplete("valid watch"))?;
-    let stored = progress.watch_progress.clone();
-    let stored = stored
+    let stored_progress = progress.watch_progress.clone();
+    let stored_progress = stored_progress
         .filter(|it| it.cluster_id == initial.cluster_id)
         .unwrap_or(initial);
-    let after = stored.delivered_revision.unsigned_abs();
-    let publications = owner.node_client.publications(&owner.path, true, after, u64::MAX).await;
+    let after = stored_progress.delivered_revision.unsigned_abs();
+    let publications = owner
+        .node_client
+        .list_publications(&owner.path, true, after, u64::MAX)
+        .await;
     let observed = watch::Observed {
         path: owner.path.as_str(),
         settings: &settings,
-        stored,
+        stored_progress,
         publications: publications.map_err(Error::node("list what was published"))?,
     };
     let (next, actions) = owner
         .plan_with_facts(&settings.workloads, |facts| watch::plan(&observed, facts))
         .await?;
-    execute::execute_watch(owner, &observed.stored, next, actions.steps, progress).await?;
+    execute::execute_watch(owner, &observed.stored_progress, next, actions.steps, progress).await?;
     Ok(actions.requeue)
 }

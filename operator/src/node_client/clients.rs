@@ -54,10 +54,10 @@ pub fn parse_address_override(text: &str) -> Result<AddressOverride, String> {
     let (cluster, nodes) = text.split_once('=').ok_or_else(invalid)?;
     let (_, name) = cluster.split_once('/').ok_or_else(invalid)?;
     let nodes = nodes.split(',').enumerate().map(|(ordinal, node)| {
-        let (courier_url, peer_address) = node.split_once('|').ok_or_else(invalid)?;
+        let (internal_url, peer_address) = node.split_once('|').ok_or_else(invalid)?;
         Ok(NodeAddress {
             pod: format!("{name}-{ordinal}"),
-            courier_url: courier_url.to_owned(),
+            courier_url: internal_url.to_owned(),
             peer_address: peer_address.to_owned(),
         })
     });

@@ -25,13 +25,13 @@ impl<T> CommandResult<T> {
 }
 
 /// Converts a node's response to a `CommandResult`, or to an `Error` if a retry could have a different outcome.
-pub fn classify_response<T>(response: Result<T, ClientError>, doing: &'static str) -> Result<CommandResult<T>, Error> {
+pub fn classify_response<T>(response: Result<T, ClientError>, action: &'static str) -> Result<CommandResult<T>, Error> {
     match response {
         Ok(accepted) => Ok(CommandResult::Accepted(accepted)),
         Err(ClientError::Refused(rejection, problem)) => {
             Ok(CommandResult::Refused(rejection_reason(&rejection), problem.detail))
         }
-        Err(error) if error.is_transient() => Err(Error::node(doing)(error)),
+        Err(error) if error.is_transient() => Err(Error::node(action)(error)),
         Err(ClientError::Problem(problem)) => {
             let field = problem.field.as_ref().map(|field| format!("{field}: "));
             let limit = problem.limit.as_ref().map(|limit| format!(" (limit: {limit})"));
@@ -40,7 +40,7 @@ pub fn classify_response<T>(response: Result<T, ClientError>, doing: &'static st
             Ok(CommandResult::Refused("NodeRefused".to_owned(), message))
         }
         Err(error @ (ClientError::Unreachable(_) | ClientError::Unreadable(_) | ClientError::OutcomeUnknown(_))) => {
-            Err(Error::node(doing)(error))
+            Err(Error::node(action)(error))
         }
     }
 }

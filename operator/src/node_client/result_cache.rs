@@ -48,7 +48,7 @@ impl ResultCache {
 
     /// Also drops the object's expired entries.
     pub fn insert(&self, uid: &str, key: Digest, result: CommandResult<()>) {
-        self.by_uid.change(uid, |all| {
+        self.by_uid.update(uid, |all| {
             all.retain(CacheEntry::is_fresh);
             let stored_at = Instant::now();
             all.push(CacheEntry { key, stored_at, result });

@@ -53,13 +53,13 @@ impl AdmissionClient {
             // The replica may be gone or its certificate renewed, so rediscover the endpoint.
             *self.endpoint.lock() = None;
         }
-        let endpoint = self.discover().await?;
+        let endpoint = self.discover_endpoint().await?;
         let result = endpoint.sign(request).await?;
         *self.endpoint.lock() = Some(endpoint);
         Ok(result)
     }
 
-    async fn discover(&self) -> anyhow::Result<Endpoint> {
+    async fn discover_endpoint(&self) -> anyhow::Result<Endpoint> {
         let api = Api::<MutatingWebhookConfiguration>::all(self.kubernetes.clone());
         let found = api
             .get(WEBHOOK_CONFIGURATION)

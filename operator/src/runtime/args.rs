@@ -15,7 +15,7 @@ pub struct RunArgs {
     #[arg(long, env = "CONFMAN_WATCH_NAMESPACE")]
     pub watch_namespace: Option<String>,
     /// Unique name of this replica for leader election. Default: `POD_NAME`, else a random UUID.
-    #[arg(long, env = "CONFMAN_IDENTITY", default_value_t = identity())]
+    #[arg(long, env = "CONFMAN_IDENTITY", default_value_t = default_identity())]
     pub identity: String,
     /// Listen address for health probes and metrics.
     #[arg(long, env = "CONFMAN_OBSERVE_ADDRESS", default_value = "0.0.0.0:8081")]
@@ -43,6 +43,6 @@ impl From<RunArgs> for RunConfig {
     }
 }
 
-fn identity() -> String {
+fn default_identity() -> String {
     std::env::var("POD_NAME").unwrap_or_else(|_| uuid::Uuid::new_v4().to_string())
 }

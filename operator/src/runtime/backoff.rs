@@ -50,8 +50,8 @@ impl Backoffs {
     }
 
     fn advance(&self, max_delay: Duration, uid: &str, was_error: bool) -> Duration {
-        self.by_uid.change(uid, |state| {
-            let delay = delay(state.count, max_delay, jitter());
+        self.by_uid.update(uid, |state| {
+            let delay = backoff_delay(state.count, max_delay, random_jitter());
             *state = BackoffState {
                 count: state.count.saturating_add(1),
                 was_error,
@@ -62,7 +62,7 @@ impl Backoffs {
     }
 
     /// Returns how many consecutive reconciles of the object failed or had to wait.
-    pub fn count(&self, uid: &str) -> u32 {
+    pub fn retry_count(&self, uid: &str) -> u32 {
         self.by_uid.get_with(uid, |failures| failures.count).unwrap_or(0)
     }
 
@@ -78,13 +78,13 @@ impl Backoffs {
 }
 
 /// The delay after `failures` earlier failures, up to `max_delay`. A `jitter` of 0 to 255 cuts it by up to a fifth.
-fn delay(failures: u32, max_delay: Duration, jitter: u8) -> Duration {
+fn backoff_delay(failures: u32, max_delay: Duration, jitter: u8) -> Duration {
     let doubled = INITIAL_DELAY.saturating_mul(1 << failures.min(16));
     let full = doubled.min(max_delay);
     full.saturating_sub(full / 5 * u32::from(jitter) / 255)
 }
 
-fn jitter() -> u8 {
+fn random_jitter() -> u8 {
     let mut byte = [0];
     // If randomness is unavailable, the jitter is zero.
     let _ = getrandom::fill(&mut byte);
@@ -105,11 +105,11 @@ mod tests {
     #[test]
     fn delays_double_up_to_five_minutes() {
         let seconds: Vec<_> = [0, 1, 2, 7, 8, 9, 1000]
-            .map(|failures| delay(failures, MAX_DELAY, 0).as_secs())
+            .map(|failures| backoff_delay(failures, MAX_DELAY, 0).as_secs())
             .into();
         assert_eq!(seconds, [1, 2, 4, 128, 256, 300, 300]);
-        assert_eq!(delay(0, MAX_DELAY, 255), Duration::from_millis(800));
-        assert_eq!(delay(1000, MAX_DELAY, 255), Duration::from_mins(4));
+        assert_eq!(backoff_delay(0, MAX_DELAY, 255), Duration::from_millis(800));
+        assert_eq!(backoff_delay(1000, MAX_DELAY, 255), Duration::from_mins(4));
     }
 
     #[test]
@@ -149,7 +149,7 @@ mod tests {
         assert!(backoffs.next_delay("a") > Duration::from_secs(1));
         assert!(backoffs.next_delay("b") <= Duration::from_secs(1));
         backoffs.reset("a");
-        assert_eq!(["a", "b"].map(|uid| backoffs.count(uid)), [0, 1]);
+        assert_eq!(["a", "b"].map(|uid| backoffs.retry_count(uid)), [0, 1]);
         assert!(backoffs.next_delay("a") <= Duration::from_secs(1));
     }
 }

@@ -101,7 +101,7 @@ pub(crate) async fn to_namespace(
             format!("spec.namespaceRef.name: there is no ConfigNamespace {name} in Kubernetes namespace {namespace}");
         return Ok(Err(Reason::NamespaceMissing.with(message)));
     };
-    let revision = revision(&found);
+    let revision = declared_revision(&found);
     if revision.is_none() {
         let message = format!("ConfigNamespace {name} is not declared in its cluster yet; its conditions say why");
         return Ok(Err(Reason::NamespaceNotReady.with(message)));
@@ -119,7 +119,7 @@ pub(crate) async fn to_namespace(
     })
 }
 
-fn revision(config_namespace: &ConfigNamespace) -> Option<i64> {
+fn declared_revision(config_namespace: &ConfigNamespace) -> Option<i64> {
     config_namespace.status.as_ref().and_then(|status| status.revision)
 }
 
@@ -131,7 +131,7 @@ async fn find_config_namespace(
     context: &Context,
 ) -> Result<Option<Arc<ConfigNamespace>>, Error> {
     let cached = context.stores().namespaces.get(&ObjectRef::new(name).within(namespace));
-    if let Some(cached) = cached.filter(|cached| revision(cached).is_some()) {
+    if let Some(cached) = cached.filter(|cached| declared_revision(cached).is_some()) {
         return Ok(Some(cached));
     }
     let api = context.namespaced_api::<ConfigNamespace>(namespace);

@@ -18,7 +18,7 @@ use super::args::{DEFAULT_NODE_IMAGE, RunArgs};
 use super::backoff::{Backoffs, MAX_UNREPORTED_FAILURES};
 use super::caches::applied::AppliedCache;
 use super::caches::reconciles::ReconcileLog;
-use super::caches::revisions::Revisions;
+use super::caches::revisions::DeclarationCache;
 use super::caches::settled::SyncedRequests;
 use super::caches::stores::Stores;
 use super::caches::unreachable::UnreachableNodes;
@@ -36,7 +36,7 @@ use crate::telemetry::metrics::{ControllerKind, Metrics};
 use crate::uid_map::Forget;
 
 /// API group of `SecurityContextConstraints`, which assign each Kubernetes namespace its own UID and GID ranges.
-const OPENSHIFT_SECURITY: &str = "security.openshift.io";
+const OPENSHIFT_SECURITY_GROUP: &str = "security.openshift.io";
 /// Read and write timeout for API server requests other than watches.
 const API_TIMEOUT: Duration = Duration::from_secs(10);
 /// Kubernetes limits the note of an Event to 1 KiB.
@@ -63,7 +63,7 @@ pub struct Context {
     #[doc(hidden)]
     pub answers: ResultCache,
     #[doc(hidden)]
-    pub news: Revisions,
+    pub news: DeclarationCache,
     #[doc(hidden)]
     pub settled: SyncedRequests,
     #[doc(hidden)]
@@ -118,7 +118,7 @@ impl Context {
             backoffs: Backoffs::default(),
             looks: ReconcileLog::default(),
             answers: ResultCache::default(),
-            news: Revisions::default(),
+            news: DeclarationCache::default(),
             settled: SyncedRequests::default(),
             turns: FairQueue::default(),
             applied: AppliedCache::default(),
@@ -150,7 +150,7 @@ impl Context {
     }
 
     /// The last observed cluster, revision and freeze state of each `ConfigNamespace`.
-    pub(crate) fn revisions(&self) -> &Revisions {
+    pub(crate) fn declaration_cache(&self) -> &DeclarationCache {
         &self.news
     }
 
@@ -182,7 +182,7 @@ impl Context {
     pub async fn platform_assigns_pod_ids(&self) -> Result<bool, Error> {
         let detect = async || {
             let found = self.client.list_api_groups().await?;
-            Ok(found.groups.iter().any(|group| group.name == OPENSHIFT_SECURITY))
+            Ok(found.groups.iter().any(|group| group.name == OPENSHIFT_SECURITY_GROUP))
         };
         let cached = self.assigns_pod_ids.get_or_try_init(detect).await;
         cached.copied().map_err(Error::kubernetes("list the API groups"))
@@ -194,7 +194,7 @@ impl Context {
             &self.backoffs.by_uid,
             &self.reconcile_log().by_uid,
             &self.result_cache().by_uid,
-            &self.revisions().by_uid,
+            &self.declaration_cache().by_uid,
             &self.synced_requests().by_uid,
             &self.applied.by_uid,
             &self.unreachable_nodes().since,
@@ -290,7 +290,11 @@ impl Context {
 
     /// Publishes a warning Event once `object` has failed repeatedly, because its owner cannot read the operator's log.
     pub async fn publish_failure_event<K: Resource<DynamicType = ()>>(&self, object: &K, error: &Error) {
-        if self.backoffs.count(object.meta().uid.as_deref().unwrap_or_default()) < MAX_UNREPORTED_FAILURES {
+        if self
+            .backoffs
+            .retry_count(object.meta().uid.as_deref().unwrap_or_default())
+            < MAX_UNREPORTED_FAILURES
+        {
             return;
         }
         let note = format!("{}; it is tried again", with_causes(error));

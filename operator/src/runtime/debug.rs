@@ -80,14 +80,14 @@ impl ObjectReport {
 /// The `GET /debug` route. It serves loopback only, as through a port-forward, to hide object names from other pods.
 pub fn router(context: &Context) -> Router {
     let context = context.clone();
-    let show = async move |ConnectInfo(caller): ConnectInfo<SocketAddr>| {
+    let handler = async move |ConnectInfo(caller): ConnectInfo<SocketAddr>| {
         if caller.ip().is_loopback() {
             Json(build_page(&context)).into_response()
         } else {
             (StatusCode::FORBIDDEN, "shown through `kubectl port-forward` only\n").into_response()
         }
     };
-    Router::new().route("/debug", get(show))
+    Router::new().route("/debug", get(handler))
 }
 
 fn build_page(context: &Context) -> DebugPage {
@@ -95,7 +95,7 @@ fn build_page(context: &Context) -> DebugPage {
     let states: Vec<_> = context
         .reconcile_log()
         .by_uid
-        .with(|all| all.iter().map(|(uid, state)| (uid.clone(), state.clone())).collect());
+        .with_entries(|all| all.iter().map(|(uid, state)| (uid.clone(), state.clone())).collect());
     let mut objects: Vec<_> = states
         .iter()
         .map(|(uid, state)| ObjectReport::new(state, failures(uid)))
@@ -111,7 +111,7 @@ fn build_page(context: &Context) -> DebugPage {
         leads,
         // A standby replica does not check admission enforcement.
         not_guarded: context.guards.violation().filter(|_| leads),
-        requests_waiting: context.request_queue().queued(),
+        requests_waiting: context.request_queue().queued_count(),
         more,
         objects,
     }

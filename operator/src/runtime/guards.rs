@@ -55,7 +55,7 @@ impl AdmissionGuards {
         let mut installed = Vec::new();
         for document in serde_yaml::Deserializer::from_str(&MANIFEST.replace(MANIFEST_NAMESPACE, namespace)) {
             let guard = GuardObject::from_manifest(Value::deserialize(document)?)?;
-            let is_guard = guard.kind.group == ADMISSION_GROUP || guard.is_crd();
+            let is_guard = guard.kind.group == ADMISSION_GROUP || guard.is_guarded_crd();
             installed.extend(is_guard.then_some(guard));
         }
         Ok(Self {
@@ -124,7 +124,7 @@ impl GuardObject {
         })
     }
 
-    pub(crate) fn is_crd(&self) -> bool {
+    pub(crate) fn is_guarded_crd(&self) -> bool {
         GUARDED_CRDS.contains(&self.name.as_str())
     }
 }

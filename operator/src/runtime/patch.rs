@@ -15,7 +15,7 @@ use crate::names::FIELD_MANAGER;
 const REVIEWS_FIELD: &str = "reviews";
 
 /// Patches the status of `object` from `old` to `new` if they differ. Succeeds if the object has been deleted.
-pub async fn status<K, S>(api: &Api<K>, object: &K, old: Option<&S>, new: &S) -> Result<(), Error>
+pub async fn patch_status<K, S>(api: &Api<K>, object: &K, old: Option<&S>, new: &S) -> Result<(), Error>
 where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + std::fmt::Debug,
     S: Serialize + PartialEq,
@@ -29,7 +29,7 @@ where
 
 /// Like [`status`], but returns the resource version at which the object has the status `new`. Returns `None` if the
 /// object was deleted, or was modified by someone else after `read_version`.
-pub async fn status_with_version<K, S>(
+pub async fn patch_status_with_version<K, S>(
     api: &Api<K>,
     object: &K,
     read_version: Option<String>,

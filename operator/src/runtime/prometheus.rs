@@ -22,14 +22,14 @@ use crate::error::with_causes;
 use crate::uid_map::UidMap;
 
 /// Timeout of one query, and separately of its wait for a permit.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_RESPONSE_BYTES: usize = 256 * 1024;
 /// Per cluster.
 const MAX_CONCURRENT_QUERIES: usize = 8;
 /// A query holds its permit for at least this long, which limits a cluster to 20 queries per second.
 const MIN_PERMIT_HOLD: Duration = Duration::from_millis(400);
 /// Resolution of range queries.
-const STEP: &str = "15s";
+const QUERY_STEP: &str = "15s";
 /// Clients are rebuilt after this long, to pick up a changed token or CA from the Secret.
 const CLIENT_LIFETIME: Duration = Duration::from_mins(1);
 const MAX_ERROR_BYTES: usize = 300;
@@ -55,9 +55,9 @@ impl Clients {
             return Err(format!("ConfmanCluster {name} has no spec.prometheus"));
         };
         let cached = self.by_cluster.get_with(&uid, Clone::clone);
-        if let Some((built_for, built, client)) = &cached
-            && built_for == settings
-            && built.elapsed() < CLIENT_LIFETIME
+        if let Some((cached_settings, built_at, client)) = &cached
+            && cached_settings == settings
+            && built_at.elapsed() < CLIENT_LIFETIME
         {
             return Ok(client.clone());
         }
@@ -67,7 +67,7 @@ impl Clients {
                 Some(secret) => secrets.get(&secret.name).await.context("read its Secret")?,
                 None => Secret::default(),
             };
-            let [token, ca] = ["token", "ca.crt"].map(|entry| crate::secret::text(&secret, entry));
+            let [token, ca] = ["token", "ca.crt"].map(|entry| crate::secret::entry_text(&secret, entry));
             let is_used = settings.secret_ref.is_none() || token.is_some() || ca.is_some();
             anyhow::ensure!(is_used, "its Secret has neither token nor ca.crt");
             Client::new(&settings.url, token, ca)
@@ -137,7 +137,7 @@ impl Client {
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())
             .default_headers(headers)
-            .timeout(TIMEOUT)
+            .timeout(QUERY_TIMEOUT)
             .build()?;
         let permits = Arc::new(Semaphore::new(MAX_CONCURRENT_QUERIES));
         Ok(Self { http, url, permits })
@@ -145,7 +145,7 @@ impl Client {
 
     /// Returns all sample values of all series in the result, or an error message for the status.
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<f64>, String> {
-        let permit = tokio::time::timeout(TIMEOUT, self.permits.clone().acquire_owned()).await;
+        let permit = tokio::time::timeout(QUERY_TIMEOUT, self.permits.clone().acquire_owned()).await;
         let Ok(Ok(permit)) = permit else {
             return Err("too many queries are waiting for Prometheus".to_owned());
         };
@@ -164,8 +164,8 @@ impl Client {
             .append_pair("query", &query.promql)
             .append_pair("start", &query.start.to_string())
             .append_pair("end", &query.end.to_string())
-            .append_pair("step", STEP)
-            .append_pair("timeout", &format!("{}s", TIMEOUT.as_secs()));
+            .append_pair("step", QUERY_STEP)
+            .append_pair("timeout", &format!("{}s", QUERY_TIMEOUT.as_secs()));
         // The URL has the time in it, and would change the status with every attempt.
         let unreachable =
             |error: reqwest::Error| format!("Prometheus is unreachable: {}", with_causes(&error.without_url()));

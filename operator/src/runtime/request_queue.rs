@@ -91,7 +91,7 @@ impl FairQueue {
         self.state.lock().dispatched.remove(&name);
     }
 
-    pub fn queued(&self) -> usize {
+    pub fn queued_count(&self) -> usize {
         self.state.lock().queued.len()
     }
 

@@ -58,7 +58,7 @@ impl<'a> StampSigner<'a> {
         if is_signed && S::KIND == GovernanceStatement::KIND {
             return Ok(CommandResult::Accepted(()));
         }
-        let cluster_keys = self.client.stamp_keys().await;
+        let cluster_keys = self.client.list_stamp_keys().await;
         let cluster_keys = cluster_keys.map_err(Error::node("list the stamp keys"))?;
         let is_retired = |key: &StampKey| key.key_id == stamp.key_id && stamp_keys::is_expired(key);
         if is_signed && !cluster_keys.iter().any(is_retired) {
@@ -71,7 +71,7 @@ impl<'a> StampSigner<'a> {
             mac: stamp.signature.clone(),
         };
         let result = self.context.admission.sign(&request).await;
-        let response = match result.map_err(|error| admission_unavailable(&error))? {
+        let response = match result.map_err(|error| admission_unavailable_error(&error))? {
             CommandResult::Accepted(response) => response,
             CommandResult::Refused(reason, message) => return Ok(CommandResult::Refused(reason, message)),
         };
@@ -94,7 +94,7 @@ impl<'a> StampSigner<'a> {
     }
 }
 
-fn admission_unavailable(error: &anyhow::Error) -> Error {
+fn admission_unavailable_error(error: &anyhow::Error) -> Error {
     let cause = truncate(&format!("{error:#}"), MAX_CAUSE_BYTES);
     Error::Unsigned {
         reason: ADMISSION_UNAVAILABLE,

@@ -18,7 +18,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(40);
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// Builds the client for watches and their initial lists.
-pub fn client(config: &Config) -> kube::Result<Client> {
+pub fn build_client(config: &Config) -> kube::Result<Client> {
     let mut config = config.clone();
     config.connect_timeout = Some(Duration::from_secs(5));
     config.read_timeout = Some(READ_TIMEOUT);

@@ -46,7 +46,7 @@ pub async fn delete_expired_requests(context: &Context, cluster: &ConfmanCluster
 fn is_expired(request: &RequestSummary, ttl: Duration, now: jiff::Timestamp) -> bool {
     let finished = request.finished_at();
     let is_old = finished.is_some_and(|at| now.duration_since(at).unsigned_abs() >= ttl && at <= now);
-    is_old && !request.is_tracked() && !request.is_undoable(now)
+    is_old && !request.is_managed_by_deploy_tool() && !request.is_undoable(now)
 }
 
 #[cfg(test)]

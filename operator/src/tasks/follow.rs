@@ -9,7 +9,7 @@ mod triggers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman_crds::{ConfigNamespace, PROJECTION_OWNER};
+use confman_crds::{ConfigNamespace, PROJECTION_OWNER_ANNOTATION};
 use futures::StreamExt as _;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::core::PartialObjectMeta;
@@ -106,7 +106,7 @@ async fn watch_config_maps(namespace: &str, stores: &Stores, triggers: &Triggers
             let stages = object.status.iter().flat_map(|status| &status.rollouts);
             let stages = stages.flat_map(|rollout| &rollout.stages);
             let mut names = config_map_names(object).chain(stages.map(|stage| stage.config_map_name.as_str()));
-            let is_annotated = map.annotations().get(PROJECTION_OWNER) == object.metadata.name.as_ref();
+            let is_annotated = map.annotations().get(PROJECTION_OWNER_ANNOTATION) == object.metadata.name.as_ref();
             object.namespace().as_deref() == Some(namespace)
                 && (is_annotated || names.any(|name| name == map.name_any()))
         };

@@ -95,7 +95,7 @@ impl GuardObject {
             return Ok(Err(format!("{kind} {name} is being deleted")));
         }
         let excluded = selectors::take_excluded_namespaces(&mut found.data);
-        let violation = if self.is_crd() {
+        let violation = if self.is_guarded_crd() {
             rules::first_missing_rule(&self.expected, &found.data)
                 .map(|rule| format!("{kind} {name} lacks a rule at {rule}"))
         } else {

@@ -45,8 +45,8 @@ pub(super) async fn grant_access(
     let binding = json!({"kind": "RoleBinding", "roleRef": {"apiGroup": RBAC_GROUP, "kind": "Role", "name": name},
         "subjects": (!subjects.is_empty()).then_some(subjects)});
     let applied = async {
-        apply::<Role>(context, cluster, &name, role).await?;
-        apply::<RoleBinding>(context, cluster, &name, binding).await
+        apply_if_changed::<Role>(context, cluster, &name, role).await?;
+        apply_if_changed::<RoleBinding>(context, cluster, &name, binding).await
     };
     match applied.await {
         // The installation opted out of this permission; its admins bind `confman-reach-nodes` themselves.
@@ -76,7 +76,12 @@ fn rbac_subjects<'p>(holders: impl Iterator<Item = &'p Principal>, aliases: &BTr
 }
 
 /// Server-side apply, skipped if the stored object already matches.
-async fn apply<K>(context: &Context, cluster: &ConfmanCluster, name: &str, mut object: Value) -> kube::Result<()>
+async fn apply_if_changed<K>(
+    context: &Context,
+    cluster: &ConfmanCluster,
+    name: &str,
+    mut object: Value,
+) -> kube::Result<()>
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Serialize,
 {

@@ -52,7 +52,7 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
 /// the requester.
 fn update_metrics(context: &Context) {
     let (stores, metrics) = (context.stores(), &context.metrics);
-    metrics.set_queued_requests(context.request_queue().queued());
+    metrics.set_queued_requests(context.request_queue().queued_count());
     let clusters = health_of_objects(context, &stores.clusters, |cluster| {
         Some(&cluster.status.as_ref()?.conditions)
     });
@@ -100,7 +100,7 @@ async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
     if let Err(error) = withdraw_orphaned_requests(context, &client).await {
         log_failure("deleted requests", error);
     }
-    match client.namespaces().await {
+    match client.list_namespaces().await {
         Ok(namespaces) => {
             if let Err(error) = port_forward::grant_access(context, cluster, &namespaces).await {
                 log_failure("role holders", error);
@@ -120,7 +120,7 @@ async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
 async fn withdraw_orphaned_requests(context: &SharedContext, client: &OperatorClient) -> Result<(), Error> {
     let mut open = Vec::new();
     for state in RequestState::ALL.into_iter().filter(|state| !state.is_final()) {
-        let listed = client.publish_requests(state).await;
+        let listed = client.list_publish_requests(state).await;
         open.extend(listed.map_err(Error::node("list open requests"))?);
     }
     for request in open {

@@ -80,14 +80,14 @@ struct ReconcileLabels {
 
 /// A shared registry that can be rendered for Prometheus. Cheap to clone.
 #[derive(Clone)]
-pub struct Exposition(Arc<Registry>);
+pub struct MetricsRegistry(Arc<Registry>);
 
-impl Exposition {
+impl MetricsRegistry {
     pub fn new(registry: Registry) -> Self {
         Self(Arc::new(registry))
     }
 
-    pub fn text(&self) -> String {
+    pub fn render(&self) -> String {
         let mut text = String::new();
         // Writing to a string does not fail.
         let _ = encode(&mut text, &self.0);
@@ -98,7 +98,7 @@ impl Exposition {
 /// Handles to all operator metrics. Cheap to clone.
 #[derive(Clone)]
 pub struct Metrics {
-    pub exposition: Exposition,
+    pub exposition: MetricsRegistry,
     reconciles: Family<ReconcileLabels, Counter>,
     durations: Family<KindLabel, Histogram, fn() -> Histogram>,
     leader: Gauge,
@@ -146,7 +146,7 @@ impl Default for Metrics {
         );
         Self {
             rollouts,
-            exposition: Exposition::new(registry),
+            exposition: MetricsRegistry::new(registry),
             reconciles,
             durations,
             leader,

@@ -11,19 +11,19 @@ use axum::routing::get;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use super::metrics::{self, Exposition};
+use super::metrics::{self, MetricsRegistry};
 pub use crate::compat::in_telemetry_server::*;
 
 /// Serves the standard routes and `extra_routes` until `stop`. A standby that is not the leader also reports live and
 /// ready.
-pub async fn serve(listener: TcpListener, metrics: Exposition, extra_routes: Router, stop: CancellationToken) {
+pub async fn serve(listener: TcpListener, metrics: MetricsRegistry, extra_routes: Router, stop: CancellationToken) {
     serve_routes(listener, metrics, extra_routes, CancellationToken::new(), stop).await;
 }
 
 /// Serves until `stop`. Once `draining` is cancelled, `/readyz` fails while `/healthz` still succeeds.
 pub async fn serve_with_drain(
     listener: TcpListener,
-    metrics: Exposition,
+    metrics: MetricsRegistry,
     draining: CancellationToken,
     stop: CancellationToken,
 ) {
@@ -32,7 +32,7 @@ pub async fn serve_with_drain(
 
 async fn serve_routes(
     listener: TcpListener,
-    metrics: Exposition,
+    metrics: MetricsRegistry,
     extra_routes: Router,
     draining: CancellationToken,
     stop: CancellationToken,
@@ -47,7 +47,7 @@ async fn serve_routes(
     let router = Router::new()
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
-        .route("/metrics", get(exposition))
+        .route("/metrics", get(get_metrics))
         .with_state(metrics)
         .merge(extra_routes);
     let service = router.into_make_service_with_connect_info::<SocketAddr>();
@@ -57,6 +57,6 @@ async fn serve_routes(
     }
 }
 
-async fn exposition(State(metrics): State<Exposition>) -> impl IntoResponse {
-    ([(CONTENT_TYPE, metrics::CONTENT_TYPE)], metrics.text())
+async fn get_metrics(State(metrics): State<MetricsRegistry>) -> impl IntoResponse {
+    ([(CONTENT_TYPE, metrics::CONTENT_TYPE)], metrics.render())
 }

@@ -68,7 +68,7 @@ async fn install_crds(path: &Path) {
     let config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await;
     let client = Client::try_from(config.expect("a context is current")).expect("a client can be built");
     let api = Api::<CustomResourceDefinition>::all(client);
-    for crd in manifest::crds().expect("the definitions can be made") {
+    for crd in manifest::generate_crds().expect("the definitions can be made") {
         let params = PatchParams::apply("controllers-test").force();
         let (name, apply) = (crd.name_any(), Patch::Apply(&crd));
         eventually("the CRD is applied", async || api.patch(&name, &params, &apply).await).await;

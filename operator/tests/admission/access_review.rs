@@ -2,7 +2,7 @@
 //! authorizer stands in.
 
 use axum::{Json, Router};
-use confman_operator::admission::{Lookup, UserInfo};
+use confman_operator::admission::{ApiServerLookup, UserInfo};
 use kube::{Client, Config};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -19,7 +19,7 @@ async fn access_review_passes_user_extra_to_authorizer() {
     let path = "/apis/authorization.k8s.io/v1/subjectaccessreviews";
     let router = Router::new().route(path, axum::routing::post(authorize));
     tokio::spawn(async move { axum::serve(listener, router).await });
-    let lookup = Lookup::new(Client::try_from(Config::new(url.parse().expect("a URL"))).expect("a client"));
+    let lookup = ApiServerLookup::new(Client::try_from(Config::new(url.parse().expect("a URL"))).expect("a client"));
     for (oid, expected) in [("reviewer", true), ("other", false)] {
         let user = json!({"username": "ada@example.com", "extra": {"oid": [oid]}});
         let user: UserInfo = serde_json::from_value(user).expect("a user");

@@ -1,7 +1,7 @@
 //! Changes to a cluster's root admins, identity and delegations are stamped, like the governance of a namespace.
 
 use confman_api::stamp::{GovernanceStatement, Signed};
-use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP};
+use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::world::{DIGEST, World, assert_denied, review_json};
 use confman_translate as translate;
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 const NAME: &str = "demo";
 
 fn governance_stamp(object: &ConfmanCluster) -> Signed<GovernanceStatement> {
-    serde_json::from_str(&object.annotations()[GOVERNANCE_STAMP]).expect("a stamp")
+    serde_json::from_str(&object.annotations()[GOVERNANCE_STAMP_ANNOTATION]).expect("a stamp")
 }
 
 async fn patch_spec(world: &World, user: &str, spec: Value) -> kube::Result<ConfmanCluster> {
@@ -27,7 +27,7 @@ async fn cluster_governance_change_is_stamped_and_stamp_persists() {
     let api = world.api::<ConfmanCluster>("platform").await;
     let created = api.must_get(NAME).await;
     assert!(
-        !created.annotations().contains_key(GOVERNANCE_STAMP),
+        !created.annotations().contains_key(GOVERNANCE_STAMP_ANNOTATION),
         "it begins without"
     );
     let delegations = json!({"delegations": [{"kubernetesNamespace": "payments", "paths": ["/teams/payments"]}]});
@@ -51,7 +51,7 @@ async fn cluster_governance_change_is_stamped_and_stamp_persists() {
     bare.spec.image = "localhost/confman-node:next".to_owned();
     let replaced = api.replace(NAME, &PostParams::default(), &bare).await;
     assert_eq!(governance_stamp(&replaced.expect("it can be replaced")), first);
-    let forged = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "{}"}}});
+    let forged = json!({"metadata": {"annotations": {GOVERNANCE_STAMP_ANNOTATION: "{}"}}});
     let patched = api.merge(NAME, &forged).await;
     assert_eq!(governance_stamp(&patched.expect("what is forged is not stored")), first);
     let admins = json!({"rootAdmins": ["user:platform", "user:admin"]});
@@ -120,7 +120,8 @@ async fn approve_cluster_loosening(world: &World) -> (String, String) {
     assert_denied(approve("dan").await, "dan may not govern");
     let approved = approve("admin").await.expect("admin governs too");
     let review = &approved.status.expect("a status").reviews[0];
-    let signed = translate::signed_review(review, review.stamp.as_ref().expect("it is stamped")).expect("a statement");
+    let signed =
+        translate::to_signed_review(review, review.stamp.as_ref().expect("it is stamped")).expect("a statement");
     world.must_sign("confmanclusters", NAME, &signed).await;
     (signed.statement.object_uid, approved.metadata.uid.unwrap_or_default())
 }
@@ -132,7 +133,7 @@ async fn exported_cluster_is_recreated_without_stamp() {
     let exported = patch_spec(&world, "platform", admins).await.expect("platform governs");
     let copy = json!({"metadata": {"name": "copy", "annotations": exported.annotations()}, "spec": exported.spec});
     let created = world.api::<ConfmanCluster>("admin").await.must_create(copy).await;
-    assert!(!created.annotations().contains_key(GOVERNANCE_STAMP));
+    assert!(!created.annotations().contains_key(GOVERNANCE_STAMP_ANNOTATION));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,9 +4,9 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_api::login::{LoginStatement, public_key};
+use confman_api::login::{LoginStatement, derive_public_key};
 use confman_api::stamp::Signed;
-use confman_crds::{ConfigNamespace, ConfmanCluster, ConfmanLogin, GOVERNANCE_STAMP, PublishRequest};
+use confman_crds::{ConfigNamespace, ConfmanCluster, ConfmanLogin, GOVERNANCE_STAMP_ANNOTATION, PublishRequest};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::service::UnauthenticatedReplica;
 use confman_operator_testing::world::{DIGEST, World, assert_denied, review_json, valid_request_spec};
@@ -164,7 +164,7 @@ async fn direct_governance_stamp_is_storable_only_by_its_user() {
     ] {
         let with_stamp = |stamp: &Value| {
             let mut object = new.clone();
-            object["metadata"]["annotations"][GOVERNANCE_STAMP] = stamp.clone();
+            object["metadata"]["annotations"][GOVERNANCE_STAMP_ANNOTATION] = stamp.clone();
             object
         };
         let sign = async |stamp: &Value| {
@@ -204,7 +204,7 @@ async fn direct_governance_stamp_is_storable_only_by_its_user() {
 async fn login_is_signed_only_as_stored_by_its_user() {
     let (world, replica) = setup().await;
     let api = as_eve::<ConfmanLogin>(&world).await;
-    let key = |seed| json!(STANDARD.encode(public_key(&[seed; 32])));
+    let key = |seed| json!(STANDARD.encode(derive_public_key(&[seed; 32])));
     let stamped = async |user: &Value, name: &str| {
         let spec = json!({"clusterRef": {"name": "demo"}, "publicKey": key(1)});
         let mut login = object(&world, "ConfmanLogin", &spec);
@@ -239,7 +239,7 @@ async fn login_is_signed_only_as_stored_by_its_user() {
     let stamp: Signed<LoginStatement> = serde_json::from_str(status["stamp"].as_str().expect("text")).expect("a stamp");
     assert_eq!(stamp.verify(&world.stamp_key().await), Ok(()));
     assert_eq!(stamp.statement.user.username, "eve");
-    assert_eq!(stamp.statement.public_key, public_key(&[1; 32]));
+    assert_eq!(stamp.statement.public_key, derive_public_key(&[1; 32]));
 
     // The pods of a cluster that claims another cluster's ID could replay a login against that cluster.
     let real = world.api::<ConfmanCluster>("admin").await.must_get("demo").await;

@@ -3,7 +3,7 @@
 
 use confman_api::digest::Digest;
 use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
-use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
+use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION};
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::service::WITHOUT_POLICIES;
 use confman_operator_testing::wait::{ensure, eventually};
@@ -16,7 +16,7 @@ const NAME: &str = "payments";
 
 fn governance_stamp(object: &ConfigNamespace) -> Signed<GovernanceStatement> {
     let annotations = object.metadata.annotations.as_ref().expect("it has annotations");
-    serde_json::from_str(&annotations[GOVERNANCE_STAMP]).expect("a stamp")
+    serde_json::from_str(&annotations[GOVERNANCE_STAMP_ANNOTATION]).expect("a stamp")
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -36,7 +36,7 @@ async fn namespace_creator_is_stamped_and_stamp_persists() {
         .await
         .expect("it can be replaced");
     assert_eq!(governance_stamp(&replaced), first);
-    let forged = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "{}"}}});
+    let forged = json!({"metadata": {"annotations": {GOVERNANCE_STAMP_ANNOTATION: "{}"}}});
     let patched = api.merge(NAME, &forged).await;
     assert_eq!(governance_stamp(&patched.expect("what is forged is not stored")), first);
 }
@@ -64,7 +64,7 @@ async fn governance_change_gets_stamp_chained_to_applied_one() {
 #[tokio::test(flavor = "multi_thread")]
 async fn again_annotation_restamps_for_governing_user() {
     let world = World::new().await;
-    let again = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: "again"}}});
+    let again = json!({"metadata": {"annotations": {GOVERNANCE_STAMP_ANNOTATION: "again"}}});
     let api = world.api::<ConfigNamespace>("platform").await;
     let first = governance_stamp(&api.must_get(NAME).await);
     let admin = world.api::<ConfigNamespace>("admin").await;
@@ -84,7 +84,7 @@ async fn store_without_admission(annotation: &str) -> World {
     world.label(WITHOUT_POLICIES, json!("true")).await;
     world.create_cluster().await;
     let manifest = |name: &str| {
-        let metadata = json!({"name": name, "annotations": {GOVERNANCE_STAMP: annotation}});
+        let metadata = json!({"name": name, "annotations": {GOVERNANCE_STAMP_ANNOTATION: annotation}});
         json!({"metadata": metadata, "spec": World::payments_spec()}).to_string()
     };
     // The API server sees namespace labels with a delay. Probe with a dry run, which stores nothing if it comes too
@@ -92,7 +92,7 @@ async fn store_without_admission(annotation: &str) -> World {
     let is_stamped = async |expected: bool| {
         let dry_run = world.post("platform", "confignamespaces", manifest("probe"), "dryRun=All");
         let dry_run = dry_run.await.map_err(|error| error.to_string())?;
-        let found = &dry_run["metadata"]["annotations"][GOVERNANCE_STAMP];
+        let found = &dry_run["metadata"]["annotations"][GOVERNANCE_STAMP_ANNOTATION];
         ensure((found != annotation) == expected, found.to_string())
     };
     eventually("the policies are off", async || is_stamped(false).await).await;
@@ -111,11 +111,11 @@ async fn unstamped_namespace_is_stamped_by_annotating_it() {
         let label = json!({"metadata": {"labels": {"team": "payments"}}});
         let labelled = api.merge(NAME, &label).await.expect("platform may");
         assert_eq!(
-            labelled.annotations()[GOVERNANCE_STAMP],
+            labelled.annotations()[GOVERNANCE_STAMP_ANNOTATION],
             stored,
             "a label stamps nothing"
         );
-        let patch = json!({"metadata": {"annotations": {GOVERNANCE_STAMP: written}}});
+        let patch = json!({"metadata": {"annotations": {GOVERNANCE_STAMP_ANNOTATION: written}}});
         let stamped = governance_stamp(&api.merge(NAME, &patch).await.expect("platform may"));
         world.must_sign("confignamespaces", NAME, &stamped).await;
         assert_eq!(stamped.statement.user.username, "platform");
@@ -324,7 +324,7 @@ async fn approval_of_namespace_loosening_is_stamped() {
     let approved = approve("admin", json!({})).await.expect("admin governs too");
     let review = &approved.status.expect("a status").reviews[0];
     let stamp = review.stamp.as_ref().expect("it is stamped");
-    let signed = confman_translate::signed_review(review, stamp).expect("a statement");
+    let signed = confman_translate::to_signed_review(review, stamp).expect("a statement");
     world.must_sign("confignamespaces", NAME, &signed).await;
     assert_eq!(signed.statement.object_uid, approved.metadata.uid.expect("a uid"));
 }

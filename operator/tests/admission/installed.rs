@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use confman_crds::PublishRequest;
-use confman_operator::cli::check::check;
+use confman_operator::cli::check::check_installation;
 use confman_operator_testing::api::{ApiExt as _, assert_contains, json_patch};
 use confman_operator_testing::service::{service_account_config, webhooks};
 use confman_operator_testing::wait::{ensure, eventually};
@@ -79,7 +79,8 @@ async fn only_admission_writes_public_stamp_keys() {
 async fn installation_check_reports_each_component() {
     World::empty().await;
     let client = confman_operator_testing::kubernetes::client("admin").await;
-    let [admission, policies, operator] = Box::pin(check(&client, "confman-system", Duration::from_secs(5))).await;
+    let [admission, policies, operator] =
+        Box::pin(check_installation(&client, "confman-system", Duration::from_secs(5))).await;
     assert_eq!((admission.1, policies.1), (Ok(()), Ok(())));
     let why = operator.1.expect_err("no operator runs here");
     assert_contains(&why, "nobody renews Lease confman-system/confman-operator");
@@ -89,7 +90,7 @@ async fn installation_check_reports_each_component() {
 async fn crds_are_structural_and_served() {
     World::empty().await;
     let api = Api::<CustomResourceDefinition>::all(confman_operator_testing::kubernetes::client("admin").await);
-    for crd in confman_crds::manifest::crds().expect("the definitions can be made") {
+    for crd in confman_crds::manifest::generate_crds().expect("the definitions can be made") {
         let found = api.get(&crd.name_any()).await.expect("it is installed");
         let conditions = found.status.and_then(|status| status.conditions).unwrap_or_default();
         let structural = conditions.iter().find(|it| it.type_ == "NonStructuralSchema");

@@ -27,7 +27,7 @@ async fn each_review_is_stamped_with_its_author() {
     assert_eq!(stamped_reviewers(&object), ["bob", "cleo"]);
     for review in &object.status.as_ref().expect("a status").reviews {
         let stamp = review.stamp.as_ref().expect("a stamp");
-        let signed = translate::signed_review(review, stamp).expect("a stamp");
+        let signed = translate::to_signed_review(review, stamp).expect("a stamp");
         world.must_sign("publishrequests", "good", &signed).await;
         assert_eq!(Some(signed.statement.object_uid), object.metadata.uid);
         assert_eq!(signed.statement.requester, "ada");
@@ -137,7 +137,7 @@ async fn author_can_change_approval_to_rejection() {
     let result = world.patch_status("bob", "turned", turn).await;
     let object = result.expect("bob may change his review");
     let review = &object.status.as_ref().expect("a status").reviews[0];
-    let signed = translate::signed_review(review, review.stamp.as_ref().expect("a stamp")).expect("a stamp");
+    let signed = translate::to_signed_review(review, review.stamp.as_ref().expect("a stamp")).expect("a stamp");
     world.must_sign("publishrequests", "turned", &signed).await;
 }
 
@@ -230,7 +230,7 @@ async fn dry_run_review_is_not_signed() {
     };
     let shown = api.patch_status("dry", &params, &patch).await.expect("it is shown");
     let review = &shown.status.as_ref().expect("a status").reviews[0];
-    let signed = translate::signed_review(review, review.stamp.as_ref().expect("a stamp")).expect("its shape");
+    let signed = translate::to_signed_review(review, review.stamp.as_ref().expect("a stamp")).expect("its shape");
     let result = world.sign("publishrequests", "dry", &signed).await;
     result.expect_err("a dry run is not signed");
 }

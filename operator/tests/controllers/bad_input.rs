@@ -78,7 +78,7 @@ async fn namespace_reports_missing_cluster_or_stamp() {
     again.spec.path = "/teams/again".to_owned();
     again
         .annotations_mut()
-        .insert(confman_crds::GOVERNANCE_STAMP.to_owned(), "again".to_owned());
+        .insert(confman_crds::GOVERNANCE_STAMP_ANNOTATION.to_owned(), "again".to_owned());
     let mut lost = stamped;
     lost.metadata = kube::api::ObjectMeta {
         name: Some("lost".to_owned()),

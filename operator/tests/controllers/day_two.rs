@@ -32,7 +32,7 @@ impl BackgroundReader {
             let (path, key) = payments_key("api-version");
             let (mut successes, mut failures) = (0, Vec::new());
             while !stopped.is_cancelled() {
-                match client.value(&path, &key).await {
+                match client.get_value(&path, &key).await {
                     Ok(Some(_)) => successes += 1,
                     Ok(None) => failures.push("nothing".to_owned()),
                     Err(error) => failures.push(error.to_string()),

@@ -2,7 +2,7 @@
 //! are delegated to other Kubernetes namespaces.
 
 use confman_api::internal::Decision;
-use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP};
+use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION};
 use confman_operator_testing::api::{ApiExt as _, assert_condition, has_condition};
 use confman_operator_testing::wait::eventually;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -32,7 +32,9 @@ impl TenantNamespace<'_> {
         let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
         let (id, stamper) = (self.world.cluster_id().await, &self.world.stamper);
         let stamp = stamper.governance(&id, &self.namespace, name, &object.spec, author, in_force);
-        object.annotations_mut().insert(GOVERNANCE_STAMP.to_owned(), stamp);
+        object
+            .annotations_mut()
+            .insert(GOVERNANCE_STAMP_ANNOTATION.to_owned(), stamp);
         let params = PatchParams::apply("delegations-test").force();
         let written = self.api().patch(name, &params, &Patch::Apply(&object)).await;
         written.expect("it can be written");
@@ -163,8 +165,10 @@ async fn adding_root_admin_requires_second_admin_approval() {
     eventually("the write does not conflict", async || {
         let mut object = api.must_get(CLUSTER).await;
         object.spec.root_admins = three.map(str::to_owned).into();
-        let old = requested.annotations()[GOVERNANCE_STAMP].clone();
-        object.annotations_mut().insert(GOVERNANCE_STAMP.to_owned(), old);
+        let old = requested.annotations()[GOVERNANCE_STAMP_ANNOTATION].clone();
+        object
+            .annotations_mut()
+            .insert(GOVERNANCE_STAMP_ANNOTATION.to_owned(), old);
         api.replace(CLUSTER, &PostParams::default(), &object).await
     })
     .await;

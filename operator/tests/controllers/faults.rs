@@ -59,7 +59,11 @@ async fn requests_are_decided_once_despite_api_server_faults() {
         assert_eq!(status.published_version, version, "{name}");
         assert!(status.refused_reviews.is_empty(), "{name}: {status:?}");
         let (path, key) = payments_key(name);
-        let value = world.http_client().value(&path, &key).await.expect("it can be read");
+        let value = world
+            .http_client()
+            .get_value(&path, &key)
+            .await
+            .expect("it can be read");
         assert_eq!(value.map(|view| view.version), version.map(|_| 1), "{name}");
     }
     let counts = proxy.counts();

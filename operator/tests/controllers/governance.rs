@@ -116,7 +116,7 @@ async fn adoption_with_loosening_waits_for_second_admin() {
     world.api::<ConfigNamespace>().must_delete("payments").await;
     let client = world.operator_client().await;
     eventually("the path is free", async || {
-        let known = client.namespaces().await.expect("the cluster answers");
+        let known = client.list_namespaces().await.expect("the cluster answers");
         known.into_iter().find_map(|known| known.claim).map_or(Ok(()), Err)
     })
     .await;

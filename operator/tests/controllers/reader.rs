@@ -29,7 +29,7 @@ impl World {
     /// Reads a key of `/teams/payments` over HTTP.
     pub(crate) async fn read(&self, key: &str) -> Option<Value> {
         let (path, key) = payments_key(key);
-        let view = self.http_client().value(&path, &key).await.expect("it can be read");
+        let view = self.http_client().get_value(&path, &key).await.expect("it can be read");
         view.map(|view| serde_json::to_value(view).expect("a view is JSON"))
     }
 }

@@ -47,7 +47,7 @@ async fn cluster_learns_next_stamp_key_from_previous_one() {
     let world = World::serving(1).await;
     let client = world.operator_client().await;
     let known = async || {
-        let keys = client.stamp_keys().await.expect("the cluster answers");
+        let keys = client.list_stamp_keys().await.expect("the cluster answers");
         keys.into_iter().map(|key| key.key_id).collect::<Vec<_>>()
     };
     assert_eq!(known().await, ["test"]);
@@ -55,7 +55,7 @@ async fn cluster_learns_next_stamp_key_from_previous_one() {
     let secret = json!({"metadata": {"name": "confman-stamp-keys"},
         "stringData": {"signing-keys.json": json!([world.stamper.key_pair_json()]).to_string()}});
     world.api::<Secret>().must_create(secret).await;
-    let signer = Signer::ensure(&world.client, &world.namespace).await;
+    let signer = Signer::load_or_create(&world.client, &world.namespace).await;
     let signer = signer.expect("the keys can be renewed");
     assert_eq!(
         signer.current_key_id(),

@@ -90,7 +90,7 @@ async fn recreated_object_is_new_request() {
     let id = RequestId::parse(&first.uid().expect("it was stored")).expect("an id");
     let client = world.operator_client().await;
     eventually("the first request is withdrawn", async || {
-        let request = client.publish_request(&id).await.expect("the nodes respond");
+        let request = client.get_publish_request(&id).await.expect("the nodes respond");
         let state = request.map(|request| request.state);
         ensure(state == Some(RequestState::Withdrawn), state)
     })

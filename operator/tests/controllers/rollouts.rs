@@ -1,7 +1,7 @@
 //! What the API server allows a rollout to do to workloads. No pods run here; `make rollouts` tests with real ones.
 
 use confman_api::internal::Decision;
-use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN, ROLLOUT_RESTART};
+use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION};
 use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use confman_operator_testing::kubernetes;
 use confman_operator_testing::wait::{ensure, eventually};
@@ -45,12 +45,12 @@ async fn apply_workload(client: &Client, namespace: &str, kind: &str, name: &str
 }
 
 async fn apply_opted_in_deployment(world: &World, name: &str) -> Option<i64> {
-    let opted_in = json!({ROLLOUT_OPT_IN: "payments"});
+    let opted_in = json!({ROLLOUT_OPT_IN_ANNOTATION: "payments"});
     apply_workload(&world.client, &world.namespace, "Deployment", name, opted_in).await
 }
 
 fn restart_patch(value: &str) -> Value {
-    json!({"spec": {"template": {"metadata": {"annotations": {ROLLOUT_RESTART: value}}}}})
+    json!({"spec": {"template": {"metadata": {"annotations": {ROLLOUT_RESTART_ANNOTATION: value}}}}})
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -68,13 +68,14 @@ async fn operator_may_only_restart_opted_in_workloads() {
     assert_contains(&message, "create rolebinding confman-rollout");
 
     rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
-    let opted_in = json!({ROLLOUT_OPT_IN: "payments"});
+    let opted_in = json!({ROLLOUT_OPT_IN_ANNOTATION: "payments"});
     apply_opted_in_deployment(&world, "shop-canary").await;
     world.publish("first", "v1").await;
     world.wait_reason("first", "RollingOut").await;
     let deployments = world.api::<Deployment>();
-    let is_restarted =
-        |found: &Deployment| json!(found)["spec"]["template"]["metadata"]["annotations"][ROLLOUT_RESTART].is_string();
+    let is_restarted = |found: &Deployment| {
+        json!(found)["spec"]["template"]["metadata"]["annotations"][ROLLOUT_RESTART_ANNOTATION].is_string()
+    };
     let restarted = deployments.wait_until("shop-canary", "restarted", is_restarted).await;
     let maps = world.api::<ConfigMap>();
     assert!(maps.must_get("shop-canary").await.data.is_some() && maps.must_get("shop").await.data.is_none());
@@ -118,7 +119,7 @@ async fn operator_may_only_restart_opted_in_workloads() {
             json!({"spec": {"template": {"metadata": {"labels": {"more": "x"}}}}}),
             json!({"spec": {"template": {"metadata": {"annotations": {"more": "x"}}}}}),
             json!({"metadata": {"finalizers": ["example.com/keep"]}}),
-            json!({"metadata": {"annotations": {ROLLOUT_OPT_IN: null}}}),
+            json!({"metadata": {"annotations": {ROLLOUT_OPT_IN_ANNOTATION: null}}}),
         ] {
             assert_denied(api.merge("in", &other).await, "changes nothing but");
         }
@@ -135,7 +136,7 @@ async fn assert_deletes_only_stuck_pods(admin: &Client, operator: &Client, names
     let pods = |client: &Client| Api::<Pod>::namespaced(client.clone(), namespace);
     let set = workloads(admin, namespace, "StatefulSet").must_get("in").await;
     let owners = json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "in", "uid": set.metadata.uid}]);
-    let restarted = json!({ROLLOUT_RESTART: "1"});
+    let restarted = json!({ROLLOUT_RESTART_ANNOTATION: "1"});
     for (name, annotations, owners, ready) in [
         ("stuck", &restarted, &owners, "False"),
         ("ready", &restarted, &owners, "True"),

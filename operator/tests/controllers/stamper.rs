@@ -86,7 +86,7 @@ impl Stamper {
             nonce: uuid::Uuid::new_v4().simple().to_string(),
             time: now(),
         };
-        translate::requested_by(&Signed::sign(statement, "test", &self.key))
+        translate::to_requested_by(&Signed::sign(statement, "test", &self.key))
     }
 
     /// Returns the governance stamp annotation for a cluster changed by `username`, chained to the applied stamp.
@@ -127,7 +127,7 @@ impl Stamper {
             comment: None,
             time: now(),
         };
-        let stamp = translate::review_stamp(&Signed::sign(statement, "test", &self.key));
+        let stamp = translate::to_review_stamp(&Signed::sign(statement, "test", &self.key));
         json!({"reviewer": username, "decision": decision.to_string(), "reviewedDigest": digest, "stamp": stamp})
     }
 
@@ -145,14 +145,14 @@ impl Stamper {
             comment: None,
             time: now(),
         };
-        translate::review_stamp(&Signed::sign(statement, "test", &self.key))
+        translate::to_review_stamp(&Signed::sign(statement, "test", &self.key))
     }
 
     /// Returns the command that relays an approval of `object` by `username` to the nodes.
     pub(crate) fn approval_command(&self, object: &PublishRequest, username: &str) -> ReviewRequest {
         let (stamp, status) = (self.review(object, username, Decision::Approve), json!(object.status));
         let review = json!({"reviewer": username, "decision": "Approve", "reviewedDigest": status["digest"]});
-        let signed = translate::signed_review(&serde_json::from_value(review).expect("a review"), &stamp);
+        let signed = translate::to_signed_review(&serde_json::from_value(review).expect("a review"), &stamp);
         ReviewRequest {
             request_id: RequestId::parse(&stamp.object_uid).expect("an id"),
             review: ReviewOf::Stamped(Box::new(signed.expect("a stamp"))),

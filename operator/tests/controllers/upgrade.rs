@@ -29,11 +29,11 @@ async fn upgrade_voids_collected_signatures_and_relays_stored_ones() {
     let secret = json!({"metadata": {"name": "confman-stamp-keys"},
         "stringData": {"keys.json": json!([world.stamper.key_pair_json()]).to_string()}});
     world.api::<Secret>().must_create(secret).await;
-    let signer = Signer::ensure(&world.client, &world.namespace).await;
+    let signer = Signer::load_or_create(&world.client, &world.namespace).await;
     assert_ne!(signer.expect("the keys can be renewed").current_key_id(), "test");
     let client = world.operator_client().await;
     eventually("the earlier key is retired", async || {
-        let keys = client.stamp_keys().await.expect("the cluster answers");
+        let keys = client.list_stamp_keys().await.expect("the cluster answers");
         let now = jiff::Timestamp::now().as_millisecond();
         let is_retired = |key: &StampKey| key.key_id == "test" && key.not_after.as_millis() < now;
         ensure(keys.iter().any(is_retired), keys)

@@ -284,7 +284,7 @@ impl World {
         let stamp = self.governance_stamp(&object, author).await;
         object
             .annotations_mut()
-            .insert(confman_crds::GOVERNANCE_STAMP.to_owned(), stamp);
+            .insert(confman_crds::GOVERNANCE_STAMP_ANNOTATION.to_owned(), stamp);
         self.api().must_create(object).await
     }
 
@@ -293,7 +293,7 @@ impl World {
         let api = self.api::<ConfigNamespace>();
         let object = api.must_get(name).await;
         let stamp = self.governance_stamp(&object, author).await;
-        let patch = json!({"metadata": {"annotations": {confman_crds::GOVERNANCE_STAMP: stamp}}});
+        let patch = json!({"metadata": {"annotations": {confman_crds::GOVERNANCE_STAMP_ANNOTATION: stamp}}});
         let stamped = api.merge(name, &patch).await;
         stamped.expect("it can be annotated");
     }
@@ -308,7 +308,7 @@ impl World {
             object.spec = serde_json::from_value(spec).expect("a spec");
             let stamp = self.governance_stamp(&object, author).await;
             let annotations = object.annotations_mut();
-            annotations.insert(confman_crds::GOVERNANCE_STAMP.to_owned(), stamp);
+            annotations.insert(confman_crds::GOVERNANCE_STAMP_ANNOTATION.to_owned(), stamp);
             api.replace(name, &PostParams::default(), &object).await
         })
         .await;
@@ -324,7 +324,7 @@ impl World {
             object.spec = serde_json::from_value(spec).expect("a spec");
             let stamp = self.stamper.cluster_governance(&object, author);
             let annotations = object.annotations_mut();
-            annotations.insert(confman_crds::GOVERNANCE_STAMP.to_owned(), stamp);
+            annotations.insert(confman_crds::GOVERNANCE_STAMP_ANNOTATION.to_owned(), stamp);
             api.replace(CLUSTER, &PostParams::default(), &object).await
         })
         .await
@@ -434,7 +434,7 @@ impl World {
     /// Returns the config namespaces as the nodes store them.
     pub(crate) async fn node_namespaces(&self) -> Vec<confman_api::internal::ConfigNamespace> {
         let client = self.operator_client().await;
-        client.namespaces().await.expect("the nodes respond")
+        client.list_namespaces().await.expect("the nodes respond")
     }
 
     pub(crate) async fn wait_namespace_reason(&self, name: &str, type_: &str, reason: &str) -> String {

@@ -12,7 +12,7 @@ use confman_operator_testing::nodes::LocalNodes;
 use confman_operator_testing::service::{UnauthenticatedReplica, webhooks};
 use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::{World, review_json};
-use confman_translate::signed_review;
+use confman_translate::to_signed_review;
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
 };
@@ -108,7 +108,7 @@ async fn assert_nodes_reject_direct_stamp(world: &World, nodes: &LocalNodes, req
     let (replica, bob) = (UnauthenticatedReplica::start(true).await, json!({"username": "bob"}));
     let stamp = replica.stamp(&bob, "publishrequests/status", &old, &new).await;
     let (approval, stamp) = (serde_json::from_value(approval), serde_json::from_value(stamp));
-    let stamp = signed_review(&approval.expect("a review"), &stamp.expect("a stamp")).expect("a statement");
+    let stamp = to_signed_review(&approval.expect("a review"), &stamp.expect("a stamp")).expect("a statement");
     let command = ReviewRequest {
         request_id: RequestId::parse(&stamp.statement.object_uid).expect("an id"),
         review: ReviewOf::Stamped(Box::new(stamp)),

@@ -12,7 +12,7 @@ pub use crate::compat::changes::*;
 use crate::text::{escape_unprintable, truncate};
 
 /// Size limit of the diff in a status, which must stay small.
-const MAX_BYTES: usize = 16 * 1024;
+const MAX_STATUS_DIFF_BYTES: usize = 16 * 1024;
 /// Start of the last line of a truncated diff.
 const TRUNCATION_PREFIX: &str = " (cut here: ";
 /// Start of the note that a value's type changes.
@@ -28,7 +28,7 @@ const MAX_COMPARED_LINES: usize = 2_000;
 /// rest.
 pub fn render_for_status(diff: &DiffView, id: &RequestId) -> String {
     let hint = format!("{TRUNCATION_PREFIX}all of it is at /api/v1/publish-requests/{id} of a node)");
-    let mut writer = DiffWriter::new(MAX_BYTES - hint.len(), MAX_LINE_BYTES);
+    let mut writer = DiffWriter::new(MAX_STATUS_DIFF_BYTES - hint.len(), MAX_LINE_BYTES);
     write_diff(diff, &mut writer);
     if writer.is_truncated || diff.truncated {
         writer.text.push_str(&hint);
@@ -46,7 +46,7 @@ pub fn is_truncated(text: &str) -> bool {
 pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> String {
     let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
     let [before, after] = [before, after].map(|value| value.map(DiffSide::from_value));
-    compare_sides(before, after, &mut writer);
+    write_value_diff(before, after, &mut writer);
     writer.text
 }
 
@@ -58,7 +58,7 @@ pub fn render_full(diff: &DiffView) -> String {
 }
 
 /// Returns the rendered diff that reverses the one in `text`.
-pub fn inverse(text: &str) -> String {
+pub fn invert(text: &str) -> String {
     let lines: Vec<_> = text.lines().collect();
     let is_change = |line: &str| line.starts_with(['-', '+']);
     let mut inverse = Vec::new();
@@ -68,13 +68,13 @@ pub fn inverse(text: &str) -> String {
             inverse.extend(changed.map(|line| format!("{new}{line}")));
         }
         let notes = run.iter().filter(|line| !is_change(line));
-        inverse.extend(notes.map(|line| inverse_note(line)));
+        inverse.extend(notes.map(|line| invert_note(line)));
     }
     inverse.join("\n")
 }
 
 /// Reverses the notes that have a direction: type changes, and added or removed secrets.
-fn inverse_note(line: &str) -> String {
+fn invert_note(line: &str) -> String {
     let note = line.trim_start();
     let types = note
         .strip_prefix(TYPE_CHANGE_PREFIX)
@@ -107,7 +107,7 @@ fn write_entry(entry: &DiffEntryView, writer: &mut DiffWriter) {
     let before = side(entry.before.as_deref(), entry.before_binary);
     match (before, side(entry.after.as_deref(), entry.after_binary)) {
         (None, None) => writer.push_line(' ', &format!("{SECRET_PREFIX}{}", entry.op)),
-        (before, after) => compare_sides(before, after, writer),
+        (before, after) => write_value_diff(before, after, writer),
     }
 }
 
@@ -152,7 +152,7 @@ impl DiffSide {
 
 /// Writes the diff of two values. A type change gets a note, because a string can look exactly like the JSON it
 /// replaces.
-fn compare_sides(before: Option<DiffSide>, after: Option<DiffSide>, writer: &mut DiffWriter) {
+fn write_value_diff(before: Option<DiffSide>, after: Option<DiffSide>, writer: &mut DiffWriter) {
     if let (Some(before), Some(after)) = (&before, &after) {
         let (old, new) = (before.value_type, after.value_type);
         if old != new {
@@ -163,12 +163,12 @@ fn compare_sides(before: Option<DiffSide>, after: Option<DiffSide>, writer: &mut
         }
     }
     let lines = |side: Option<DiffSide>| side.map(|side| side.lines).unwrap_or_default();
-    compare_lines(&lines(before), &lines(after), writer);
+    write_line_diff(&lines(before), &lines(after), writer);
 }
 
 /// Writes a line diff. The common prefix and suffix are skipped first, so a small change is found in a text of any
 /// length.
-fn compare_lines(before: &[String], after: &[String], writer: &mut DiffWriter) {
+fn write_line_diff(before: &[String], after: &[String], writer: &mut DiffWriter) {
     let same = |(first, second): &(&String, &String)| first == second;
     let front = before.iter().zip(after).take_while(same).count();
     let front = front.saturating_sub(CONTEXT_LINES);
@@ -277,7 +277,7 @@ mod tests {
         };
         let (old, new) = (json!([-1, "a\nb\nc"]), json!(["many", "a\n+x\ny\nc"]));
         let forward = change(old.clone(), new.clone(), "add");
-        assert_eq!(inverse(&forward), change(new, old, "remove"));
+        assert_eq!(invert(&forward), change(new, old, "remove"));
     }
 
     #[test]
@@ -303,7 +303,7 @@ mod tests {
             (&lines, &"\u{7}\n".repeat(40_000)),
         ] {
             let text = render_replacement(before, after);
-            assert!(text.len() <= MAX_BYTES, "{}", text.len());
+            assert!(text.len() <= MAX_STATUS_DIFF_BYTES, "{}", text.len());
             let hint =
                 " (cut here: all of it is at /api/v1/publish-requests/0b1f6c1e-5a55-4f0c-9a3e-2d8f1c7d9b10 of a node)";
             assert_eq!(text.lines().last(), Some(hint));

@@ -26,7 +26,7 @@ pub fn cluster_governance(spec: &ConfmanClusterSpec) -> Result<ClusterGovernance
 pub fn admins_warning(governance: &ClusterGovernance) -> Option<String> {
     let (root_admins, identity) = (&governance.root_admins, &governance.identity);
     let people = root_admins.iter().filter(|admin| identity.may_be_human(admin));
-    let people: BTreeSet<_> = people.map(|admin| identity.canonical(admin)).collect();
+    let people: BTreeSet<_> = people.map(|admin| identity.resolve_person(admin)).collect();
     if people.len() >= 2 || root_admins.iter().any(|admin| admin.kind == PrincipalKind::Group) {
         return None;
     }
@@ -82,6 +82,6 @@ mod tests {
         assert!(wrong.starts_with("spec.delegations[0].paths[1]: "), "{wrong}");
         let good = given("/shared").expect("both are paths");
         let path = NamespacePath::parse("/shared/flags").expect("a path");
-        assert!(good.allow("payments", &path) && !good.allow("orders", &path));
+        assert!(good.allows("payments", &path) && !good.allows("orders", &path));
     }
 }

@@ -6,17 +6,19 @@
 use std::collections::BTreeSet;
 
 use confman_api::config_set::{
-    self as rules, Edit, EditError, NewSet, Status, StoredEdit, StoredSet, Values, WriteKind,
+    self as rules, EditError, KeyValues, NewConfigSet, NewEdit, ReportedStatus, StoredConfigSet, StoredEdit, WriteKind,
 };
 use confman_api::digest::Digest;
 use confman_api::ids::Timestamp;
 use confman_api::internal::{RequestSpec, RequestState};
 use confman_api::publish_request::{Terms, spec_digest};
-use confman_crds::{ConfigSet, ConfigSetRef, ConfigSetSpec, KeyChange, PublishRequest, PublishRequestSpec, RESUBMIT};
+use confman_crds::{
+    ConfigSet, ConfigSetRef, ConfigSetSpec, KeyChange, PublishRequest, PublishRequestSpec, RESUBMIT_ANNOTATION,
+};
 use serde_json::Value;
 
 use super::request::{check_total_size, convert_key_change, request_spec};
-use super::{FieldError, all_or_errors, has_large_number, terms};
+use super::{FieldError, collect_or_combine_errors, has_large_number, terms};
 pub use crate::compat::config_set::*;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -30,7 +32,7 @@ pub enum WriteEffect {
 }
 
 /// Returns every entry of the spec, sorted by key, with the name of the map that holds it.
-fn entries(spec: &ConfigSetSpec) -> Vec<(&'static str, KeyChange)> {
+fn sorted_entries(spec: &ConfigSetSpec) -> Vec<(&'static str, KeyChange)> {
     let put = |key: &String, fill: &dyn Fn(&mut KeyChange)| {
         let mut change = KeyChange {
             key: key.clone(),
@@ -66,11 +68,11 @@ pub fn has_null(value: &Value) -> bool {
 }
 
 /// The error lists the invalid entries.
-pub fn desired_values(spec: &ConfigSetSpec) -> Result<Values, FieldError> {
-    let entries = entries(spec);
+pub fn desired_values(spec: &ConfigSetSpec) -> Result<KeyValues, FieldError> {
+    let entries = sorted_entries(spec);
     rules::check_key_count(entries.len())?;
     let mut seen = BTreeSet::new();
-    let changes = all_or_errors(entries.iter().map(|(map, entry)| {
+    let changes = collect_or_combine_errors(entries.iter().map(|(map, entry)| {
         let field = format!("spec.{map}.{}", entry.key);
         if !seen.insert(&entry.key) {
             return Err(FieldError::new(&field, "the key is listed twice"));
@@ -113,30 +115,36 @@ impl From<EditError> for FieldError {
 }
 
 fn resubmit_annotation(set: &ConfigSet) -> Option<&str> {
-    set.metadata.annotations.as_ref()?.get(RESUBMIT).map(String::as_str)
+    set.metadata
+        .annotations
+        .as_ref()?
+        .get(RESUBMIT_ANNOTATION)
+        .map(String::as_str)
 }
 
 fn valid_terms(spec: &ConfigSetSpec) -> Option<Terms> {
     terms::parse(&spec.terms()).ok()
 }
 
-fn status(set: &ConfigSet) -> Status<'_> {
+fn to_status(set: &ConfigSet) -> ReportedStatus<'_> {
     // An unknown state counts as closed.
     let is_closed = |state: &str| {
         let state: Option<RequestState> = serde_json::from_value(state.into()).ok();
         state.is_none_or(RequestState::is_final)
     };
-    set.status.as_ref().map_or_else(Status::default, |status| Status {
-        request: status.request.as_deref(),
-        is_request_closed: status.request_state.as_deref().is_some_and(is_closed),
-        published_edit: status.published_edit.as_deref(),
-        published_keys: &status.published_keys,
-        drifted_keys: &status.drifted_keys,
-    })
+    set.status
+        .as_ref()
+        .map_or_else(ReportedStatus::default, |status| ReportedStatus {
+            request: status.request.as_deref(),
+            is_request_closed: status.request_state.as_deref().is_some_and(is_closed),
+            published_edit: status.published_edit.as_deref(),
+            published_keys: &status.published_keys,
+            drifted_keys: &status.drifted_keys,
+        })
 }
 
-fn stored_set(set: &ConfigSet) -> StoredSet<'_> {
-    StoredSet {
+fn to_stored_set(set: &ConfigSet) -> StoredConfigSet<'_> {
+    StoredConfigSet {
         name: set.metadata.name.as_deref().unwrap_or_default(),
         values: desired_values(&set.spec).ok(),
         terms: valid_terms(&set.spec),
@@ -149,7 +157,7 @@ fn stored_set(set: &ConfigSet) -> StoredSet<'_> {
             deletes: &edit.deletes,
             terms: terms::parse(&edit.terms()).ok(),
         }),
-        status: status(set),
+        status: to_status(set),
     }
 }
 
@@ -161,7 +169,7 @@ pub fn expired_schedule(stored: &ConfigSet, spec: &ConfigSetSpec, now: Timestamp
 /// Applies [`rules::overwritten_keys`], parsing the values only if a key has drifted.
 pub fn overwritten_keys<'a>(stored: &'a ConfigSet, spec: &ConfigSetSpec) -> Vec<&'a str> {
     let values = |spec: &ConfigSetSpec| desired_values(spec).unwrap_or_default();
-    match status(stored).drifted_keys {
+    match to_status(stored).drifted_keys {
         [] => Vec::new(),
         drifted => rules::overwritten_keys(drifted, &values(&stored.spec), &values(spec)),
     }
@@ -175,7 +183,7 @@ pub fn classify_write(
     now: Timestamp,
 ) -> Result<WriteEffect, FieldError> {
     let spec = &new.spec;
-    let new = NewSet {
+    let new = NewConfigSet {
         values: desired_values(spec)?,
         terms: terms::parse(&spec.terms())?,
         prune: spec.prune,
@@ -183,7 +191,7 @@ pub fn classify_write(
         on_behalf_of: &spec.on_behalf_of,
         resubmit: resubmit_annotation(new),
     };
-    let stored = stored.map(stored_set);
+    let stored = stored.map(to_stored_set);
     Ok(match rules::classify_write(stored.as_ref(), &new, username, now)? {
         WriteKind::Unchanged => WriteEffect::Unchanged,
         WriteKind::Empty => WriteEffect::Empty,
@@ -195,20 +203,23 @@ pub fn classify_write(
 pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
     let stored_terms = stored.and_then(|stored| valid_terms(&stored.spec));
     let terms = valid_terms(spec).and_then(|terms| rules::request_terms(stored_terms, terms, now).ok());
-    let (entries, published) = (entries(spec), stored.map(status).unwrap_or_default().published_keys);
+    let (entries, published) = (
+        sorted_entries(spec),
+        stored.map(to_status).unwrap_or_default().published_keys,
+    );
     let listed = entries.iter().map(|(_, entry)| entry.key.as_str());
-    let edit = Edit {
+    let edit = NewEdit {
         deletes: rules::keys_to_prune(spec.prune, published, listed),
         terms: terms.unwrap_or_default(),
-        ..Edit::default()
+        ..NewEdit::default()
     };
     build_request_spec(spec, edit)
 }
 
 /// Builds a request spec that lists every key, changed or not. The node computes the difference, so nobody else can
 /// select a subset.
-fn build_request_spec(spec: &ConfigSetSpec, edit: Edit) -> PublishRequestSpec {
-    let puts = entries(spec).into_iter().map(|(_, entry)| entry);
+fn build_request_spec(spec: &ConfigSetSpec, edit: NewEdit) -> PublishRequestSpec {
+    let puts = sorted_entries(spec).into_iter().map(|(_, entry)| entry);
     let deletes = edit.deletes.into_iter().map(|key| KeyChange {
         key,
         operation: "Delete".to_owned(),
@@ -230,7 +241,7 @@ pub fn request_digest(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
 /// Builds the request for the last edit of `set`. Returns `None` unless the edit's stamp matches the current values.
 pub fn build_request(set: &ConfigSet) -> Option<PublishRequest> {
     let (name, edit) = (set.metadata.name.clone()?, set.spec.edit.as_ref()?);
-    let requested = Edit {
+    let requested = NewEdit {
         deletes: edit.deletes.clone(),
         reason: edit.reason.clone(),
         contributors: edit.contributors.clone(),
@@ -288,7 +299,7 @@ mod tests {
         assert_eq!(edit(&stored, same), None);
         assert!(edit(&stored, json!({"values": {"a": "1", "b": "x"}})).is_some());
         let mut again = stored.clone();
-        again.metadata.annotations = Some([(RESUBMIT.to_owned(), "1".to_owned())].into());
+        again.metadata.annotations = Some([(RESUBMIT_ANNOTATION.to_owned(), "1".to_owned())].into());
         let classify = |old: &ConfigSet, new: &ConfigSet| classify_write(Some(old), new, "bob", now());
         assert!(matches!(classify(&stored, &again), Ok(WriteEffect::Edit(_))));
         assert_eq!(classify(&again, &again), Ok(WriteEffect::Unchanged));

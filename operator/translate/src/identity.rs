@@ -52,10 +52,13 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
     if let Some(exclude) = exclude {
         identity.humans.exclude = exclude;
     }
-    identity.replacing(&Identity::default()).validate().map_err(|error| {
-        let detail = format!("it must be {}", error.limit);
-        FieldError::new(&format!("{field}.{}", error.field), detail)
-    })?;
+    identity
+        .resolve_against(&Identity::default())
+        .validate()
+        .map_err(|error| {
+            let detail = format!("it must be {}", error.limit);
+            FieldError::new(&format!("{field}.{}", error.field), detail)
+        })?;
     Ok(identity)
 }
 

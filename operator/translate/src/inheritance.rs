@@ -39,14 +39,14 @@ pub fn governance_approvals(review: &ReviewView) -> Option<String> {
 }
 
 /// Truncates `lines` to fit in a status, and appends a count of the omitted ones.
-pub fn excerpt(lines: &[String]) -> Vec<String> {
+pub fn truncate_for_status(lines: &[String]) -> Vec<String> {
     let rest = lines.len().saturating_sub(MAX_LISTED_KEYS);
     let listed = lines.iter().take(MAX_LISTED_KEYS);
     let listed = listed.map(|line| truncate(line, MAX_LINE_BYTES));
     listed.chain((rest > 0).then(|| format!("and {rest} more"))).collect()
 }
 
-/// Returns whether an [`excerpt`] omits keys.
+/// Returns whether an [`truncate_for_status`] omits keys.
 pub fn is_truncated(lines: &[String]) -> bool {
     lines.len() > MAX_LISTED_KEYS
 }
@@ -57,7 +57,7 @@ mod tests {
 
     #[test]
     fn excerpt_of_many_keys_counts_omitted_ones() {
-        let excerpt_of = |count| excerpt(&vec!["k: 1 → 2".to_owned(); count]);
+        let excerpt_of = |count| truncate_for_status(&vec!["k: 1 → 2".to_owned(); count]);
         assert!(!is_truncated(&excerpt_of(MAX_LISTED_KEYS)));
         let long = excerpt_of(MAX_LISTED_KEYS + 7);
         assert!(is_truncated(&long));

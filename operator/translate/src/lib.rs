@@ -36,7 +36,7 @@ pub use namespace::{
     convert_workflow, governance_digest, namespace_path, namespace_settings, parse_subjects, schema_in_config_map,
 };
 pub use request::request_spec;
-pub use webhook::secret_file;
+pub use webhook::secret_file_name;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {detail}")]
@@ -100,7 +100,7 @@ pub fn nesting_depth(text: &[u8]) -> usize {
     deepest
 }
 
-pub fn requested_by(signed: &Signed<RequesterStatement>) -> RequestedBy {
+pub fn to_requested_by(signed: &Signed<RequesterStatement>) -> RequestedBy {
     let RequesterStatement {
         cluster_id,
         kubernetes_namespace: _,
@@ -149,7 +149,7 @@ pub fn requester_stamp(
     })
 }
 
-pub fn review_stamp(signed: &Signed<ReviewStatement>) -> ReviewStamp {
+pub fn to_review_stamp(signed: &Signed<ReviewStatement>) -> ReviewStamp {
     let ReviewStatement {
         cluster_id,
         object_uid,
@@ -174,7 +174,7 @@ pub fn review_stamp(signed: &Signed<ReviewStatement>) -> ReviewStamp {
 }
 
 /// Combines a review and its stamp into the signed statement that a node expects.
-pub fn signed_review(review: &Review, stamp: &ReviewStamp) -> Result<Signed<ReviewStatement>, FieldError> {
+pub fn to_signed_review(review: &Review, stamp: &ReviewStamp) -> Result<Signed<ReviewStatement>, FieldError> {
     Ok(Signed {
         statement: ReviewStatement {
             cluster_id: in_field("stamp.clusterId", ClusterId::parse(&stamp.cluster_id))?,
@@ -210,7 +210,7 @@ pub fn parse_decision(text: &str) -> Result<Decision, FieldError> {
 }
 
 /// Collects all values, or else combines the first 20 errors into one.
-fn all_or_errors<T>(results: impl Iterator<Item = Result<T, FieldError>>) -> Result<Vec<T>, FieldError> {
+fn collect_or_combine_errors<T>(results: impl Iterator<Item = Result<T, FieldError>>) -> Result<Vec<T>, FieldError> {
     const MAX_LISTED: usize = 20;
     let (mut values, mut errors) = (Vec::new(), Vec::new());
     for result in results {

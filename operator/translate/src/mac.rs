@@ -6,9 +6,10 @@
 
 use std::collections::BTreeMap;
 
+pub use crate::compat::mac::*;
 use confman_api::digest::Digest;
 use confman_api::stamp::{GovernanceStatement, Signed, Statement, stamp_digest};
-use confman_crds::GOVERNANCE_STAMP;
+use confman_crds::GOVERNANCE_STAMP_ANNOTATION;
 
 /// Replaces the signature of `signed` with its MAC.
 pub fn with_mac<S: Statement>(signed: Signed<S>) -> Signed<S> {
@@ -28,8 +29,8 @@ pub fn signed_digest<S: Statement>(stored: &Signed<S>) -> Digest {
 }
 
 /// `None` if the annotation is missing or malformed.
-pub fn governance_stamp(annotations: &BTreeMap<String, String>) -> Option<Signed<GovernanceStatement>> {
-    serde_json::from_str(annotations.get(GOVERNANCE_STAMP)?).ok()
+pub fn parse_governance_stamp(annotations: &BTreeMap<String, String>) -> Option<Signed<GovernanceStatement>> {
+    serde_json::from_str(annotations.get(GOVERNANCE_STAMP_ANNOTATION)?).ok()
 }
 
 /// Returns `status.governanceStamp` and `status.signedGovernanceStamp`, given the digest of the stamp that the nodes
@@ -40,7 +41,7 @@ pub fn status_digests(
     applied: Option<Digest>,
 ) -> (Option<String>, Option<String>) {
     let signed = applied.map(|digest| digest.to_string());
-    match governance_stamp(annotations).filter(|stored| applied.is_some() && mac_of(stored) == applied) {
+    match parse_governance_stamp(annotations).filter(|stored| applied.is_some() && mac_of(stored) == applied) {
         Some(stored) => (Some(stamp_digest(&stored).to_string()), signed),
         None => (signed, None),
     }

@@ -26,7 +26,7 @@ pub fn namespace_settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSetting
     Ok(NamespaceSettings {
         display_name: spec.display_name.clone(),
         description: spec.description.clone(),
-        labels: super::projection::labels(spec)?,
+        labels: super::projection::build_labels(spec)?,
         webhooks: super::webhook::convert_webhooks(spec)?,
         ..NamespaceSettings::from_governance(convert_governance(spec)?)
     })
@@ -209,13 +209,13 @@ fn convert_schema(given: &Schema) -> Result<Option<SchemaBinding>, FieldError> {
 }
 
 pub(super) fn convert_retention(field: &str, given: &RetentionSpec) -> Result<HistoryRetention, FieldError> {
-    let number = |name: &str, given: i32| {
+    let to_u32 = |name: &str, given: i32| {
         let negative = |_| FieldError::new(&format!("{field}.{name}"), "must not be negative");
         u32::try_from(given).map_err(negative)
     };
     Ok(HistoryRetention {
-        versions: number("versions", given.versions)?,
-        days: number("days", given.days)?,
+        versions: to_u32("versions", given.versions)?,
+        days: to_u32("days", given.days)?,
     })
 }
 

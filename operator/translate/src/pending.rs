@@ -7,12 +7,13 @@ use confman_crds::{PendingGovernance as Shown, RefusedReview, Review};
 pub use crate::compat::pending::*;
 use crate::text::truncate;
 
-const MAX_LOOSENS_BYTES: usize = 1024;
+const MAX_LOOSENING_SUMMARY_BYTES: usize = 1024;
 
 /// Returns whether the status may list only some of the loosened settings.
 pub fn is_truncated(pending: &Shown) -> bool {
     // Truncation stops at a character boundary, so the text can end slightly below the limit.
-    pending.loosens.ends_with(Loosening::MORE) || pending.loosens.len() > MAX_LOOSENS_BYTES - char::MAX.len_utf8()
+    pending.loosens.ends_with(Loosening::TRUNCATION_SUFFIX)
+        || pending.loosens.len() > MAX_LOOSENING_SUMMARY_BYTES - char::MAX.len_utf8()
 }
 
 /// Returns the approvals of `pending` that the nodes accepted, given that all `reviews` were relayed and `rejected`
@@ -35,7 +36,7 @@ pub fn to_status(pending: &PendingGovernance, reviews: &[Review], rejected: &[Re
         request_id: pending.request_id.to_string(),
         digest: pending.digest.to_string(),
         requested_by: pending.requested_by.clone(),
-        loosens: truncate(&pending.loosens, MAX_LOOSENS_BYTES),
+        loosens: truncate(&pending.loosens, MAX_LOOSENING_SUMMARY_BYTES),
         approved_by: pending.approved_by.iter().map(ToString::to_string).collect(),
         accepted_reviews: accepted_approvals(pending, reviews, rejected)
             .filter_map(stamped)

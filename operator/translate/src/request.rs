@@ -8,7 +8,7 @@ use confman_api::publish_request::KeyChange;
 use confman_api::value::ConfigValue;
 use confman_crds::{KeyChange as ChangeSpec, PublishRequestSpec};
 
-use super::{FieldError, all_or_errors, check_depth, in_field};
+use super::{FieldError, check_depth, collect_or_combine_errors, in_field};
 
 /// Converts and validates `spec`. The result omits `requestedBy`, and is what the requester's stamp binds.
 pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError> {
@@ -51,7 +51,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
 fn convert_key_changes(given: &[ChangeSpec]) -> Result<Vec<KeyChange>, FieldError> {
     let numbered = given.iter().enumerate();
     let changes = numbered.map(|(index, change)| convert_key_change(&format!("spec.changes[{index}]"), change));
-    let changes = all_or_errors(changes)?;
+    let changes = collect_or_combine_errors(changes)?;
     check_total_size("spec.changes", &changes)?;
     Ok(changes)
 }
@@ -88,13 +88,13 @@ pub(crate) fn convert_key_change(field_path: &str, spec: &ChangeSpec) -> Result<
         }
     };
     let key = in_field(&format!("{field_path}.key"), ConfigKey::parse(&spec.key))?;
-    let (value, draft) = value_or_draft(field_path, spec, operation)?;
+    let (value, draft) = parse_value_or_draft(field_path, spec, operation)?;
     Ok(KeyChange {
         key,
         operation,
         value,
         expected_version: convert_version(&format!("{field_path}.expectedVersion"), spec.expected_version)?,
-        to_version: rollback_version(field_path, spec, operation)?,
+        to_version: convert_rollback_version(field_path, spec, operation)?,
         draft,
     })
 }
@@ -104,7 +104,11 @@ fn convert_version(field: &str, number: Option<i64>) -> Result<Option<u64>, Fiel
     number.map(convert).transpose()
 }
 
-fn rollback_version(field_path: &str, spec: &ChangeSpec, operation: Operation) -> Result<Option<u64>, FieldError> {
+fn convert_rollback_version(
+    field_path: &str,
+    spec: &ChangeSpec,
+    operation: Operation,
+) -> Result<Option<u64>, FieldError> {
     let field = &format!("{field_path}.toVersion");
     match (operation, convert_version(field, spec.to_version)?) {
         (Operation::Rollback, None | Some(0)) => {
@@ -121,7 +125,7 @@ fn rollback_version(field_path: &str, spec: &ChangeSpec, operation: Operation) -
 }
 
 /// Returns the value or draft digest that a `Put` publishes. Other operations must have neither.
-fn value_or_draft(
+fn parse_value_or_draft(
     field_path: &str,
     spec: &ChangeSpec,
     operation: Operation,

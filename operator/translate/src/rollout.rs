@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::ids::Period;
 use confman_api::safeguards::{
-    CheckRule, DEFAULT_BAKE, DEFAULT_DEADLINE, DEFAULT_SOAK, HealthRules, RolloutRules, Safeguards, StageRules,
+    CheckRule, DEFAULT_BAKE, DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK, HealthRules, RolloutRules, Safeguards, StageRules,
     Threshold, WatchRules,
 };
 use confman_crds::{Check, ConfigNamespaceSpec, Projection, Watch, WorkloadRef};
 
 use super::FieldError;
 use super::terms::parse_period;
+pub use crate::compat::rollout::*;
 
 /// Maximum length of a `ConfigMap` name.
 const MAX_NAME_BYTES: usize = 253;
@@ -45,21 +46,21 @@ pub struct WatchSettings {
     pub deadline: Period,
 }
 
-fn parse_deadline(owner: &str, text: Option<&str>) -> Result<Period, FieldError> {
-    let field = format!("{owner}.deadline");
+fn parse_deadline(parent_field: &str, text: Option<&str>) -> Result<Period, FieldError> {
+    let field = format!("{parent_field}.deadline");
     match parse_period(&field, text)? {
         Some(Period::ZERO) => Err(FieldError::new(
             &field,
             "no pod starts in 0s; set the time that a restart may take, such as 10m",
         )),
-        deadline => Ok(deadline.unwrap_or(DEFAULT_DEADLINE)),
+        deadline => Ok(deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE)),
     }
 }
 
-fn convert_checks(owner: &str, given: &[Check]) -> Result<BTreeMap<String, CheckRule>, FieldError> {
+fn convert_checks(parent_field: &str, given: &[Check]) -> Result<BTreeMap<String, CheckRule>, FieldError> {
     let mut checks = BTreeMap::new();
     for (index, check) in given.iter().enumerate() {
-        let field = format!("{owner}.checks[{index}]");
+        let field = format!("{parent_field}.checks[{index}]");
         let threshold = match (&check.max, &check.min) {
             (Some(max), None) => Threshold::Max(max.clone()),
             (None, Some(min)) => Threshold::Min(min.clone()),
@@ -109,7 +110,7 @@ pub fn watch_settings(watch: &Watch) -> Result<WatchSettings, FieldError> {
 }
 
 /// Converts the rollouts of `projections` and the watch `given` to the safeguards that the nodes govern.
-pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<Safeguards, FieldError> {
+pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<Safeguards, FieldError> {
     let health = |workloads: &[WorkloadRef], checks, deadline| HealthRules {
         workloads: workloads.iter().map(WorkloadRef::to_string).collect(),
         checks,
@@ -120,7 +121,7 @@ pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<S
         let Some(rollout) = &projection.rollout else {
             continue;
         };
-        let stages = stages(index, projection)?.into_iter().zip(&rollout.stages);
+        let stages = resolve_stages(index, projection)?.into_iter().zip(&rollout.stages);
         let stages = stages.map(|(stage, given)| StageRules {
             name: stage.name,
             config_map: stage.config_map,
@@ -152,7 +153,7 @@ pub fn safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<S
 }
 
 /// `projection` is `spec.projections[index]`. Empty without a rollout.
-pub fn stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, FieldError> {
+pub fn resolve_stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, FieldError> {
     let given = projection.rollout.as_ref().map_or(&[][..], |rollout| &rollout.stages);
     let mut stages = Vec::new();
     for (position, stage) in given.iter().enumerate() {
@@ -194,7 +195,7 @@ pub(crate) fn longest_soak(projections: &[Projection]) -> Result<Option<Period>,
     }
     for (index, projection) in projections.iter().enumerate() {
         let (mut names, mut soak) = (BTreeMap::new(), 0_u32);
-        for stage in stages(index, projection)? {
+        for stage in resolve_stages(index, projection)? {
             let (field, config_map) = (&stage.field, &stage.config_map);
             if let Some(other) = names.insert(stage.name.clone(), field.clone()) {
                 let detail = format!("{other} is also named {}; rename one of them", stage.name);
@@ -250,7 +251,7 @@ mod tests {
     #[test]
     fn last_stage_uses_projection_config_map_and_soaks_sum() {
         let projections = projections(&json!({}));
-        let stages = stages(0, &projections[0]).expect("they are valid");
+        let stages = resolve_stages(0, &projections[0]).expect("they are valid");
         let names: Vec<_> = stages.iter().map(|stage| stage.config_map.as_str()).collect();
         assert_eq!(names, ["shop-canary", "shop"]);
         assert_eq!(longest_soak(&projections), Ok(Some(Period::from_secs(420))));

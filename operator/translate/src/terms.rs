@@ -25,7 +25,7 @@ pub fn from_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
 
 /// Returns the terms that reviewers approve: those in the spec, with the undo window from the status if the spec has
 /// none.
-pub fn effective(request: &PublishRequest) -> Result<Terms, FieldError> {
+pub fn effective_terms(request: &PublishRequest) -> Result<Terms, FieldError> {
     let requested = from_request(&request.spec)?;
     let reported = request.status.as_ref().and_then(|status| status.undo_window.as_deref());
     let window = requested.undo_window.or(parse_period("status.undoWindow", reported)?);

@@ -3,7 +3,7 @@
 use confman_api::digest::Digest;
 use confman_api::webhook::{
     AddressClass, SecretSource, TargetName, WebhookEvent, WebhookFormat, WebhookHeaders, WebhookHost, WebhookTarget,
-    WebhookUrl, classify,
+    WebhookUrl, classify_address,
 };
 use confman_crds::{ConfigNamespaceSpec, Webhook, WebhookEvent as EventSpec, WebhookFormat as FormatSpec};
 
@@ -14,7 +14,7 @@ pub(super) fn convert_webhooks(spec: &ConfigNamespaceSpec) -> Result<Vec<Webhook
     let targets: Vec<_> = numbered
         .map(|(index, webhook)| convert_webhook(&format!("spec.webhooks[{index}]"), &spec.path, webhook))
         .collect::<Result<_, _>>()?;
-    WebhookTarget::check_all(&targets).map_err(|error| FieldError::new("spec.webhooks", error))?;
+    WebhookTarget::validate_targets(&targets).map_err(|error| FieldError::new("spec.webhooks", error))?;
     Ok(targets)
 }
 
@@ -39,7 +39,7 @@ fn convert_webhook(field: &str, path: &str, webhook: &Webhook) -> Result<Webhook
             Some(FormatSpec::Teams) => WebhookFormat::Teams,
         },
         events: events.iter().map(|event| convert_event(*event)).collect(),
-        secret: secret_file(path, name).map_err(|error| invalid("name", &error))?,
+        secret: secret_file_name(path, name).map_err(|error| invalid("name", &error))?,
         recursive: recursive.unwrap_or(false),
         headers: WebhookHeaders::parse(headers.clone()).map_err(|error| invalid("headers", &error))?,
         values: *values,
@@ -51,7 +51,7 @@ fn convert_webhook(field: &str, path: &str, webhook: &Webhook) -> Result<Webhook
 fn parse_public_url(text: &str) -> Result<WebhookUrl, String> {
     let url = WebhookUrl::parse(text).map_err(|error| error.to_string())?;
     match url.host() {
-        WebhookHost::Address(address) => match classify(address).1 {
+        WebhookHost::Address(address) => match classify_address(address).1 {
             AddressClass::Public => Ok(url),
             AddressClass::Internal => Err(format!(
                 "{address} is not a public address; call an internal receiver by its name, and open its network in \
@@ -81,7 +81,7 @@ fn convert_event(event: EventSpec) -> WebhookEvent {
 ///
 /// # Errors
 /// Never fails in practice, because the name consists of hex digits.
-pub fn secret_file(path: &str, name: &str) -> Result<SecretSource, confman_api::webhook::WebhookError> {
+pub fn secret_file_name(path: &str, name: &str) -> Result<SecretSource, confman_api::webhook::WebhookError> {
     let digest = Digest::of(format!("{path}\n{name}").as_bytes());
     SecretSource::parse(&digest.hex()[..32])
 }

@@ -31,7 +31,7 @@ fn export(world: &World, is_shown: impl Fn(&AuditEvent) -> bool) -> Vec<String> 
         if is_shown(event) {
             AuditLine::Event(Box::new(event.clone()))
         } else {
-            AuditLine::Hidden(event.stub())
+            AuditLine::Hidden(event.to_stub())
         }
     });
     let end = AuditLine::End(AuditEnd {

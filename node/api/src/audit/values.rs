@@ -125,8 +125,10 @@ struct WireChange {
     new_value_omitted: Option<OmissionReason>,
 }
 
-fn to_wire_fields(side: Option<AuditValue>) -> (Option<Box<RawValue>>, Option<ValueType>, Option<OmissionReason>) {
-    match side {
+fn to_wire_fields(
+    audit_value: Option<AuditValue>,
+) -> (Option<Box<RawValue>>, Option<ValueType>, Option<OmissionReason>) {
+    match audit_value {
         Some(AuditValue::Shown { value, value_type }) => (Some(value), Some(value_type), None),
         Some(AuditValue::Omitted(reason)) => (None, None, Some(reason)),
         None => (None, None, None),

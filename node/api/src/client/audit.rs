@@ -111,7 +111,7 @@ fn connection_error(error: &dyn std::error::Error) -> ClientError {
 
 impl Client {
     /// Returns one page of the events of a namespace and its descendants. An empty page is not necessarily the last.
-    pub async fn audit(
+    pub async fn list_audit_events(
         &self,
         namespace: &NamespacePath,
         query: &AuditQuery,
@@ -122,16 +122,16 @@ impl Client {
         self.get(query.into_path(&resource_path("audit", namespace))).await
     }
 
-    /// Like [`Self::audit`], but includes the published values. Large values make a page shorter. Nodes before 0.3.0
+    /// Like [`Self::list_audit_events`], but includes the published values. Large values make a page shorter. Nodes before 0.3.0
     /// reject the request with `invalid-parameter`.
-    pub async fn audit_with_values(
+    pub async fn list_audit_events_with_values(
         &self,
         namespace: &NamespacePath,
         query: &AuditQuery,
         order: AuditOrder,
         paging: &Paging,
     ) -> Result<Page<AuditEventWithValues>, ClientError> {
-        let query = self.audit_page_query(query, order, paging).flag("values", true);
+        let query = self.audit_page_query(query, order, paging).with_flag("values", true);
         self.get(query.into_path(&resource_path("audit", namespace))).await
     }
 
@@ -140,7 +140,10 @@ impl Client {
             AuditOrder::NewestFirst => None,
             AuditOrder::OldestFirst => Some("oldest"),
         };
-        query.add_to_query(self.read_query()).with("order", order).page(paging)
+        query
+            .add_to_query(self.read_query())
+            .with("order", order)
+            .with_paging(paging)
     }
 
     /// Starts an export of the whole chain, oldest first, in which the events of `namespace` and its descendants are

@@ -11,7 +11,7 @@ use crate::cluster::{
 
 impl Client {
     /// Returns the status of every cluster member.
-    pub async fn cluster_status(&self) -> Result<ClusterStatusView, ClientError> {
+    pub async fn get_cluster_status(&self) -> Result<ClusterStatusView, ClientError> {
         self.get("/api/v1/admin/status".to_owned()).await
     }
 
@@ -61,12 +61,12 @@ impl Client {
     }
 
     /// Lists the cluster's complete backups, oldest first.
-    pub async fn backups(&self) -> Result<BackupsView, ClientError> {
+    pub async fn list_backups(&self) -> Result<BackupsView, ClientError> {
         self.get(self.read_query().into_path("/api/v1/admin/backups")).await
     }
 
     /// Lists the public keys that verify admission's stamps.
-    pub async fn stamp_keys(&self) -> Result<StampKeysView, ClientError> {
+    pub async fn list_stamp_keys(&self) -> Result<StampKeysView, ClientError> {
         self.get(self.read_query().into_path("/api/v1/admin/stamp-keys")).await
     }
 

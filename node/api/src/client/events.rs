@@ -23,13 +23,13 @@ type SseStream = Pin<Box<dyn Stream<Item = Result<Sse, sse_stream::Error>> + Sen
 #[derive(Default)]
 pub(super) struct EventDecoder {
     stream: Option<SseStream>,
-    retry: Option<Duration>,
+    retry_delay: Option<Duration>,
 }
 
 impl EventDecoder {
     /// Returns the reconnection delay that the node last sent in a `retry` field.
-    pub(super) fn retry(&self) -> Option<Duration> {
-        self.retry
+    pub(super) fn retry_delay(&self) -> Option<Duration> {
+        self.retry_delay
     }
 
     /// Switches to a new connection, dropping any incomplete event of the previous one.
@@ -44,7 +44,7 @@ impl EventDecoder {
     /// Returns the next event that has data, or `None` if there is no connection or it has ended.
     pub(super) async fn next(&mut self) -> Option<Event> {
         while let Some(Ok(block)) = self.stream.as_mut()?.next().await {
-            self.retry = block.retry.map(Duration::from_millis).or(self.retry);
+            self.retry_delay = block.retry.map(Duration::from_millis).or(self.retry_delay);
             if let Some(data) = block.data.filter(|data| !data.is_empty()) {
                 let (id, name) = (block.id, block.event.unwrap_or_default());
                 return Some(Event { id, name, data });
@@ -80,7 +80,7 @@ mod tests {
         for size in 1..=text.len() {
             let mut events = EventDecoder::default();
             assert_eq!(receive(&mut events, text, size), expected, "pieces of {size}");
-            assert_eq!(events.retry(), Some(Duration::from_millis(1_500)));
+            assert_eq!(events.retry_delay(), Some(Duration::from_millis(1_500)));
         }
     }
 

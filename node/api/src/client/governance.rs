@@ -22,8 +22,8 @@ const ALL_SETTINGS: &str = "settings";
 
 impl Client {
     /// Lists one page of the namespaces that the caller may read.
-    pub async fn namespaces(&self, paging: &Paging) -> Result<Page<NamespaceView>, ClientError> {
-        self.get(self.read_query().page(paging).into_path("/api/v1/namespaces"))
+    pub async fn list_namespaces(&self, paging: &Paging) -> Result<Page<NamespaceView>, ClientError> {
+        self.get(self.read_query().with_paging(paging).into_path("/api/v1/namespaces"))
             .await
     }
 
@@ -37,8 +37,8 @@ impl Client {
     }
 
     /// Reads a namespace. Returns `None` if it does not exist or the caller may not read it.
-    pub async fn namespace(&self, namespace: &NamespacePath) -> Result<Option<NamespaceView>, ClientError> {
-        self.get_part(namespace, ALL_SETTINGS).await
+    pub async fn get_namespace(&self, namespace: &NamespacePath) -> Result<Option<NamespaceView>, ClientError> {
+        self.get_subresource(namespace, ALL_SETTINGS).await
     }
 
     /// Creates or replaces a namespace; a loosening change awaits approval. `expected` is the required revision of the
@@ -49,12 +49,12 @@ impl Client {
         settings: &NamespaceSettings,
         expected: Option<u64>,
     ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
-        self.set_part(namespace, ALL_SETTINGS, settings, expected).await
+        self.put_subresource(namespace, ALL_SETTINGS, settings, expected).await
     }
 
     /// Deletes an empty namespace. `expected` is the required revision of the namespace.
     pub async fn delete_namespace(&self, namespace: &NamespacePath, expected: Option<u64>) -> Result<(), ClientError> {
-        let request = self.write_request(Method::DELETE, part_path(namespace, ALL_SETTINGS));
+        let request = self.write_request(Method::DELETE, subresource_path(namespace, ALL_SETTINGS));
         self.transport
             .send(&request.with_expected_revision(expected))
             .await
@@ -62,9 +62,9 @@ impl Client {
     }
 
     /// Reads the role assignments of a namespace.
-    pub async fn roles(&self, namespace: &NamespacePath) -> Result<Option<RoleAssignments>, ClientError> {
-        let part = self.get_part::<RolesView>(namespace, "roles").await?;
-        Ok(part.map(|part| part.roles))
+    pub async fn get_roles(&self, namespace: &NamespacePath) -> Result<Option<RoleAssignments>, ClientError> {
+        let view = self.get_subresource::<RolesView>(namespace, "roles").await?;
+        Ok(view.map(|view| view.roles))
     }
 
     /// Replaces the role assignments; a loosening change awaits approval. `expected` is the required revision of the
@@ -75,12 +75,13 @@ impl Client {
         roles: RoleAssignments,
         expected: Option<u64>,
     ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
-        self.set_part(namespace, "roles", &RolesView { roles }, expected).await
+        self.put_subresource(namespace, "roles", &RolesView { roles }, expected)
+            .await
     }
 
     /// Reads a namespace's own workflow. The view's `workflow` is `None` if the namespace sets none.
-    pub async fn workflow(&self, namespace: &NamespacePath) -> Result<Option<WorkflowView>, ClientError> {
-        self.get_part(namespace, "workflow").await
+    pub async fn get_workflow(&self, namespace: &NamespacePath) -> Result<Option<WorkflowView>, ClientError> {
+        self.get_subresource(namespace, "workflow").await
     }
 
     /// Replaces the workflow; a loosening change awaits approval. `expected` is the required revision of the namespace.
@@ -90,13 +91,16 @@ impl Client {
         workflow: Option<Workflow>,
         expected: Option<u64>,
     ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
-        self.set_part(namespace, "workflow", &WorkflowView { workflow }, expected)
+        self.put_subresource(namespace, "workflow", &WorkflowView { workflow }, expected)
             .await
     }
 
     /// Reads a namespace's own schema binding. The view's `schema` is `None` if the namespace binds none.
-    pub async fn schema_binding(&self, namespace: &NamespacePath) -> Result<Option<SchemaBindingView>, ClientError> {
-        self.get_part(namespace, "schema").await
+    pub async fn get_schema_binding(
+        &self,
+        namespace: &NamespacePath,
+    ) -> Result<Option<SchemaBindingView>, ClientError> {
+        self.get_subresource(namespace, "schema").await
     }
 
     /// Replaces the schema binding; a loosening change awaits approval. `expected` is the required revision of the
@@ -107,24 +111,24 @@ impl Client {
         schema: Option<SchemaBinding>,
         expected: Option<u64>,
     ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
-        self.set_part(namespace, "schema", &SchemaBindingView { schema }, expected)
+        self.put_subresource(namespace, "schema", &SchemaBindingView { schema }, expected)
             .await
     }
 
     /// Dry run: reports the violations that binding `schema` would cause, without changing anything.
-    pub async fn try_schema(
+    pub async fn dry_run_schema_binding(
         &self,
         namespace: &NamespacePath,
         schema: Option<SchemaBinding>,
     ) -> Result<SchemaReport, ClientError> {
-        let path = part_path(namespace, "schema") + "?dryRun=true";
+        let path = subresource_path(namespace, "schema") + "?dryRun=true";
         let request = self.json_request(Method::PUT, path, &SchemaBindingView { schema })?;
         self.send_write(&request).await
     }
 
     /// Reads the webhooks of a namespace with their delivery status.
-    pub async fn webhooks(&self, namespace: &NamespacePath) -> Result<Option<WebhooksView>, ClientError> {
-        self.get_part(namespace, "webhooks").await
+    pub async fn get_webhooks(&self, namespace: &NamespacePath) -> Result<Option<WebhooksView>, ClientError> {
+        self.get_subresource(namespace, "webhooks").await
     }
 
     /// Replaces the webhooks; a loosening change awaits approval. `expected` is the required revision of the namespace.
@@ -135,13 +139,17 @@ impl Client {
         expected: Option<u64>,
     ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
         let status = Vec::new();
-        self.set_part(namespace, "webhooks", &WebhooksView { webhooks, status }, expected)
+        self.put_subresource(namespace, "webhooks", &WebhooksView { webhooks, status }, expected)
             .await
     }
 
     /// Reads a revision of a stored schema, by default the latest. Returns `None` if it does not exist or the caller
     /// may not read it.
-    pub async fn schema(&self, path: &NamespacePath, revision: Option<u64>) -> Result<Option<SchemaView>, ClientError> {
+    pub async fn get_schema(
+        &self,
+        path: &NamespacePath,
+        revision: Option<u64>,
+    ) -> Result<Option<SchemaView>, ClientError> {
         let query = self.read_query().with("revision", revision);
         not_found_as_none(self.get(query.into_path(&format!("/api/v1/schemas{path}"))).await)
     }
@@ -157,26 +165,29 @@ impl Client {
         self.send_write(&request.with_expected_revision(expected)).await
     }
 
-    async fn get_part<T: DeserializeOwned>(
+    async fn get_subresource<T: DeserializeOwned>(
         &self,
         namespace: &NamespacePath,
         name: &'static str,
     ) -> Result<Option<T>, ClientError> {
-        not_found_as_none(self.get(self.read_query().into_path(&part_path(namespace, name))).await)
+        not_found_as_none(
+            self.get(self.read_query().into_path(&subresource_path(namespace, name)))
+                .await,
+        )
     }
 
-    async fn set_part(
+    async fn put_subresource(
         &self,
         namespace: &NamespacePath,
         name: &'static str,
-        part: &impl Serialize,
+        body: &impl Serialize,
         expected: Option<u64>,
     ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
-        let request = self.json_request(Method::PUT, part_path(namespace, name), part)?;
+        let request = self.json_request(Method::PUT, subresource_path(namespace, name), body)?;
         self.send_governed(&request.with_expected_revision(expected)).await
     }
 }
 
-fn part_path(namespace: &NamespacePath, name: &str) -> String {
+fn subresource_path(namespace: &NamespacePath, name: &str) -> String {
     format!("/api/v1/namespaces{namespace}:{name}")
 }

@@ -4,7 +4,7 @@ use confman_core::identity::Identity;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, StatusCode};
 
-use super::transport::{JSON, RequestKind, read_json, read_text};
+use super::transport::{JSON_MEDIA_TYPE, RequestKind, read_json, read_text};
 use super::{Client, ClientError, GovernedResult};
 use crate::api_keys::{ApiKeyView, IssueKeyBody, KeyIssuedView};
 use crate::listing::{Page, Paging};
@@ -23,8 +23,9 @@ impl Client {
     }
 
     /// Lists one page of the API keys that the caller administers.
-    pub async fn issued_keys(&self, paging: &Paging) -> Result<Page<ApiKeyView>, ClientError> {
-        self.get(self.read_query().page(paging).into_path("/api/v1/keys")).await
+    pub async fn list_api_keys(&self, paging: &Paging) -> Result<Page<ApiKeyView>, ClientError> {
+        self.get(self.read_query().with_paging(paging).into_path("/api/v1/keys"))
+            .await
     }
 
     /// Revokes an API key.
@@ -34,7 +35,7 @@ impl Client {
     }
 
     /// Reads the cluster's authentication settings.
-    pub async fn identity(&self) -> Result<Identity, ClientError> {
+    pub async fn get_identity(&self) -> Result<Identity, ClientError> {
         self.get(self.read_query().into_path("/api/v1/admin/identity")).await
     }
 
@@ -45,25 +46,25 @@ impl Client {
     }
 
     /// Queries the liveness probe of the responding node.
-    pub async fn health(&self) -> Result<HealthView, ClientError> {
+    pub async fn check_liveness(&self) -> Result<HealthView, ClientError> {
         self.get("/health".to_owned()).await
     }
 
     /// Queries the readiness probe of the responding node. With `quorum`, a quorum must also confirm the leader.
-    pub async fn readiness(&self, quorum: bool) -> Result<HealthView, ClientError> {
+    pub async fn check_readiness(&self, quorum: bool) -> Result<HealthView, ClientError> {
         let level = if quorum { "linearizable" } else { "local" };
         let mut request = self.read_request(format!("/health/ready?level={level}"));
         // A 503 with plain JSON is the probe's "not ready" result. Real problems have a different media type.
-        request.is_expected = |response| {
+        request.is_expected_error = |response| {
             let media_type = response.headers().get(CONTENT_TYPE);
             response.status() == StatusCode::SERVICE_UNAVAILABLE
-                && media_type.is_some_and(|kind| kind.as_bytes() == JSON.as_bytes())
+                && media_type.is_some_and(|kind| kind.as_bytes() == JSON_MEDIA_TYPE.as_bytes())
         };
         read_json(self.transport.send(&request).await?, RequestKind::Read).await
     }
 
     /// Fetches the `OpenAPI` 3.1 document as text.
-    pub async fn openapi(&self) -> Result<String, ClientError> {
+    pub async fn get_openapi_document(&self) -> Result<String, ClientError> {
         let request = self.read_request("/api/v1/openapi.json".to_owned());
         read_text(self.transport.send(&request).await?, RequestKind::Read).await
     }

@@ -31,7 +31,7 @@ impl LoginKey {
 
     /// Returns the public key that admission binds to the user.
     pub fn public_key(&self) -> [u8; 32] {
-        login::public_key(&self.0)
+        login::derive_public_key(&self.0)
     }
 }
 
@@ -97,7 +97,7 @@ impl Session {
     }
 
     /// Signs a bearer token for one request, renewing the login first if necessary.
-    pub async fn token(&self, request: RequestHead, body: &[u8]) -> Result<String, ClientError> {
+    pub async fn sign_token(&self, request: RequestHead, body: &[u8]) -> Result<String, ClientError> {
         // Held while renewing, so that concurrent requests share one renewal.
         let mut current = self.current.lock().await;
         let login = match current.take().filter(Login::is_fresh) {

@@ -66,7 +66,7 @@ impl OperatorClient {
     }
 
     /// Returns the status of the first node that responds. Use [`Self::for_endpoint`] to query a specific node.
-    pub async fn status(&self) -> Result<NodeStatus, ClientError> {
+    pub async fn get_status(&self) -> Result<NodeStatus, ClientError> {
         self.get("/internal/v1/status").await
     }
 
@@ -109,7 +109,7 @@ impl OperatorClient {
     }
 
     /// Lists all stamp keys of the cluster.
-    pub async fn stamp_keys(&self) -> Result<Vec<StampKey>, ClientError> {
+    pub async fn list_stamp_keys(&self) -> Result<Vec<StampKey>, ClientError> {
         self.list("/internal/v1/stamp-keys").await
     }
 
@@ -119,7 +119,7 @@ impl OperatorClient {
     }
 
     /// Reads the cluster-wide governance and any pending change to it. Linearizable.
-    pub async fn governance_status(&self) -> Result<ClusterGovernanceStatus, ClientError> {
+    pub async fn get_governance_status(&self) -> Result<ClusterGovernanceStatus, ClientError> {
         self.get("/internal/v1/governance").await
     }
 
@@ -129,12 +129,12 @@ impl OperatorClient {
     }
 
     /// Lists all namespaces. Linearizable.
-    pub async fn namespaces(&self) -> Result<Vec<ConfigNamespace>, ClientError> {
+    pub async fn list_namespaces(&self) -> Result<Vec<ConfigNamespace>, ClientError> {
         self.list("/internal/v1/namespaces").await
     }
 
     /// Lists the namespace at `path` and those claimed by the object `name` in `kubernetes_namespace`. Linearizable.
-    pub async fn namespaces_of(
+    pub async fn list_namespaces_for_object(
         &self,
         path: &NamespacePath,
         (kubernetes_namespace, name): (&str, &str),
@@ -155,21 +155,21 @@ impl OperatorClient {
     }
 
     /// Reads a publish request with its review details, or `None` if it does not exist. Linearizable.
-    pub async fn publish_request(&self, id: &RequestId) -> Result<Option<PublishRequestView>, ClientError> {
+    pub async fn get_publish_request(&self, id: &RequestId) -> Result<Option<PublishRequestView>, ClientError> {
         not_found_as_none(self.get(format!("/internal/v1/publish-requests/{id}")).await)
     }
 
     /// Lists references to all publish requests in `state`, fetching every page. Each page is linearizable.
-    pub async fn publish_requests(&self, state: RequestState) -> Result<Vec<RequestReference>, ClientError> {
-        let first = format!("/internal/v1/publish-requests?state={state}&limit={REFERENCE_PAGE_SIZE}");
-        let mut path = first.clone();
-        let mut found = Vec::new();
+    pub async fn list_publish_requests(&self, state: RequestState) -> Result<Vec<RequestReference>, ClientError> {
+        let first_page = format!("/internal/v1/publish-requests?state={state}&limit={REFERENCE_PAGE_SIZE}");
+        let mut path = first_page.clone();
+        let mut references = Vec::new();
         loop {
             let RequestPage { items, next } = self.get(path).await?;
-            found.extend(items);
+            references.extend(items);
             match next {
-                Some(last) => path = format!("{first}&after={last}"),
-                None => return Ok(found),
+                Some(last) => path = format!("{first_page}&after={last}"),
+                None => return Ok(references),
             }
         }
     }

@@ -8,12 +8,12 @@ use super::watch::Watch;
 use super::{ClientError, OperatorClient};
 use crate::internal::{CommandResponse, Items, Outcome};
 use crate::projection::{
-    CompareResponse, CompareValues, FailedRollout, NamespaceStatus, Projection, ProjectionQuery, Publication,
+    CompareRequest, CompareResponse, FailedRollout, NamespaceStatus, Projection, ProjectionQuery, Publication,
 };
 
 impl OperatorClient {
     /// Reads the counts and health of the namespace at `path`. Linearizable.
-    pub async fn namespace_status(&self, path: &NamespacePath) -> Result<NamespaceStatus, ClientError> {
+    pub async fn get_namespace_status(&self, path: &NamespacePath) -> Result<NamespaceStatus, ClientError> {
         self.get(format!("/internal/v1/namespace-standing?namespace={path}"))
             .await
     }
@@ -22,7 +22,7 @@ impl OperatorClient {
     ///
     /// Fails with 403 if the namespace is not projected, and with 413 if the values do not fit in a `ConfigMap`. Nodes
     /// of version 0.1 respond with 406 if the format cannot render a key.
-    pub async fn projection(&self, query: &ProjectionQuery) -> Result<Projection, ClientError> {
+    pub async fn get_projection(&self, query: &ProjectionQuery) -> Result<Projection, ClientError> {
         let ProjectionQuery {
             namespace,
             format,
@@ -36,7 +36,7 @@ impl OperatorClient {
 
     /// Lists the log entries in `after < index <= up_to` that changed the projected content of `namespace`, oldest
     /// first. Linearizable. Fails with 403 unless the namespace is projected or watched.
-    pub async fn publications(
+    pub async fn list_publications(
         &self,
         namespace: &NamespacePath,
         effective: bool,
@@ -44,27 +44,27 @@ impl OperatorClient {
         up_to: u64,
     ) -> Result<Vec<Publication>, ClientError> {
         let query = format!("namespace={namespace}&effective={effective}&after={after}&upTo={up_to}");
-        self.list_publications(&query).await
+        self.query_publications(&query).await
     }
 
     /// Lists the log entries after `after` that changed a key of the request `id` in `namespace`, oldest first.
-    pub async fn publications_of_keys(
+    pub async fn list_publications_for_request_keys(
         &self,
         namespace: &NamespacePath,
         id: &RequestId,
         after: u64,
     ) -> Result<Vec<Publication>, ClientError> {
         let query = format!("namespace={namespace}&keysOf={id}&after={after}&upTo={}", u64::MAX);
-        self.list_publications(&query).await
+        self.query_publications(&query).await
     }
 
-    async fn list_publications(&self, query: &str) -> Result<Vec<Publication>, ClientError> {
+    async fn query_publications(&self, query: &str) -> Result<Vec<Publication>, ClientError> {
         let list: Items<Publication> = self.get(format!("/internal/v1/publications?{query}")).await?;
         Ok(list.items)
     }
 
     /// Undoes a request that was approved with `autoUndo`; idempotent.
-    pub async fn undo_rollout(
+    pub async fn undo_after_failed_rollout(
         &self,
         id: &RequestId,
         rollout: FailedRollout,
@@ -74,7 +74,7 @@ impl OperatorClient {
     }
 
     /// Returns the keys whose live values differ from the expected ones. Linearizable.
-    pub async fn compare(&self, body: &CompareValues) -> Result<CompareResponse, ClientError> {
+    pub async fn compare_values(&self, body: &CompareRequest) -> Result<CompareResponse, ClientError> {
         self.write(Method::POST, "/internal/v1/compare", body).await
     }
 

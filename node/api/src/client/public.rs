@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::login::Session;
 use super::query::Query;
-use super::transport::{ClientRequest, IDEMPOTENCY_KEY, RequestKind, Transport, read_json, tls_config};
+use super::transport::{ClientRequest, IDEMPOTENCY_KEY_HEADER, RequestKind, Transport, read_json, tls_config};
 use super::{BuildError, ClientError};
 use crate::namespaces::PendingView;
 use crate::reading::Consistency;
@@ -181,7 +181,7 @@ impl Client {
             None => Uuid::new_v4().to_string(),
         };
         let mut request = self.authenticate(ClientRequest::write(method, path, Vec::new()));
-        request.headers.push((IDEMPOTENCY_KEY, format!("\"{key}\"")));
+        request.headers.push((IDEMPOTENCY_KEY_HEADER, format!("\"{key}\"")));
         request
     }
 

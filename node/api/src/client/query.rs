@@ -17,12 +17,12 @@ impl Query {
     }
 
     /// Adds `name=true` if `is_set`.
-    pub(super) fn flag(self, name: &'static str, is_set: bool) -> Self {
+    pub(super) fn with_flag(self, name: &'static str, is_set: bool) -> Self {
         self.with(name, is_set.then_some(true))
     }
 
     /// Adds the `limit` and `cursor` parameters.
-    pub(super) fn page(self, paging: &Paging) -> Self {
+    pub(super) fn with_paging(self, paging: &Paging) -> Self {
         let Paging { limit, cursor } = paging;
         self.with("limit", limit.as_ref()).with("cursor", cursor.as_ref())
     }
@@ -44,16 +44,18 @@ mod tests {
 
     #[test]
     fn query_omits_unset_parameters_and_encodes_values() {
-        let nothing = Query::default().with("state", None::<&str>).flag("recursive", false);
-        assert_eq!(nothing.page(&Paging::default()).into_path("/keys"), "/keys");
+        let nothing = Query::default()
+            .with("state", None::<&str>)
+            .with_flag("recursive", false);
+        assert_eq!(nothing.with_paging(&Paging::default()).into_path("/keys"), "/keys");
         let paging = Paging {
             limit: Some(20),
             cursor: Some("x".to_owned()),
         };
         let all = Query::default()
             .with("submitter", Some("user:corp/a&b"))
-            .flag("recursive", true)
-            .page(&paging);
+            .with_flag("recursive", true)
+            .with_paging(&paging);
         let expected = "/keys?submitter=user%3Acorp%2Fa%26b&recursive=true&limit=20&cursor=x";
         assert_eq!(all.into_path("/keys"), expected);
     }

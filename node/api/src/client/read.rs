@@ -53,13 +53,13 @@ pub struct KeyFilter {
 impl KeyFilter {
     fn add_to_query(&self, query: Query) -> Query {
         let Self { prefix, recursive } = self;
-        query.with("prefix", prefix.as_ref()).flag("recursive", *recursive)
+        query.with("prefix", prefix.as_ref()).with_flag("recursive", *recursive)
     }
 }
 
 impl Client {
     /// Reads the live value of a key. Returns `None` if it does not exist or the caller may not read it.
-    pub async fn value(
+    pub async fn get_value(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -69,7 +69,7 @@ impl Client {
     }
 
     /// Reads a retained version of a key. Returns `None` if the version does not exist, has expired or is a deletion.
-    pub async fn value_of_version(
+    pub async fn get_value_at_version(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -80,7 +80,11 @@ impl Client {
     }
 
     /// Reads a key's metadata. Returns `None` if the key never existed or the caller may not read it.
-    pub async fn metadata(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<EntryMeta>, ClientError> {
+    pub async fn get_metadata(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+    ) -> Result<Option<EntryMeta>, ClientError> {
         let path = format!("{}:meta", value_path(namespace, key));
         not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
@@ -124,7 +128,8 @@ impl Client {
             .with("index", Some(index));
         let mut request = self.read_request(query.into_path(&path));
         request.timeout_mode = TimeoutMode::LongPoll(wait);
-        request.is_expected = |response| response.status() == StatusCode::NOT_FOUND && response_index(response).is_ok();
+        request.is_expected_error =
+            |response| response.status() == StatusCode::NOT_FOUND && response_index(response).is_ok();
         let response = self.transport.send(&request).await?;
         let index = response_index(&response)?;
         let change = match response.status() {
@@ -136,24 +141,27 @@ impl Client {
     }
 
     /// Lists one page of a namespace's keys.
-    pub async fn keys(
+    pub async fn list_keys(
         &self,
         namespace: &NamespacePath,
         filter: &KeyFilter,
         paging: &Paging,
     ) -> Result<Page<KeyView>, ClientError> {
-        let query = filter.add_to_query(self.read_query()).page(paging);
+        let query = filter.add_to_query(self.read_query()).with_paging(paging);
         self.get(query.into_path(&resource_path("config", namespace))).await
     }
 
     /// Lists one page of a namespace's keys with their values. Pages are also limited in bytes.
-    pub async fn values(
+    pub async fn list_values(
         &self,
         namespace: &NamespacePath,
         filter: &KeyFilter,
         paging: &Paging,
     ) -> Result<Page<ConfigValueView>, ClientError> {
-        let query = filter.add_to_query(self.read_query()).flag("values", true).page(paging);
+        let query = filter
+            .add_to_query(self.read_query())
+            .with_flag("values", true)
+            .with_paging(paging);
         self.get(query.into_path(&resource_path("config", namespace))).await
     }
 }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use http::{Request, Response};
 use reqwest::{Body, Method, StatusCode};
 
-use super::transport::{ClientRequest, JSON, TimeoutMode};
+use super::transport::{ClientRequest, JSON_MEDIA_TYPE, TimeoutMode};
 use super::{Client, ClientError};
 use crate::limits;
 use crate::problem::{Problem, ProblemType};
@@ -17,7 +17,7 @@ const FORWARDED_HEADERS: [&str; 5] = [
     "if-none-match",
     "last-event-id",
 ];
-const MEDIA_TYPES: [&str; 3] = [JSON, "application/merge-patch+json", "text/plain"];
+const FORWARDED_MEDIA_TYPES: [&str; 3] = [JSON_MEDIA_TYPE, "application/merge-patch+json", "text/plain"];
 
 impl Client {
     /// Forwards `request`, whose path must be under `/api/v1/`, and returns the streaming response. Problems are
@@ -29,25 +29,27 @@ impl Client {
             let problem = Problem::new(ProblemType::NotFound, "there is no such route");
             return Err(ClientError::Problem(Box::new(problem)));
         };
-        let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
+        let header_text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let mut upstream = match request.method() {
             &Method::GET => ClientRequest::read(target),
             method => ClientRequest::write(method.clone(), target, request.body().to_vec()),
         };
-        let content_type = text("content-type").unwrap_or(JSON);
-        let known = MEDIA_TYPES.into_iter().find(|known| content_type.starts_with(known));
+        let content_type = header_text("content-type").unwrap_or(JSON_MEDIA_TYPE);
+        let known = FORWARDED_MEDIA_TYPES
+            .into_iter()
+            .find(|known| content_type.starts_with(known));
         upstream.media_type = known.unwrap_or("application/octet-stream");
         let forwarded = FORWARDED_HEADERS
             .into_iter()
-            .filter_map(|name| Some((name, text(name)?.to_owned())));
+            .filter_map(|name| Some((name, header_text(name)?.to_owned())));
         upstream.headers.extend(forwarded);
         let mut parameters = uri.query().unwrap_or_default().split('&');
         upstream.timeout_mode = if parameters.any(|parameter| parameter.starts_with("wait=")) {
-            TimeoutMode::LongPoll(limits::LONG_POLL.duration())
+            TimeoutMode::LongPoll(limits::LONG_POLL_WAIT.duration())
         } else {
             TimeoutMode::Stream
         };
-        upstream.is_expected = |response| response.status() != StatusCode::UNAUTHORIZED;
+        upstream.is_expected_error = |response| response.status() != StatusCode::UNAUTHORIZED;
         self.transport
             .send(&self.authenticate(upstream))
             .await

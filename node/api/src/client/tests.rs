@@ -112,64 +112,72 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
     let (request, digest) = sample_request();
     let (any, newest, first_page) = (Precondition::Any, AuditOrder::NewestFirst, Paging::default());
     match id {
-        RouteId::ListRoot => drop(client.keys(&root, &KeyFilter::default(), &first_page).await),
-        RouteId::ReadConfig => drop(client.value(&namespace, &key).await),
+        RouteId::ListRoot => drop(client.list_keys(&root, &KeyFilter::default(), &first_page).await),
+        RouteId::ReadConfig => drop(client.get_value(&namespace, &key).await),
         RouteId::WriteConfig => drop(client.write_value(&namespace, &key, text_value(), any).await),
         RouteId::DeleteConfig => drop(client.delete_value(&namespace, &key, any).await),
         RouteId::DescribeConfig => drop(client.update_metadata(&namespace, &key, &MetaPatch::default()).await),
-        RouteId::EffectiveRoot => drop(client.effective(&root, &first_page).await),
-        RouteId::Effective => drop(client.effective_value(&namespace, &key).await),
-        RouteId::History => drop(client.history(&namespace, &key, false, &first_page).await),
-        RouteId::DraftsRoot => drop(client.drafts(&root, &first_page).await),
-        RouteId::ReadDraft => drop(client.draft(&namespace, &key).await),
+        RouteId::EffectiveRoot => drop(client.list_effective_values(&root, &first_page).await),
+        RouteId::Effective => drop(client.get_effective_value(&namespace, &key).await),
+        RouteId::History => drop(client.list_versions(&namespace, &key, false, &first_page).await),
+        RouteId::DraftsRoot => drop(client.list_drafts(&root, &first_page).await),
+        RouteId::ReadDraft => drop(client.get_draft(&namespace, &key).await),
         RouteId::WriteDraft => drop(client.write_draft(&namespace, &key, text_value(), any).await),
         RouteId::DeleteDraft => drop(client.delete_draft(&namespace, &key, any).await),
-        RouteId::ListPublishRequests => drop(client.publish_requests(&RequestFilter::default(), &first_page).await),
+        RouteId::ListPublishRequests => drop(
+            client
+                .list_publish_requests(&RequestFilter::default(), &first_page)
+                .await,
+        ),
         RouteId::OpenPublishRequest => {
             let body = OpenRequestBody::new(namespace, key, Operation::Put);
             drop(client.open_request(&body).await);
         }
         RouteId::DecidePublishRequest => drop(client.approve(&request, digest, None).await),
         RouteId::RollBack | RouteId::AdminRollBack => drop(client.roll_back(&namespace, &key, &rollback_body()).await),
-        RouteId::ListNamespaces => drop(client.namespaces(&first_page).await),
+        RouteId::ListNamespaces => drop(client.list_namespaces(&first_page).await),
         RouteId::CreateNamespace => {
             let (path, settings) = (namespace, settings());
             drop(client.create_namespace(&CreateNamespaceBody { path, settings }).await);
         }
-        RouteId::ReadNamespace => drop(client.namespace(&namespace).await),
+        RouteId::ReadNamespace => drop(client.get_namespace(&namespace).await),
         RouteId::WriteNamespace => drop(client.set_namespace(&namespace, &settings(), None).await),
         RouteId::DeleteNamespace => drop(client.delete_namespace(&namespace, None).await),
-        RouteId::ReadSchema => drop(client.schema(&namespace, None).await),
+        RouteId::ReadSchema => drop(client.get_schema(&namespace, None).await),
         RouteId::WriteSchema => drop(client.write_schema(&namespace, &json("{}"), None).await),
-        RouteId::ReadPublishRequest => drop(client.publish_request(&request).await),
+        RouteId::ReadPublishRequest => drop(client.get_publish_request(&request).await),
         RouteId::AuditRoot | RouteId::AdminAuditRoot => {
-            drop(client.audit(&root, &AuditQuery::default(), newest, &first_page).await);
+            drop(
+                client
+                    .list_audit_events(&root, &AuditQuery::default(), newest, &first_page)
+                    .await,
+            );
         }
         RouteId::Audit | RouteId::AdminAudit => {
             let query = AuditQuery::default();
-            drop(client.audit(&namespace, &query, newest, &first_page).await);
+            drop(client.list_audit_events(&namespace, &query, newest, &first_page).await);
         }
         RouteId::WatchRoot => drop(client.watch(watch_options(root)).next().await),
         RouteId::Watch => drop(client.watch(watch_options(namespace)).next().await),
         RouteId::VerifyAudit => drop(client.verify_audit(None).await),
         RouteId::IssueKey => drop(client.issue_key(&issue_key_body()).await),
-        RouteId::ListKeys => drop(client.issued_keys(&first_page).await),
+        RouteId::ListKeys => drop(client.list_api_keys(&first_page).await),
         RouteId::RevokeKey => drop(client.revoke_key("bot").await),
-        RouteId::ClusterStatus => drop(client.cluster_status().await),
-        RouteId::ReadIdentity => drop(client.identity().await),
+        RouteId::ClusterStatus => drop(client.get_cluster_status().await),
+        RouteId::ReadIdentity => drop(client.get_identity().await),
         RouteId::WriteIdentity => drop(client.set_identity(&Identity::default()).await),
-        RouteId::ReadStampKeys => drop(client.stamp_keys().await),
+        RouteId::ReadStampKeys => drop(client.list_stamp_keys().await),
         RouteId::AddStampKey => drop(client.add_stamp_key(&stamp_key()).await),
         RouteId::ChangeMembership => drop(client.add_member("127.0.0.1:1").await),
         RouteId::TransferLeader => drop(client.transfer_leader(None).await),
         RouteId::TakeSnapshot => drop(client.take_snapshot().await),
         RouteId::TakeBackup => drop(client.take_backup().await),
-        RouteId::ListBackups => drop(client.backups().await),
-        RouteId::Parse => drop(client.parse(b"A=1".to_vec(), &[("fileName", ".env")]).await),
+        RouteId::ListBackups => drop(client.list_backups().await),
+        RouteId::Parse => drop(client.parse_file(b"A=1".to_vec(), &[("fileName", ".env")]).await),
         RouteId::Whoami => drop(client.whoami().await),
-        RouteId::OpenApi => drop(client.openapi().await),
-        RouteId::Health => drop(client.health().await),
-        RouteId::Ready => drop(client.readiness(false).await),
+        RouteId::OpenApi => drop(client.get_openapi_document().await),
+        RouteId::Health => drop(client.check_liveness().await),
+        RouteId::Ready => drop(client.check_readiness(false).await),
         _ => return false,
     }
     true

@@ -29,9 +29,9 @@ const MAX_PROBLEM_BYTES: usize = 64 * 1024;
 pub(super) const INDEX_HEADER: &str = "confman-index";
 
 /// Request header that distinguishes a retried write from a new one.
-pub(super) const IDEMPOTENCY_KEY: &str = "idempotency-key";
+pub(super) const IDEMPOTENCY_KEY_HEADER: &str = "idempotency-key";
 
-pub(super) const JSON: &str = "application/json";
+pub(super) const JSON_MEDIA_TYPE: &str = "application/json";
 
 /// Whether a request that got no response may have changed something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +58,7 @@ pub(super) struct ClientRequest {
     pub(super) kind: RequestKind,
     pub(super) timeout_mode: TimeoutMode,
     /// Selects the error statuses that are returned as responses instead of as errors.
-    pub(super) is_expected: fn(&Response) -> bool,
+    pub(super) is_expected_error: fn(&Response) -> bool,
     pub(super) method: Method,
     /// Path and query.
     pub(super) path: String,
@@ -75,8 +75,8 @@ impl ClientRequest {
         Self {
             kind: RequestKind::Read,
             timeout_mode: TimeoutMode::Standard,
-            is_expected: |_| false,
-            media_type: JSON,
+            is_expected_error: |_| false,
+            media_type: JSON_MEDIA_TYPE,
             method: Method::GET,
             path: path.into(),
             headers: Vec::new(),
@@ -97,11 +97,14 @@ impl ClientRequest {
     /// Returns the parts of this request that a login signature covers when it is sent to `url`.
     fn signed_head(&self, url: &Url) -> RequestHead {
         let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
-        RequestHead::new(self.method.as_str(), format!("{}{query}", url.path()), |wanted| {
-            if wanted == "content-type" {
+        RequestHead::new(self.method.as_str(), format!("{}{query}", url.path()), |header_name| {
+            if header_name == "content-type" {
                 return self.body.as_ref().map(|_| self.media_type.to_owned());
             }
-            let found = self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted));
+            let found = self
+                .headers
+                .iter()
+                .find(|(name, _)| name.eq_ignore_ascii_case(header_name));
             found.map(|(_, value)| value.clone())
         })
     }
@@ -201,7 +204,7 @@ impl Transport {
             .map_err(|error| ClientError::Unreachable(format!("{}: {error}", request.path)))?;
         let mut builder = self.http.request(request.method.clone(), url.clone());
         if let Some(session) = &request.session {
-            let token = session.token(request.signed_head(&url), request.body.as_deref().unwrap_or_default());
+            let token = session.sign_token(request.signed_head(&url), request.body.as_deref().unwrap_or_default());
             builder = builder.bearer_auth(Box::pin(token).await?);
         }
         match request.timeout_mode {
@@ -228,8 +231,8 @@ impl Transport {
             Ok(response) if response.status().is_success() || response.status() == StatusCode::NOT_MODIFIED => {
                 Ok(response)
             }
-            Ok(response) if (request.is_expected)(&response) => Ok(response),
-            Ok(response) => Err(read_problem(response, request.kind).await),
+            Ok(response) if (request.is_expected_error)(&response) => Ok(response),
+            Ok(response) => Err(response_to_error(response, request.kind).await),
             Err(error) => Err(classify_error(&error, request.kind)),
         }
     }
@@ -283,22 +286,22 @@ pub(super) fn tls_config(ca_pem: Option<&[u8]>, identity: Option<(&[u8], &[u8])>
 }
 
 fn parse_certificates(what: &'static str, pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, BuildError> {
-    let bad = |detail: String| BuildError::BadPem { what, detail };
-    let found: Vec<_> = CertificateDer::pem_slice_iter(pem)
+    let invalid_pem = |detail: String| BuildError::BadPem { what, detail };
+    let certificates: Vec<_> = CertificateDer::pem_slice_iter(pem)
         .collect::<Result<_, _>>()
-        .map_err(|error| bad(error.to_string()))?;
-    if found.is_empty() {
-        return Err(bad("no certificate in it".to_owned()));
+        .map_err(|error| invalid_pem(error.to_string()))?;
+    if certificates.is_empty() {
+        return Err(invalid_pem("no certificate in it".to_owned()));
     }
-    Ok(found)
+    Ok(certificates)
 }
 
 fn parse_endpoint(endpoint: &str) -> Result<Url, BuildError> {
-    let bad = || BuildError::BadEndpoint(endpoint.to_owned());
-    let url = Url::parse(endpoint).map_err(|_| bad())?;
+    let invalid_endpoint = || BuildError::BadEndpoint(endpoint.to_owned());
+    let url = Url::parse(endpoint).map_err(|_| invalid_endpoint())?;
     match url.scheme() {
         "http" | "https" if url.has_host() => Ok(url),
-        _ => Err(bad()),
+        _ => Err(invalid_endpoint()),
     }
 }
 
@@ -343,7 +346,7 @@ async fn parse_problem(mut response: Response) -> Option<Problem> {
     serde_json::from_slice(&body).ok()
 }
 
-async fn read_problem(response: Response, kind: RequestKind) -> ClientError {
+async fn response_to_error(response: Response, kind: RequestKind) -> ClientError {
     let status = response.status();
     let Some(problem) = parse_problem(response).await else {
         // Not a Confman problem, so probably from a proxy. After a 502 or 504 the request may still have reached a

@@ -10,7 +10,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::limits;
 use crate::watch::{
-    CLOSED, ChangeKind, ChangeView, ClosedReason, ClosedView, EVENT_STREAM, READY, RESET, ReadyView, ResetView,
+    CLOSED_EVENT, ChangeKind, ChangeView, ClosedReason, ClosedView, EVENT_STREAM, READY_EVENT, RESET_EVENT, ReadyView,
+    ResetView,
 };
 
 use super::events::{Event, EventDecoder};
@@ -18,7 +19,7 @@ use super::public::resource_path;
 use super::transport::{ClientRequest, TimeoutMode, Transport};
 use super::{Client, ClientError};
 
-const LAST_EVENT_ID: &str = "last-event-id";
+const LAST_EVENT_ID_HEADER: &str = "last-event-id";
 /// A stream that misses this many heartbeats is considered dead.
 const MAX_MISSED_HEARTBEATS: u32 = 3;
 /// Delay before the first reconnection, unless the node has sent its own. It doubles with each attempt.
@@ -145,14 +146,14 @@ impl Watch {
 
     /// Decodes `event` for the caller. Returns `None` for events that only concern the connection.
     fn handle_event(&mut self, event: Event) -> Result<Option<WatchEvent>, ClientError> {
-        let decoded = if event.name == READY {
+        let decoded = if event.name == READY_EVENT {
             let ReadyView { index } = parse_event(&event)?;
-            let first = !std::mem::replace(&mut self.is_ready, true);
-            first.then_some(WatchEvent::Ready(index))
-        } else if event.name == RESET {
+            let is_first = !std::mem::replace(&mut self.is_ready, true);
+            is_first.then_some(WatchEvent::Ready(index))
+        } else if event.name == RESET_EVENT {
             self.is_ready = true;
             Some(WatchEvent::Reset(parse_event(&event)?))
-        } else if event.name == CLOSED {
+        } else if event.name == CLOSED_EVENT {
             let ClosedView { reason } = parse_event(&event)?;
             match reason {
                 // Reconnect in every case: if the cause persists, the next connection fails with the reason.
@@ -181,16 +182,16 @@ impl Watch {
 
     async fn connect(&mut self) -> Result<(), ClientError> {
         if self.attempts > 0 {
-            let delay = self.events.retry().unwrap_or(INITIAL_RECONNECT_DELAY);
+            let delay = self.events.retry_delay().unwrap_or(INITIAL_RECONNECT_DELAY);
             sleep((delay * 2_u32.saturating_pow(self.attempts.min(8) - 1)).min(MAX_RECONNECT_DELAY)).await;
         }
         self.attempts = self.attempts.saturating_add(1);
-        self.request.headers.retain(|(name, _)| *name != LAST_EVENT_ID);
-        let last_id = self.last_id.iter().map(|id| (LAST_EVENT_ID, id.clone()));
+        self.request.headers.retain(|(name, _)| *name != LAST_EVENT_ID_HEADER);
+        let last_id = self.last_id.iter().map(|id| (LAST_EVENT_ID_HEADER, id.clone()));
         self.request.headers.extend(last_id);
         match self.transport.send(&self.request).await {
             Ok(response) => {
-                self.events.connect(chunks(response));
+                self.events.connect(stream_body(response));
                 Ok(())
             }
             Err(error) if error.is_transient() => Ok(()),
@@ -206,9 +207,9 @@ fn parse_event<'e, T: serde::Deserialize<'e>>(event: &'e Event) -> Result<T, Cli
 
 /// Streams the body until it ends, fails or goes idle. The idle timeout is here because the decoder drops heartbeat
 /// comments.
-fn chunks(response: Response) -> impl Stream<Item = Bytes> {
+fn stream_body(response: Response) -> impl Stream<Item = Bytes> {
     futures::stream::unfold(response, |mut response| async {
-        let idle_timeout = limits::HEARTBEAT.duration() * MAX_MISSED_HEARTBEATS;
+        let idle_timeout = limits::HEARTBEAT_INTERVAL.duration() * MAX_MISSED_HEARTBEATS;
         let chunk = timeout(idle_timeout, response.chunk()).await.ok()?.ok()??;
         Some((chunk, response))
     })

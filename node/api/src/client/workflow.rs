@@ -32,7 +32,7 @@ impl Client {
 
     /// Parses a configuration file into changes, and stores nothing. `options` are the route's query parameters, such as
     /// `fileName` and `flatten`.
-    pub async fn parse(&self, file: Vec<u8>, options: &[(&'static str, &str)]) -> Result<ParsedView, ClientError> {
+    pub async fn parse_file(&self, file: Vec<u8>, options: &[(&'static str, &str)]) -> Result<ParsedView, ClientError> {
         let query = options
             .iter()
             .fold(Query::default(), |query, (name, value)| query.with(name, Some(value)));

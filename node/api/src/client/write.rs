@@ -6,12 +6,12 @@ use confman_core::proposal::Precondition;
 use reqwest::{Method, StatusCode};
 use serde_json::value::RawValue;
 
-use super::transport::{ClientRequest, JSON, RequestKind, read_json};
+use super::transport::{ClientRequest, JSON_MEDIA_TYPE, RequestKind, read_json};
 use super::{Client, ClientError, GovernedResult};
 use crate::config::{MetaPatch, WrittenView};
 use crate::draft::DraftWrittenView;
 use crate::publish_request::{PublishRequestView, RollbackBody};
-use crate::target::{META, key_path, suffixed_path};
+use crate::target::{META_SUFFIX, key_path, suffixed_path};
 
 /// A value to write, which determines the request's media type.
 #[derive(Clone, Debug)]
@@ -66,7 +66,7 @@ impl Client {
         key: &ConfigKey,
         changes: &MetaPatch,
     ) -> Result<GovernedResult<EntryMeta>, ClientError> {
-        let path = format!("/api/v1/config{}", suffixed_path(namespace, key, META));
+        let path = format!("/api/v1/config{}", suffixed_path(namespace, key, META_SUFFIX));
         let request = self.json_request(Method::PATCH, path, changes)?;
         self.send_governed(&request).await
     }
@@ -122,11 +122,13 @@ impl Client {
         value: NewValue,
     ) -> ClientRequest {
         let (media_type, query, body) = match value {
-            NewValue::Json(json) => (JSON, "", json.get().as_bytes().to_vec()),
+            NewValue::Json(json) => (JSON_MEDIA_TYPE, "", json.get().as_bytes().to_vec()),
             // Nodes drop a byte-order mark from the start of a body.
-            NewValue::Text(text) if text.starts_with('\u{feff}') => {
-                (JSON, "", serde_json::Value::from(text).to_string().into_bytes())
-            }
+            NewValue::Text(text) if text.starts_with('\u{feff}') => (
+                JSON_MEDIA_TYPE,
+                "",
+                serde_json::Value::from(text).to_string().into_bytes(),
+            ),
             NewValue::Text(text) => ("text/plain", "", text.into_bytes()),
             NewValue::Binary(bytes) => ("application/octet-stream", "", bytes),
             NewValue::SecretRef(reference) => ("text/plain", "?type=secret-ref", reference.into_bytes()),

@@ -45,7 +45,7 @@ use crate::webhook::{WebhookStatusView, WebhooksView};
 use crate::whoami::{CredentialKind, HealthView, RoleView, WhoamiView};
 
 #[expect(clippy::too_many_lines, reason = "a flat list of schemas")]
-pub(super) fn components() -> ComponentsBuilder {
+pub(super) fn build_components() -> ComponentsBuilder {
     ComponentsBuilder::new()
         .schema_from::<ConfigValueView>()
         .schema_from::<KeyView>()
@@ -153,7 +153,7 @@ pub(super) fn components() -> ComponentsBuilder {
         .schema_from::<BinaryView>()
         .schema_from::<ReviewView>()
         .schema_from::<PublishRequestItem>()
-        .responses_from_iter(problems::components())
+        .responses_from_iter(problems::response_components())
         .schema("KeyPage", page_schema("KeyView"))
         .schema("EffectivePage", page_schema("EffectiveValueView"))
         .schema("VersionPage", page_schema("VersionView"))

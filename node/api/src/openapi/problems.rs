@@ -53,21 +53,21 @@ const WRITE_PROBLEMS: &[ProblemType] = &[
 
 /// Returns every problem type that `route` can respond with, in declaration order.
 pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
-    let writes = route.method != Method::Get;
-    let takes = |name: &str| route.query.iter().any(|parameter| parameter.name == name);
-    let watches = route.pattern.starts_with("/api/v1/watch");
-    let is_authorized_read = route.access == Access::Known && !writes && takes("consistency");
-    let negotiates = !writes && is_negotiated(route) || watches || route.is_spring();
+    let is_write = route.method != Method::Get;
+    let has_parameter = |name: &str| route.query.iter().any(|parameter| parameter.name == name);
+    let is_watch = route.pattern.starts_with("/api/v1/watch");
+    let is_authorized_read = route.access == Access::Known && !is_write && has_parameter("consistency");
+    let negotiates = !is_write && has_content_negotiation(route) || is_watch || route.is_spring();
     let sets = [
         (true, COMMON_PROBLEMS),
         (route.access != Access::Open, AUTHENTICATION_PROBLEMS),
         (route.pattern.contains('{'), PATH_PROBLEMS),
-        (takes("consistency") || watches, CONSISTENCY_PROBLEMS),
-        (takes("maxAge"), MAX_AGE_PROBLEMS),
+        (has_parameter("consistency") || is_watch, CONSISTENCY_PROBLEMS),
+        (has_parameter("maxAge"), MAX_AGE_PROBLEMS),
         // Anything that the caller may not read is reported as not found, even the root.
         (is_authorized_read, &[ProblemType::NotFound]),
         (negotiates, NEGOTIATION_PROBLEMS),
-        (writes, WRITE_PROBLEMS),
+        (is_write, WRITE_PROBLEMS),
     ];
     let sets = sets.iter().filter(|(applies, _)| *applies);
     let mut types: Vec<_> = sets.flat_map(|(_, types)| types.iter().copied()).collect();
@@ -76,13 +76,13 @@ pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
     types
 }
 
-fn is_negotiated(route: &Route) -> bool {
+fn has_content_negotiation(route: &Route) -> bool {
     ["/api/v1/config", "/api/v1/effective"]
         .iter()
         .any(|prefix| route.pattern.starts_with(prefix))
 }
 
-fn by_status(route: &Route) -> BTreeMap<u16, Vec<ProblemType>> {
+fn problem_types_by_status(route: &Route) -> BTreeMap<u16, Vec<ProblemType>> {
     let mut by_status: BTreeMap<u16, Vec<ProblemType>> = BTreeMap::new();
     for kind in problem_types(route) {
         by_status.entry(kind.status()).or_default().push(kind);
@@ -90,17 +90,19 @@ fn by_status(route: &Route) -> BTreeMap<u16, Vec<ProblemType>> {
     by_status
 }
 
-/// Returns a reference to one of the [`components`] for each error status of `route`.
-pub(super) fn responses(route: &Route) -> impl Iterator<Item = (String, Ref)> {
+/// Returns a reference to one of the [`response_components`] for each error status of `route`.
+pub(super) fn response_refs(route: &Route) -> impl Iterator<Item = (String, Ref)> {
     let named = |(status, types): (u16, Vec<_>)| (status.to_string(), Ref::from_response_name(component_name(&types)));
-    by_status(route).into_iter().map(named)
+    problem_types_by_status(route).into_iter().map(named)
 }
 
 /// Returns every problem response that a route of the public port refers to.
-pub(super) fn components() -> BTreeMap<String, Response> {
+pub(super) fn response_components() -> BTreeMap<String, Response> {
     let public = ROUTES.iter().filter(|route| route.port == Port::Public);
-    let types = public.flat_map(|route| by_status(route).into_values());
-    types.map(|types| (component_name(&types), response(&types))).collect()
+    let types = public.flat_map(|route| problem_types_by_status(route).into_values());
+    types
+        .map(|types| (component_name(&types), problem_response(&types)))
+        .collect()
 }
 
 fn component_name(types: &[ProblemType]) -> String {
@@ -108,7 +110,7 @@ fn component_name(types: &[ProblemType]) -> String {
     names.join(".")
 }
 
-fn response(types: &[ProblemType]) -> Response {
+fn problem_response(types: &[ProblemType]) -> Response {
     let uris = types.iter().map(|kind| kind.uri());
     let uris = ObjectBuilder::new().schema_type(Type::String).enum_values(Some(uris));
     let schema = AllOfBuilder::new()

@@ -6,88 +6,91 @@ use utoipa::openapi::{
 
 use crate::routes::operation::Success;
 use crate::routes::{Route, RouteId};
-use crate::watch::{CHANGE_SET_END, EVENT_STREAM};
+use crate::watch::{CHANGE_SET_END_EVENT, EVENT_STREAM};
 
-use super::{any_content, headers, one_of, problems, schema_ref, text_content};
+use super::{any_content, headers, one_of_content, problems, ref_content, text_content};
 
-fn success(success: Success) -> (&'static str, Response) {
+fn success_response(success: Success) -> (&'static str, Response) {
     match success {
-        Success::Json(about, schemas) => ("200", json(about, schemas)),
-        Success::Listing(about, schemas) => ("200", listing(about, schemas)),
-        Success::Created(about, schema) => ("201", json(about, &[schema])),
+        Success::Json(description, schemas) => ("200", json_response(description, schemas)),
+        Success::Listing(description, schemas) => ("200", listing_response(description, schemas)),
+        Success::Created(description, schema) => ("201", json_response(description, &[schema])),
         Success::NoContent => (
             "204",
             ResponseBuilder::new().description("the resource is deleted").build(),
         ),
-        Success::ValueOrPage => ("200", value_or_page()),
-        Success::ViewOrValue => ("200", view_or_value()),
-        Success::Audit => ("200", audit()),
-        Success::Events => ("200", event_stream()),
+        Success::ValueOrPage => ("200", value_or_page_response()),
+        Success::ViewOrValue => ("200", view_or_value_response()),
+        Success::Audit => ("200", audit_response()),
+        Success::Events => ("200", event_stream_response()),
     }
 }
 
-pub(super) fn responses(route: &Route) -> utoipa::openapi::Responses {
+pub(super) fn build_responses(route: &Route) -> utoipa::openapi::Responses {
     let mut responses = ResponsesBuilder::new();
-    let (status, success) = success(route.id.operation().success);
+    let (status, success) = success_response(route.id.operation().success);
     responses = responses.response(status, with_headers(success, route));
-    if let Some((about, schema)) = route.id.operation().accepted {
-        responses = responses.response("202", json(about, &[schema]));
+    if let Some((description, schema)) = route.id.operation().accepted {
+        responses = responses.response("202", json_response(description, &[schema]));
     }
     if route.query.iter().any(|parameter| parameter.name == "wait") {
         let unchanged = "the entity tag still matches If-None-Match, or nothing changed within `wait`";
         responses = responses.response("304", ResponseBuilder::new().description(unchanged).build());
     }
-    for (status, response) in problems::responses(route) {
+    for (status, response) in problems::response_refs(route) {
         responses = responses.response(status, response);
     }
     if route.id == RouteId::Ready {
-        responses = responses.response("503", json("the node is not ready", &["HealthView"]));
+        responses = responses.response("503", json_response("the node is not ready", &["HealthView"]));
     }
     responses.build()
 }
 
 /// Adds the response headers of `route` to `response`.
 fn with_headers(mut response: Response, route: &Route) -> Response {
-    for (name, about) in headers::response_headers(route) {
+    for (name, description) in headers::response_headers(route) {
         let text = ObjectBuilder::new().schema_type(Type::String);
-        let header = HeaderBuilder::new().schema(Some(text)).description(Some(about));
+        let header = HeaderBuilder::new().schema(Some(text)).description(Some(description));
         response.headers.insert(name.to_owned(), header.build().into());
     }
     response
 }
 
-fn json(about: &str, schemas: &[&str]) -> Response {
+fn json_response(description: &str, schemas: &[&str]) -> Response {
     ResponseBuilder::new()
-        .description(about)
-        .content("application/json", one_of(schemas))
+        .description(description)
+        .content("application/json", one_of_content(schemas))
         .build()
 }
 
-fn listing(about: &str, schemas: &[&str]) -> Response {
+fn listing_response(description: &str, schemas: &[&str]) -> Response {
     ResponseBuilder::new()
-        .description(about)
-        .content("application/json", one_of(schemas))
-        .content("application/yaml", one_of(schemas.get(..1).unwrap_or_default()))
+        .description(description)
+        .content("application/json", one_of_content(schemas))
+        .content("application/yaml", one_of_content(schemas.get(..1).unwrap_or_default()))
         .build()
 }
 
 /// The response under `/config`: a key's value in one of four representations, or a page of a namespace's keys.
-fn value_or_page() -> Response {
+fn value_or_page_response() -> Response {
     ResponseBuilder::new()
         .description("a value, or a page of keys (KeyPage, in JSON or YAML)")
-        .content("application/json", one_of(&["ConfigValueView", "KeyPage"]))
+        .content("application/json", one_of_content(&["ConfigValueView", "KeyPage"]))
         // Clients generated from a released description expect one schema here.
-        .content("application/yaml", schema_ref("ConfigValueView"))
+        .content("application/yaml", ref_content("ConfigValueView"))
         .content("text/plain", text_content())
         .content("application/octet-stream", any_content())
         .build()
 }
 
 /// The response under `/effective`: all values of a namespace, or one.
-fn view_or_value() -> Response {
+fn view_or_value_response() -> Response {
     ResponseBuilder::new()
         .description("a page of values with their origins, all values as a text file, or one value")
-        .content("application/json", one_of(&["EffectivePage", "EffectiveValueView"]))
+        .content(
+            "application/json",
+            one_of_content(&["EffectivePage", "EffectiveValueView"]),
+        )
         .content("application/yaml", any_content())
         .content("text/x-dotenv", text_content())
         .content("text/x-java-properties", text_content())
@@ -96,26 +99,30 @@ fn view_or_value() -> Response {
         .build()
 }
 
-fn audit() -> Response {
+fn audit_response() -> Response {
     ResponseBuilder::new()
         .description("a page of events, or an export as JSON lines")
-        .content("application/json", schema_ref("AuditPage"))
-        .content("application/yaml", schema_ref("AuditPage"))
+        .content("application/json", ref_content("AuditPage"))
+        .content("application/yaml", ref_content("AuditPage"))
         .content("application/x-ndjson", text_content())
         .build()
 }
 
 /// The response of a watch: server-sent events, each with one line of JSON.
-fn event_stream() -> Response {
-    let about = "events: `ready` first; `values`, `workflow` and `governance`; `change-set-end`; `reset`; \
+fn event_stream_response() -> Response {
+    let description = "events: `ready` first; `values`, `workflow` and `governance`; `change-set-end`; `reset`; \
                  `closed` last; a comment as heartbeat";
-    let text = |about: &str| ObjectBuilder::new().schema_type(Type::String).description(Some(about));
+    let text = |description: &str| {
+        ObjectBuilder::new()
+            .schema_type(Type::String)
+            .description(Some(description))
+    };
     let names = [
         "ready",
         "values",
         "workflow",
         "governance",
-        CHANGE_SET_END,
+        CHANGE_SET_END_EVENT,
         "reset",
         "closed",
     ];
@@ -128,7 +135,7 @@ fn event_stream() -> Response {
         .property("data", text(data).content_media_type("application/json"))
         .required("data");
     ResponseBuilder::new()
-        .description(about)
+        .description(description)
         .content(EVENT_STREAM, ContentBuilder::new().schema(Some(event)).build())
         .build()
 }

@@ -75,7 +75,7 @@ fn collect_field_names(value: &Value, in_schemas: bool, found: &mut BTreeSet<Str
 
 #[test]
 fn settings_schemas_match_serialized_fields() {
-    let document: Value = serde_json::from_str(&super::document()).expect("the document is JSON");
+    let document: Value = serde_json::from_str(&super::render_document()).expect("the document is JSON");
     let shapes = [
         "NamespaceSettings",
         "Governance",
@@ -106,7 +106,7 @@ fn settings_schemas_match_serialized_fields() {
 
 #[test]
 fn every_schema_and_response_reference_resolves() {
-    let document: serde_json::Value = serde_json::from_str(&super::document()).expect("the document is JSON");
+    let document: serde_json::Value = serde_json::from_str(&super::render_document()).expect("the document is JSON");
     let text = document.to_string();
     for kind in ["schemas", "responses"] {
         for named in text.split(&format!("#/components/{kind}/")).skip(1) {
@@ -120,7 +120,7 @@ fn every_schema_and_response_reference_resolves() {
 #[test]
 fn committed_document_matches_generated() {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("openapi.json");
-    let generated = super::document();
+    let generated = super::render_document();
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
         std::fs::write(&path, &generated).expect("the document can be written");
     }

@@ -11,7 +11,7 @@ type AcceptedResponse = Option<(&'static str, &'static str)>;
 pub(crate) struct Operation {
     /// Request headers, except the preconditions of writes.
     pub(crate) headers: Headers,
-    pub(crate) body: Body,
+    pub(crate) body: BodyKind,
     pub(crate) success: Success,
     /// The response when the change needs approval.
     pub(crate) accepted: AcceptedResponse,
@@ -20,14 +20,14 @@ pub(crate) struct Operation {
 impl Operation {
     pub(super) const DEFAULT: Self = Self {
         headers: &[],
-        body: Body::None,
+        body: BodyKind::None,
         success: Success::Json("the document", &[]),
         accepted: None,
     };
 }
 
 #[derive(Clone, Copy)]
-pub(crate) enum Body {
+pub(crate) enum BodyKind {
     None,
     Json(Schemas),
     /// JSON of this schema, or no body.
@@ -53,8 +53,9 @@ pub(crate) enum Success {
     Events,
 }
 
-pub(super) const PENDING_REQUEST: AcceptedResponse = Some(("the request that awaits approval", "PublishRequestView"));
-pub(super) const PENDING_GOVERNANCE: AcceptedResponse =
+pub(super) const PENDING_REQUEST_RESPONSE: AcceptedResponse =
+    Some(("the request that awaits approval", "PublishRequestView"));
+pub(super) const PENDING_GOVERNANCE_RESPONSE: AcceptedResponse =
     Some(("the change loosens governance, and awaits approval", "PendingView"));
 
 pub(crate) const IDEMPOTENCY_HEADERS: Headers = &[(

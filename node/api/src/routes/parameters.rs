@@ -33,7 +33,7 @@ const WAIT: Parameter = parameter(
 );
 const INDEX: Parameter = parameter("index", "with wait: Confman-Index of the last response");
 /// `version` applies to keys; the filters and paging apply to namespaces.
-pub(super) const READ_CONFIG: &[Parameter] = &[
+pub(super) const READ_CONFIG_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
     WAIT,
@@ -45,7 +45,7 @@ pub(super) const READ_CONFIG: &[Parameter] = &[
     LIMIT,
     CURSOR,
 ];
-pub(super) const READ_AUDIT: &[Parameter] = &[
+pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
     parameter("order", "newest (default) or oldest first"),
@@ -62,9 +62,9 @@ pub(super) const READ_AUDIT: &[Parameter] = &[
     LIMIT,
     CURSOR,
 ];
-pub(super) const READ_ONE: &[Parameter] = &[CONSISTENCY, MAX_AGE];
-pub(super) const PAGED: &[Parameter] = &[CONSISTENCY, MAX_AGE, LIMIT, CURSOR];
-pub(super) const READ_VIEW: &[Parameter] = &[
+pub(super) const SINGLE_READ_PARAMS: &[Parameter] = &[CONSISTENCY, MAX_AGE];
+pub(super) const PAGED_READ_PARAMS: &[Parameter] = &[CONSISTENCY, MAX_AGE, LIMIT, CURSOR];
+pub(super) const READ_VIEW_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
     WAIT,
@@ -80,20 +80,20 @@ pub(super) const READ_VIEW: &[Parameter] = &[
         "for text/x-dotenv: true to replace each key that cannot be rendered by a comment, instead of 406",
     ),
 ];
-pub(super) const VERIFY_AUDIT: &[Parameter] = &[CONSISTENCY, MAX_AGE, CURSOR];
-pub(super) const WRITE_VALUE: &[Parameter] = &[parameter(
+pub(super) const VERIFY_AUDIT_PARAMS: &[Parameter] = &[CONSISTENCY, MAX_AGE, CURSOR];
+pub(super) const WRITE_VALUE_PARAMS: &[Parameter] = &[parameter(
     "type",
     "secret-ref: the body, as text/plain, is a reference to an external secret",
 )];
-pub(super) const DRY_RUN: &[Parameter] = &[parameter(
+pub(super) const WRITE_NAMESPACE_PARAMS: &[Parameter] = &[parameter(
     "dryRun",
     "for `:schema`: true reports the violations that the schema would cause, and changes nothing",
 )];
-pub(super) const SUBMIT: &[Parameter] = &[parameter(
+pub(super) const SUBMIT_PARAMS: &[Parameter] = &[parameter(
     "dryRun",
     "true validates the request and returns it with status 200 and its `review`, without submitting it",
 )];
-pub(super) const PARSE: &[Parameter] = &[
+pub(super) const PARSE_PARAMS: &[Parameter] = &[
     parameter("fileName", "name of the file, which determines its format"),
     parameter(
         "format",
@@ -120,7 +120,7 @@ pub(super) const PARSE: &[Parameter] = &[
     ),
     parameter("credentials", "allow or skip: values that look like credentials"),
 ];
-pub(super) const WATCH: &[Parameter] = &[
+pub(super) const WATCH_PARAMS: &[Parameter] = &[
     parameter("recursive", "true to include descendant namespaces"),
     parameter(
         "from",
@@ -132,13 +132,13 @@ pub(super) const WATCH: &[Parameter] = &[
     ),
     parameter("values", "true to include the published values"),
 ];
-pub(super) const READ_SCHEMA: &[Parameter] = &[
+pub(super) const READ_SCHEMA_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
     parameter("revision", "the revision to read; by default the latest"),
 ];
 /// `from` and `to` apply to `KEY:diff`; `values` and paging apply to keys.
-pub(super) const READ_HISTORY: &[Parameter] = &[
+pub(super) const READ_HISTORY_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
     parameter(
@@ -153,7 +153,7 @@ pub(super) const READ_HISTORY: &[Parameter] = &[
     ),
     parameter("to", "for KEY:diff: the newer version; by default the live one"),
 ];
-pub(super) const LIST_REQUESTS: &[Parameter] = &[
+pub(super) const LIST_REQUESTS_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
     parameter("namespace", "only requests in this namespace and its descendants"),
@@ -172,7 +172,7 @@ pub(super) const LIST_REQUESTS: &[Parameter] = &[
     LIMIT,
     CURSOR,
 ];
-pub(super) const BY_STATE: &[Parameter] = &[
+pub(super) const REQUESTS_BY_STATE_PARAMS: &[Parameter] = &[
     parameter(
         "state",
         "PendingReview, Approved, Published, Rejected, Withdrawn or Superseded",
@@ -181,15 +181,15 @@ pub(super) const BY_STATE: &[Parameter] = &[
     LIMIT,
 ];
 const NAMESPACE: Parameter = parameter("namespace", "path of the namespace");
-pub(super) const NAMESPACE_STATUS: &[Parameter] = &[NAMESPACE];
-pub(super) const BY_OBJECT: &[Parameter] = &[
+pub(super) const NAMESPACE_STATUS_PARAMS: &[Parameter] = &[NAMESPACE];
+pub(super) const NAMESPACES_BY_OBJECT_PARAMS: &[Parameter] = &[
     NAMESPACE,
     parameter(
         "object",
         "also the namespaces that this object has claimed, given as KUBERNETES_NAMESPACE/NAME",
     ),
 ];
-pub(super) const PROJECTION: &[Parameter] = &[
+pub(super) const PROJECTION_PARAMS: &[Parameter] = &[
     NAMESPACE,
     parameter(
         "format",
@@ -197,7 +197,7 @@ pub(super) const PROJECTION: &[Parameter] = &[
     ),
     parameter("effective", "true to include inherited values"),
 ];
-pub(super) const PUBLICATIONS: &[Parameter] = &[
+pub(super) const PUBLICATIONS_PARAMS: &[Parameter] = &[
     NAMESPACE,
     parameter("effective", "true to include inherited values"),
     parameter("after", "only entries with a higher log index"),
@@ -207,7 +207,7 @@ pub(super) const PUBLICATIONS: &[Parameter] = &[
     ),
     parameter("upTo", "only entries up to this log index"),
 ];
-pub(super) const READY: &[Parameter] = &[parameter(
+pub(super) const READINESS_PARAMS: &[Parameter] = &[parameter(
     "level",
     "local (default), or linearizable to also require a quorum",
 )];
@@ -221,7 +221,10 @@ mod tests {
     #[test]
     fn internal_state_parameter_lists_every_state() {
         for state in RequestState::ALL {
-            assert!(BY_STATE[0].about.contains(&state.to_string()), "{state}");
+            assert!(
+                REQUESTS_BY_STATE_PARAMS[0].about.contains(&state.to_string()),
+                "{state}"
+            );
         }
     }
 }

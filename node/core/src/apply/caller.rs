@@ -34,7 +34,7 @@ impl Caller {
     }
 
     /// The resolved principal and the login, which differ if the login is an alias.
-    pub(crate) fn names(&self) -> BTreeSet<Principal> {
+    pub(crate) fn principal_and_login(&self) -> BTreeSet<Principal> {
         [self.actor.principal.clone(), self.login.clone()].into()
     }
 }
@@ -46,7 +46,7 @@ impl<V: StateView> Context<'_, V> {
         let actor = user.actor();
         Ok(Caller {
             login: actor.principal.clone(),
-            actor: self.cluster()?.identity.canonical_actor(&actor),
+            actor: self.cluster()?.identity.resolve_actor(&actor),
             channel: Channel::Kubernetes,
             stamp_key_id: Some(key_id.to_owned()),
         })
@@ -60,7 +60,7 @@ impl<V: StateView> Context<'_, V> {
         }
         Ok(Caller {
             login: actor.principal.clone(),
-            actor: identity.canonical_actor(actor),
+            actor: identity.resolve_actor(actor),
             channel: Channel::Http,
             stamp_key_id: None,
         })
@@ -76,7 +76,7 @@ impl<V: StateView> Context<'_, V> {
             principal: principal.clone(),
             detail,
         };
-        key.check(self.time).map_err(|error| reject(error.to_string()))?;
+        key.check_active(self.time).map_err(|error| reject(error.to_string()))?;
         if key.scope.read_only {
             Err(reject("it is for reading only".to_owned()))?;
         }
@@ -97,7 +97,7 @@ pub(crate) fn check_channel(lineage: &Lineage, caller: &Caller, open_by_default:
     if is_open {
         return Ok(());
     }
-    let other = match caller.channel {
+    let open_channel = match caller.channel {
         Channel::Kubernetes => "HTTP",
         Channel::Http => "Kubernetes objects",
     };
@@ -105,13 +105,13 @@ pub(crate) fn check_channel(lineage: &Lineage, caller: &Caller, open_by_default:
         namespace: lineage
             .first()
             .map_or_else(NamespacePath::root, |nearest| nearest.path.clone()),
-        open: other.to_owned(),
+        open: open_channel.to_owned(),
     })
 }
 
 /// Returns whether the caller's channel may manage the namespace. HTTP may only while no `ConfigNamespace` object
 /// claims it.
-pub(crate) fn is_managed_from(lineage: &Lineage, caller: &Caller) -> bool {
+pub(crate) fn can_channel_manage(lineage: &Lineage, caller: &Caller) -> bool {
     let has_object = lineage.first().is_some_and(|nearest| nearest.claim.is_some());
     match caller.channel {
         Channel::Kubernetes => true,

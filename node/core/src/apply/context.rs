@@ -89,7 +89,7 @@ impl<'a, V: StateView> Context<'a, V> {
     }
 
     /// Returns whether `actor` may read published values at `path`.
-    pub(crate) fn may_read(&self, actor: &Actor, path: &NamespacePath) -> ApplyResult<bool, V> {
+    pub(crate) fn can_read(&self, actor: &Actor, path: &NamespacePath) -> ApplyResult<bool, V> {
         let lineage = self.lineage(path)?;
         Ok(is_authorized(iter_lineage(&lineage), actor, Action::ReadPublished))
     }
@@ -117,12 +117,12 @@ impl<'a, V: StateView> Context<'a, V> {
         key: &ConfigKey,
         live: u64,
     ) -> ApplyResult<Option<ConfigEntry>, V> {
-        let described = self.described_entry(namespace, key)?;
-        Ok(described.or_else(|| (live > 0).then(|| ConfigEntry::plain(namespace, key, live))))
+        let stored = self.non_plain_entry(namespace, key)?;
+        Ok(stored.or_else(|| (live > 0).then(|| ConfigEntry::plain(namespace, key, live))))
     }
 
     /// The key's entry, or `None` if it records nothing beyond the live version number.
-    pub(crate) fn described_entry(
+    pub(crate) fn non_plain_entry(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -145,7 +145,7 @@ impl<'a, V: StateView> Context<'a, V> {
         Ok(entry.map_or(0, |entry| entry.last_version))
     }
 
-    pub(crate) fn request(&self, id: &RequestId) -> ApplyResult<PublishRequest, V> {
+    pub(crate) fn load_request(&self, id: &RequestId) -> ApplyResult<PublishRequest, V> {
         let request = self.view.request(id).map_err(ApplyError::Storage)?;
         Ok(request.ok_or_else(|| Rejection::RequestNotFound { request_id: id.clone() })?)
     }
@@ -223,7 +223,7 @@ pub(crate) fn check_kubernetes_name(field: &str, name: &str) -> Result<(), Rejec
 
 /// Rejects a stamp whose `stamped` field differs from the `actual` value, meaning that it was made for something else.
 pub(crate) fn check_stamp_field<T: PartialEq + ToString + ?Sized>(
-    what: &str,
+    field: &str,
     stamped: &T,
     actual: &T,
 ) -> Result<(), Rejection> {
@@ -231,7 +231,7 @@ pub(crate) fn check_stamp_field<T: PartialEq + ToString + ?Sized>(
         return Ok(());
     }
     let detail = format!(
-        "it was made for {what} {}, this is {}",
+        "it was made for {field} {}, this is {}",
         stamped.to_string(),
         actual.to_string()
     );
@@ -288,7 +288,7 @@ pub(crate) fn check_digest_matches(expected: Digest, given: Digest) -> Result<()
 }
 
 /// Loads a version, or fails with `VersionNotFound` if it never existed or retention has dropped it.
-pub(crate) fn retained_version<V: StateView>(
+pub(crate) fn load_retained_version<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     key: &ConfigKey,

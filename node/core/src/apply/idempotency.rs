@@ -15,7 +15,7 @@ use super::context::{ApplyError, ApplyResult, Context};
 const MAX_PRUNED_RECORDS: usize = 4;
 
 /// Returns the stored outcome if `proposal` retries an earlier write. Fails if its key was used for a different write.
-pub(crate) fn replay<V: StateView>(
+pub(crate) fn replay_stored_outcome<V: StateView>(
     context: &Context<'_, V>,
     proposal: &Proposal,
 ) -> ApplyResult<Option<StateUpdate>, V> {

@@ -2,7 +2,7 @@
 
 use crate::access::Action;
 use crate::cluster::ClusterRecord;
-use crate::cluster_version::EFFECTIVE_VIEWS;
+use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use crate::effect::{self, Edit, Effect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants, is_protected};
 use crate::entry::Version;
 use crate::namespace::{Channel, is_authorized, iter_lineage};
@@ -16,7 +16,7 @@ use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
 /// The effect of `edit` on the first namespace of `lineage`, including the descendants that the leader found by parsing
 /// values. `None` before cluster version 3.
-pub(crate) fn effect_of<V: StateView>(
+pub(crate) fn effect_of_edit<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
     edit: &Edit<'_>,
@@ -30,22 +30,22 @@ fn compute_effect<V: StateView>(
     verdict: Option<&Verdict>,
     compute: impl FnOnce() -> Result<Option<Effect>, V::Error>,
 ) -> ApplyResult<Option<Effect>, V> {
-    if context.cluster()?.version < EFFECTIVE_VIEWS {
+    if context.cluster()?.version < EFFECTIVE_VIEWS_VERSION {
         return Ok(None);
     }
     let Some(mut effect) = compute().map_err(ApplyError::Storage)? else {
         return Ok(None);
     };
     if effect.descendants().len() > MAX_DESCENDANTS {
-        Err(effect::too_many_descendants(effect.own().path()))?;
+        Err(effect::too_many_descendants(effect.own_view().path()))?;
     }
     if let Some(views) = verdict.and_then(|verdict| verdict.views.as_ref()) {
-        effect.add_reach(&views.reach);
+        effect.add_override_impact(&views.reach);
     }
     Ok(Some(effect))
 }
 
-/// Like `effect_of`, for a write without a request. `None` in the common case that nothing depends on the effect.
+/// Like `effect_of_edit`, for a write without a request. `None` in the common case that nothing depends on the effect.
 pub(crate) fn effect_of_write<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
@@ -57,7 +57,7 @@ pub(crate) fn effect_of_write<V: StateView>(
     if descendants.is_empty() && verdict.is_none_or(|verdict| verdict.views.is_none()) {
         return Ok(None);
     }
-    effect_of(context, lineage, edit, verdict)
+    effect_of_edit(context, lineage, edit, verdict)
 }
 
 pub(crate) fn effect_of_request<V: StateView>(
@@ -66,12 +66,12 @@ pub(crate) fn effect_of_request<V: StateView>(
     lineage: &Lineage,
     verdict: Option<&Verdict>,
 ) -> ApplyResult<Option<Effect>, V> {
-    compute_effect(context, verdict, || request.effect(context.view, lineage))
+    compute_effect(context, verdict, || request.compute_effect(context.view, lineage))
 }
 
 /// Returns whether a rejection may reveal the path of `view`. Never for a stamped user, whose rejection goes into an
 /// object's status, which other people can read.
-fn may_reveal_path(view: &ViewEffect, caller: Option<&Caller>) -> bool {
+fn can_reveal_path(view: &ViewEffect, caller: Option<&Caller>) -> bool {
     caller.is_some_and(|caller| {
         caller.channel == Channel::Http
             && is_authorized(iter_lineage(view.lineage()), &caller.actor, Action::ReadPublished)
@@ -79,8 +79,8 @@ fn may_reveal_path(view: &ViewEffect, caller: Option<&Caller>) -> bool {
 }
 
 /// The path of the descendant `view` for a rejection message, or a placeholder if `caller` may not see it.
-pub(crate) fn display_name(view: &ViewEffect, caller: Option<&Caller>) -> String {
-    if may_reveal_path(view, caller) {
+pub(crate) fn path_or_placeholder(view: &ViewEffect, caller: Option<&Caller>) -> String {
+    if can_reveal_path(view, caller) {
         view.path().to_string()
     } else {
         "a namespace below".to_owned()
@@ -90,10 +90,10 @@ pub(crate) fn display_name(view: &ViewEffect, caller: Option<&Caller>) -> String
 /// If `effect` lets a final key override a descendant's value, returns the explanation that admins must approve it.
 pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) -> Option<String> {
     let mut descendants = effect.descendants().iter();
-    let view = descendants.find(|view| effect.overridden().contains(view.path()))?;
+    let view = descendants.find(|view| effect.overridden_descendants().contains(view.path()))?;
     Some(format!(
         "the key is final and would override a value of {}, which admins must approve",
-        display_name(view, caller)
+        path_or_placeholder(view, caller)
     ))
 }
 
@@ -101,20 +101,23 @@ pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) ->
 /// protected namespaces that it changes have approved, which excludes inherited values and versions with too few
 /// approvals.
 pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster: &ClusterRecord) -> bool {
-    let reveals = |view: &ViewEffect| view.changes().any(|it| it.after().is_some_and(|after| !after.is_new()));
-    let own = effect.own();
+    let reveals_inherited_value =
+        |view: &ViewEffect| view.changes().any(|it| it.after().is_some_and(|after| !after.is_new()));
+    let own = effect.own_view();
     let needs_review = |view: &ViewEffect| {
         let required = usize::from(view.required_approvals());
         required > 0
-            && (!view.workflow().allows_instant_rollback() || version.approvers.len() < required || reveals(view))
+            && (!view.workflow().allows_instant_rollback()
+                || version.approvers.len() < required
+                || reveals_inherited_value(view))
     };
-    !effect.overridden().is_empty()
-        || (own.required_approvals() > 0 && is_protected(own.lineage(), cluster) && reveals(own))
-        || effect.protected(cluster).any(needs_review)
+    !effect.overridden_descendants().is_empty()
+        || (own.required_approvals() > 0 && is_protected(own.lineage(), cluster) && reveals_inherited_value(own))
+        || effect.protected_views(cluster).any(needs_review)
 }
 
 /// Rejects a direct write whose `effect` on descendants needs approval.
-pub(crate) fn check_needs_no_review<V: StateView>(
+pub(crate) fn check_effect_needs_no_approval<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
     caller: &Caller,
@@ -122,14 +125,14 @@ pub(crate) fn check_needs_no_review<V: StateView>(
     let Some(effect) = effect else {
         return Ok(());
     };
-    let mut protected = effect.protected(context.cluster()?);
+    let mut protected = effect.protected_views(context.cluster()?);
     let cause = final_override_reason(effect, Some(caller)).or_else(|| {
-        let name = display_name(protected.find(|view| view.required_approvals() > 0)?, Some(caller));
+        let name = path_or_placeholder(protected.find(|view| view.required_approvals() > 0)?, Some(caller));
         Some(format!("{name} inherits it and has workflow.protectInherited"))
     });
     cause.map_or(Ok(()), |cause| {
         Err(Rejection::ApprovalRequired {
-            namespace: effect.own().path().clone(),
+            namespace: effect.own_view().path().clone(),
             cause,
         })
     })
@@ -137,7 +140,7 @@ pub(crate) fn check_needs_no_review<V: StateView>(
 
 pub(crate) fn is_frozen<V: StateView>(context: &Context<'_, V>, effect: Option<&Effect>) -> Result<bool, Rejection> {
     let cluster = context.cluster()?;
-    Ok(effect.is_some_and(|effect| effect.freeze(cluster, context.time).is_some()))
+    Ok(effect.is_some_and(|effect| effect.longest_freeze(cluster, context.time).is_some()))
 }
 
 pub(crate) fn check_not_frozen<V: StateView>(
@@ -146,13 +149,13 @@ pub(crate) fn check_not_frozen<V: StateView>(
     caller: &Caller,
 ) -> Result<(), Rejection> {
     let cluster = context.cluster()?;
-    let Some((view, hold)) = effect.and_then(|effect| effect.freeze(cluster, context.time)) else {
+    let Some((view, hold)) = effect.and_then(|effect| effect.longest_freeze(cluster, context.time)) else {
         return Ok(());
     };
-    let detail = if may_reveal_path(view, Some(caller)) {
+    let detail = if can_reveal_path(view, Some(caller)) {
         format!("it changes the values of {}, and {hold}", view.path())
     } else {
-        effect::FROZEN_DESCENDANT.to_owned()
+        effect::FROZEN_DESCENDANT_MESSAGE.to_owned()
     };
     Err(Rejection::Frozen { detail })
 }

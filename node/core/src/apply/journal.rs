@@ -27,15 +27,15 @@ pub(crate) struct Journal {
     position: LogPosition,
     time: Timestamp,
     trace_id: Option<String>,
-    head: AuditHead,
-    seq: u32,
+    audit_head: AuditHead,
+    next_seq: u32,
     changes: Vec<Change>,
     /// Health records of the notified webhook targets. Written once at the end, since an entry may notify a target
     /// several times.
     target_health: BTreeMap<(NamespacePath, TargetName), TargetHealth>,
 }
 
-/// The parts of an audit event that a command supplies. `Journal::record` adds the position, time and hashes.
+/// The parts of an audit event that a command supplies. `Journal::record_event` adds the position, time and hashes.
 #[derive(Clone)]
 pub(crate) struct AuditEventBuilder {
     action: AuditAction,
@@ -91,7 +91,7 @@ impl AuditEventBuilder {
 
     /// Attaches `request` and its key. Pass the request in its state after the event.
     pub(crate) fn for_request(mut self, request: &PublishRequest) -> Self {
-        let is_single = !request.is_set();
+        let is_single = !request.is_change_set();
         let size = || u32::try_from(request.effective_changes().count()).unwrap_or(u32::MAX);
         self.workflow = Some(AuditWorkflow {
             request_id: request.id.clone(),
@@ -133,8 +133,8 @@ impl Journal {
             position: context.position,
             time: context.time,
             trace_id: context.trace_id.clone(),
-            head: context.audit_head.clone(),
-            seq: 0,
+            audit_head: context.audit_head.clone(),
+            next_seq: 0,
             changes: Vec::new(),
             target_health: BTreeMap::new(),
         }
@@ -149,7 +149,7 @@ impl Journal {
     }
 
     /// Completes an audit event, links it into the hash chain and appends it.
-    pub(crate) fn record(&mut self, builder: AuditEventBuilder) {
+    pub(crate) fn record_event(&mut self, builder: AuditEventBuilder) {
         let AuditEventBuilder {
             action,
             actor,
@@ -159,9 +159,9 @@ impl Journal {
             comment,
         } = builder;
         let mut event = AuditEvent {
-            id: AuditEvent::id_of(self.position.index, self.seq),
+            id: AuditEvent::format_id(self.position.index, self.next_seq),
             position: self.position,
-            seq: self.seq,
+            seq: self.next_seq,
             time: self.time,
             action,
             actor,
@@ -170,12 +170,12 @@ impl Journal {
             workflow,
             comment,
             trace_id: self.trace_id.clone(),
-            previous_hash: self.head.hash,
+            previous_hash: self.audit_head.hash,
             hash: Digest::ZERO,
         };
-        event.hash = event.computed_hash();
-        self.head.hash = event.hash;
-        self.seq += 1;
+        event.hash = event.compute_hash();
+        self.audit_head.hash = event.hash;
+        self.next_seq += 1;
         self.changes.push(Change::AppendAudit(Box::new(event)));
     }
 
@@ -187,14 +187,14 @@ impl Journal {
         lineage: &Lineage,
         event: WebhookEvent,
     ) -> ApplyResult<(), V> {
-        let event_id = AuditEvent::id_of(self.position.index, self.seq.saturating_sub(1));
+        let event_id = AuditEvent::format_id(self.position.index, self.next_seq.saturating_sub(1));
         let targets = inheritance_chain(iter_lineage(lineage))
             .map(|namespace| (&namespace.path, namespace.settings.webhooks.as_slice()));
         for delivery in deliveries_for(targets, event, &event_id, self.time) {
-            let slot = (delivery.namespace.clone(), delivery.target.clone());
-            let health = match self.target_health.entry(slot) {
+            let target_key = (delivery.namespace.clone(), delivery.target.clone());
+            let health = match self.target_health.entry(target_key) {
                 Entry::Occupied(occupied) => occupied.into_mut(),
-                Entry::Vacant(slot) => slot.insert(load_target_health(context, &delivery)?),
+                Entry::Vacant(target_key) => target_key.insert(load_target_health(context, &delivery)?),
             };
             if health.try_enqueue() {
                 self.changes.push(Change::PutDelivery(Box::new(delivery)));

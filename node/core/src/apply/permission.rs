@@ -17,7 +17,7 @@ use crate::state::StateView;
 ///
 /// # Errors
 /// Only if `view` could not be read.
-pub fn decision_refusal<V: StateView>(
+pub fn check_review_permission<V: StateView>(
     view: &V,
     position: LogPosition,
     proposal: &Proposal,
@@ -50,7 +50,7 @@ fn check_permission<V: StateView>(context: &Context<'_, V>, command: &Command) -
             let review = Review::load(context, command, Decision::Undo)?;
             // Checked first, since the result is the same for every caller and channel.
             check_undo_available(context, &review.request, &review.lineage)?;
-            review.check_undoer()?;
+            review.authorize_undo()?;
             check_undo_effect(context, &review.request, &review.lineage, Some(&review.reviewer), None).map(drop)
         }
         other => commands::dispatch(context, other).map(drop),

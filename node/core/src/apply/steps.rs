@@ -46,7 +46,7 @@ pub(crate) fn submission_step<V: StateView>(
 }
 
 /// Withdraws an open request in the name of `caller`, or of the operator if there is no caller.
-pub(crate) fn withdraw<V: StateView>(
+pub(crate) fn withdraw_open_request<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     caller: Option<&Caller>,
@@ -64,6 +64,6 @@ pub(crate) fn withdraw<V: StateView>(
         // Withdrawing one's own request needs no role, so no groups are recorded.
         event = event.caller(caller, BTreeSet::new());
     }
-    journal.record(event.for_request(request).comment(comment));
+    journal.record_event(event.for_request(request).comment(comment));
     journal.put(Change::PutRequest(Box::new(request.clone())));
 }

@@ -20,7 +20,7 @@ pub(crate) struct ValidationTarget<'a> {
     pub(crate) namespace: &'a NamespacePath,
     pub(crate) lineage: &'a Lineage,
     /// Number of the live version, 0 for none.
-    pub(crate) live: u64,
+    pub(crate) live_version: u64,
     /// `None` before cluster version 3, or if nothing depends on the effect.
     pub(crate) effect: Option<&'a Effect>,
 }
@@ -34,19 +34,19 @@ impl<'a> ValidationTarget<'a> {
         effect: Option<&'a Effect>,
     ) -> ApplyResult<Self, V> {
         let namespace = &request.namespace;
-        let only = request.key().map(|key| context.live_head(namespace, key)).transpose()?;
-        let live = only.flatten().map_or(0, |version| version.number);
+        let single_key_head = request.key().map(|key| context.live_head(namespace, key)).transpose()?;
+        let live_version = single_key_head.flatten().map_or(0, |version| version.number);
         Ok(Self {
             namespace,
             lineage,
-            live,
+            live_version,
             effect,
         })
     }
 }
 
 /// Checks that `verdict` is up to date and returns its rules for the key. Ignores violations.
-pub(crate) fn current_rules<V: StateView>(
+pub(crate) fn check_verdict_is_current<V: StateView>(
     context: &Context<'_, V>,
     target: &ValidationTarget<'_>,
     verdict: Option<&Verdict>,
@@ -60,9 +60,13 @@ pub(crate) fn current_rules<V: StateView>(
             Err(Rejection::VerdictOutdated)?
         };
     };
-    let saw_schemas = verdict.namespaces.len() == schema_owners().count()
+    let has_current_schemas = verdict.namespaces.len() == schema_owners().count()
         && schema_owners().all(|namespace| verdict.namespaces.get(&namespace.path) == Some(&namespace.revision));
-    if !saw_schemas || verdict.live_version.is_some_and(|validated| validated != target.live) {
+    if !has_current_schemas
+        || verdict
+            .live_version
+            .is_some_and(|validated| validated != target.live_version)
+    {
         Err(Rejection::VerdictOutdated)?;
     }
     if let Some(validated) = verdict.content_revision {
@@ -117,13 +121,13 @@ pub(crate) fn check_verdict<V: StateView>(
     Ok(rules)
 }
 
-/// Like `current_rules`, but also rejects schema violations.
+/// Like `check_verdict_is_current`, but also rejects schema violations.
 pub(crate) fn check_schemas<V: StateView>(
     context: &Context<'_, V>,
     target: &ValidationTarget<'_>,
     verdict: Option<&Verdict>,
 ) -> ApplyResult<KeyRules, V> {
-    let rules = current_rules(context, target, verdict)?;
+    let rules = check_verdict_is_current(context, target, verdict)?;
     check_violations(verdict)?;
     Ok(rules)
 }

@@ -1,8 +1,8 @@
 //! The life cycle of a publish request, shared by the command handlers: open, review, count approvals, publish, undo.
 
 pub(super) mod decide;
-pub(super) mod go_live;
 pub(super) mod opening;
+pub(super) mod publication;
 pub(super) mod publish;
 pub(super) mod review;
 pub(super) mod spec;

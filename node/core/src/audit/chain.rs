@@ -45,7 +45,7 @@ pub enum ChainError {
 
 impl ChainError {
     /// The ID of the offending event, or `None` if the chain is truncated.
-    pub fn event(&self) -> Option<&str> {
+    pub fn event_id(&self) -> Option<&str> {
         match self {
             Self::Altered { id, .. } | Self::Broken { id, .. } | Self::OutOfOrder { id } => Some(id),
             Self::Truncated { .. } => None,
@@ -55,26 +55,26 @@ impl ChainError {
 
 /// An incremental verifier for the audit chain, fed oldest event first. Uses constant memory.
 #[derive(Clone, Debug, Default)]
-pub struct Chain {
+pub struct VerifiedChain {
     count: u64,
-    last: Option<Link>,
+    last: Option<ChainLink>,
 }
 
 /// The fields of an event that the next event is checked against.
 #[derive(Clone, Copy, Debug)]
-struct Link {
+struct ChainLink {
     position: LogPosition,
     seq: u32,
     time: Timestamp,
     hash: Digest,
 }
 
-impl Chain {
+impl VerifiedChain {
     /// Resumes a verified chain of `count` events that ends with `last`.
-    pub fn after(count: u64, last: &AuditEvent) -> Self {
+    pub fn resume_after(count: u64, last: &AuditEvent) -> Self {
         Self {
             count,
-            last: Some(Link::from_event(last)),
+            last: Some(ChainLink::from_event(last)),
         }
     }
 
@@ -83,7 +83,7 @@ impl Chain {
     /// # Errors
     /// If the event was altered or does not follow the previous one.
     pub fn push(&mut self, event: &AuditEvent) -> Result<(), ChainError> {
-        let computed = event.computed_hash();
+        let computed = event.compute_hash();
         if computed != event.hash {
             return Err(ChainError::Altered {
                 id: event.id.clone(),
@@ -91,7 +91,7 @@ impl Chain {
                 computed,
             });
         }
-        self.link(&event.id, event.previous_hash, Link::from_event(event))
+        self.append_link(&event.id, event.previous_hash, ChainLink::from_event(event))
     }
 
     /// Appends the stub of a hidden event. Its hash cannot be recomputed, so only the links to its neighbours verify
@@ -100,13 +100,13 @@ impl Chain {
     /// # Errors
     /// If the stub does not follow the previous event.
     pub fn push_hidden(&mut self, stub: &AuditStub) -> Result<(), ChainError> {
-        let link = Link {
+        let link = ChainLink {
             position: stub.position,
             seq: stub.seq,
             time: self.last.map_or_else(Timestamp::default, |last| last.time),
             hash: stub.hash,
         };
-        self.link(&stub.id, stub.previous_hash, link)
+        self.append_link(&stub.id, stub.previous_hash, link)
     }
 
     /// Number of events so far, hidden ones included.
@@ -135,7 +135,7 @@ impl Chain {
         })
     }
 
-    fn link(&mut self, id: &str, previous_hash: Digest, next: Link) -> Result<(), ChainError> {
+    fn append_link(&mut self, id: &str, previous_hash: Digest, next: ChainLink) -> Result<(), ChainError> {
         let expected = self.hash();
         if previous_hash != expected {
             return Err(ChainError::Broken {
@@ -145,7 +145,7 @@ impl Chain {
             });
         }
         let in_order = self.last.is_none_or(|last| last.is_before(&next));
-        if !in_order || id != AuditEvent::id_of(next.position.index, next.seq) {
+        if !in_order || id != AuditEvent::format_id(next.position.index, next.seq) {
             return Err(ChainError::OutOfOrder { id: id.to_owned() });
         }
         self.count += 1;
@@ -154,7 +154,7 @@ impl Chain {
     }
 }
 
-impl Link {
+impl ChainLink {
     fn from_event(event: &AuditEvent) -> Self {
         Self {
             position: event.position,
@@ -176,7 +176,7 @@ impl Link {
 /// # Errors
 /// At the first event that was altered, dropped, inserted or moved, or if the end is missing.
 pub fn verify(events: &[AuditEvent], head: &AuditHead) -> Result<(), ChainError> {
-    let mut chain = Chain::default();
+    let mut chain = VerifiedChain::default();
     events.iter().try_for_each(|event| chain.push(event))?;
     chain.finish(head)
 }

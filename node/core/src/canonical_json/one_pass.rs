@@ -13,14 +13,14 @@ const INITIAL_MEMBER_CAPACITY: usize = 32;
 
 /// The canonical JSON of `value`, or `None` if sorting is not enough: for floats, member names that are escaped or not
 /// ASCII, and raw JSON fragments.
-pub(super) fn write(value: &impl Serialize) -> Option<String> {
+pub(super) fn try_serialize(value: &impl Serialize) -> Option<String> {
     let text = RefCell::new(Vec::with_capacity(INITIAL_BUFFER_BYTES));
     let formatter = SortingFormatter {
         text: &text,
         member_starts: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
-        objects: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
+        open_objects: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
         members: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
-        ordered: Vec::with_capacity(INITIAL_BUFFER_BYTES),
+        sorted_text: Vec::with_capacity(INITIAL_BUFFER_BYTES),
     };
     let mut serializer = Serializer::with_formatter(SharedBuffer(&text), formatter);
     value.serialize(&mut serializer).ok()?;
@@ -62,7 +62,7 @@ impl MemberSpan {
         if name.is_ascii() && !name.contains(&b'\\') {
             Ok(member)
         } else {
-            Err(needs_slow_path())
+            Err(slow_path_error())
         }
     }
 
@@ -76,15 +76,15 @@ struct SortingFormatter<'t> {
     /// Start offsets of the members of all open objects.
     member_starts: Vec<usize>,
     /// For each open object, the length of `member_starts` when it was opened.
-    objects: Vec<usize>,
+    open_objects: Vec<usize>,
     /// Scratch space for sorting one object, as is `ordered`.
     members: Vec<MemberSpan>,
-    ordered: Vec<u8>,
+    sorted_text: Vec<u8>,
 }
 
 impl SortingFormatter<'_> {
     fn sort_members(&mut self) -> io::Result<()> {
-        let before = self.objects.pop().unwrap_or_default();
+        let before = self.open_objects.pop().unwrap_or_default();
         let mut text = self.text.borrow_mut();
         let begins = &self.member_starts[before..];
         let Some(begin) = begins.first().copied() else {
@@ -102,29 +102,29 @@ impl SortingFormatter<'_> {
         }
         self.members.sort_unstable_by_key(|member| member.name(&text));
         if !self.members.is_sorted_by(in_order) {
-            return Err(needs_slow_path());
+            return Err(slow_path_error());
         }
-        self.ordered.clear();
+        self.sorted_text.clear();
         for member in &self.members {
-            if !self.ordered.is_empty() {
-                self.ordered.push(b',');
+            if !self.sorted_text.is_empty() {
+                self.sorted_text.push(b',');
             }
-            self.ordered.extend_from_slice(&text[member.begin..member.end]);
+            self.sorted_text.extend_from_slice(&text[member.begin..member.end]);
         }
         text.truncate(begin);
-        text.extend_from_slice(&self.ordered);
+        text.extend_from_slice(&self.sorted_text);
         Ok(())
     }
 }
 
 /// The error that makes the caller fall back to the slow path.
-fn needs_slow_path() -> io::Error {
+fn slow_path_error() -> io::Error {
     io::ErrorKind::Unsupported.into()
 }
 
 impl Formatter for SortingFormatter<'_> {
     fn begin_object<W: ?Sized + io::Write>(&mut self, writer: &mut W) -> io::Result<()> {
-        self.objects.push(self.member_starts.len());
+        self.open_objects.push(self.member_starts.len());
         writer.write_all(b"{")
     }
 
@@ -142,15 +142,15 @@ impl Formatter for SortingFormatter<'_> {
     }
 
     fn write_f32<W: ?Sized + io::Write>(&mut self, _: &mut W, _: f32) -> io::Result<()> {
-        Err(needs_slow_path())
+        Err(slow_path_error())
     }
 
     fn write_f64<W: ?Sized + io::Write>(&mut self, _: &mut W, _: f64) -> io::Result<()> {
-        Err(needs_slow_path())
+        Err(slow_path_error())
     }
 
     fn write_raw_fragment<W: ?Sized + io::Write>(&mut self, _: &mut W, _: &str) -> io::Result<()> {
-        Err(needs_slow_path())
+        Err(slow_path_error())
     }
 }
 
@@ -158,12 +158,12 @@ impl Formatter for SortingFormatter<'_> {
 mod tests {
     use serde_json::json;
 
-    use super::write;
+    use super::try_serialize;
 
     #[test]
     fn members_are_sorted_at_every_depth() {
         let value = json!({"b": [{"z": 1, "a b": true, "a": null}], "a": {}, "ab": {"y": -1, "x": "\u{e9}\n"}});
-        let written = write(&value);
+        let written = try_serialize(&value);
         let expected = r#"{"a":{},"ab":{"x":"é\n","y":-1},"b":[{"a":null,"a b":true,"z":1}]}"#;
         assert_eq!(written.as_deref(), Some(expected));
     }
@@ -171,7 +171,7 @@ mod tests {
     #[test]
     fn floats_and_unusual_names_use_slow_path() {
         for value in [json!({"a": 0.5}), json!({"\u{e9}": 1}), json!({"a\"b": 1})] {
-            assert_eq!(write(&value), None, "{value}");
+            assert_eq!(try_serialize(&value), None, "{value}");
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Edit, Effect, EffectiveValue, KeyEffect, Origin, ViewEffect, may_merge};
+use super::{Edit, Effect, EffectiveValue, KeyEffect, Origin, ViewEffect, spring_may_merge};
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage, schema_lineage};
@@ -11,9 +11,9 @@ use crate::state::StateView;
 use crate::value::ConfigValue;
 use crate::verdict::OverrideImpact;
 
-/// The cost model for `stored_values`: listing this many keys costs about one lookup, and starting a listing costs
+/// The cost model for `load_stored_values`: listing this many keys costs about one lookup, and starting a listing costs
 /// about this many lookups.
-const LISTED_PER_LOOKUP: usize = 8;
+const LISTED_KEYS_PER_LOOKUP: usize = 8;
 
 /// The descendants of `path` that inherit its values, in path order, so parents come before their children.
 pub fn inheriting_descendants<V: StateView>(
@@ -24,7 +24,7 @@ pub fn inheriting_descendants<V: StateView>(
     let isolated = descendants.iter().filter(|it| !it.settings.governance.inherit);
     let isolated: BTreeSet<NamespacePath> = isolated.map(|it| it.path.clone()).collect();
     if !isolated.is_empty() {
-        descendants.retain(|it| !it.path.lineage().any(|above| isolated.contains(above)));
+        descendants.retain(|it| !it.path.self_and_ancestor_strs().any(|above| isolated.contains(above)));
     }
     Ok(descendants)
 }
@@ -40,7 +40,7 @@ impl Effect {
         let Some((namespace, ancestors)) = lineage.split_first() else {
             return Ok(None);
         };
-        let (mut effect, becomes_final) = own_effect(view, namespace, ancestors, edit, true)?;
+        let (mut effect, becomes_final) = compute_own_effect(view, namespace, ancestors, edit, true)?;
         // A new namespace has no keys, so the views of its descendants do not change.
         if !matches!(edit, Edit::Create) {
             effect.add_descendants(view, &becomes_final)?;
@@ -51,7 +51,7 @@ impl Effect {
 
     /// Like `compute`, but ignores descendants. Without `inherits_values` the view has only the namespace's own keys,
     /// which is what schemas see before cluster version 3.
-    pub fn on_own_view<V: StateView>(
+    pub fn compute_own_view<V: StateView>(
         view: &V,
         lineage: &[Arc<ConfigNamespace>],
         edit: &Edit<'_>,
@@ -60,7 +60,9 @@ impl Effect {
         let Some((namespace, ancestors)) = lineage.split_first() else {
             return Ok(None);
         };
-        Ok(Some(own_effect(view, namespace, ancestors, edit, inherits_values)?.0))
+        Ok(Some(
+            compute_own_effect(view, namespace, ancestors, edit, inherits_values)?.0,
+        ))
     }
 
     fn find_merged_keys<V: StateView>(&self, view: &V, edit: &Edit<'_>) -> Result<Vec<ConfigKey>, V::Error> {
@@ -71,10 +73,10 @@ impl Effect {
         }
         let new_values: BTreeMap<_, _> = edit.new_values().collect();
         let mut merged = Vec::new();
-        for change in overridden.into_iter().filter_map(|index| self.own.shared.get(index)) {
+        for change in overridden.into_iter().filter_map(|index| self.own.base_keys.get(index)) {
             let mut is_merged = new_values
                 .get(&change.key)
-                .is_some_and(|new| may_merge(&change.key, new));
+                .is_some_and(|new| spring_may_merge(&change.key, new));
             if let Some(old) = change
                 .before()
                 .filter(|it| !is_merged && it.namespace == *self.own.path())
@@ -82,7 +84,7 @@ impl Effect {
                 let old = view.version(&old.namespace, &change.key, old.version)?;
                 is_merged = old
                     .and_then(|it| it.value)
-                    .is_some_and(|old| may_merge(&change.key, &old));
+                    .is_some_and(|old| spring_may_merge(&change.key, &old));
             }
             merged.extend(is_merged.then(|| change.key.clone()));
         }
@@ -94,21 +96,25 @@ impl Effect {
         if namespaces.is_empty() {
             return Ok(());
         }
-        let keys: Vec<&ConfigKey> = self.own.shared.iter().map(KeyEffect::key).collect();
+        let keys: Vec<&ConfigKey> = self.own.base_keys.iter().map(KeyEffect::key).collect();
         let mut positions = BTreeMap::<&str, usize>::new();
         for namespace in &namespaces {
-            let position = namespace.path.lineage().skip(1).find_map(|above| positions.get(above));
+            let position = namespace
+                .path
+                .self_and_ancestor_strs()
+                .skip(1)
+                .find_map(|above| positions.get(above));
             let parent = position.and_then(|it| self.descendants.get(*it)).unwrap_or(&self.own);
             let mut overrides = Arc::clone(&parent.overrides);
-            for (index, own) in stored_values(view, &namespace.path, &keys)? {
+            for (index, own) in load_stored_values(view, &namespace.path, &keys)? {
                 if becomes_final.contains(&index) {
-                    self.reach.overridden.insert(namespace.path.clone());
+                    self.override_impact.overridden.insert(namespace.path.clone());
                 }
-                if let Some(above) = parent.overrides.get(&index).or(parent.shared.get(index)) {
+                if let Some(above) = parent.overrides.get(&index).or(parent.base_keys.get(index)) {
                     let key = KeyEffect {
                         key: above.key.clone(),
-                        before: resolve(above.before.clone(), Some(own.clone())),
-                        after: resolve(above.after.clone(), Some(own)),
+                        before: resolve_override(above.before.clone(), Some(own.clone())),
+                        after: resolve_override(above.after.clone(), Some(own)),
                     };
                     Arc::make_mut(&mut overrides).insert(index, key);
                 }
@@ -118,8 +124,8 @@ impl Effect {
                 schema_owners: own_schema.into_iter().chain(&parent.schema_owners).cloned().collect(),
                 namespace: Arc::clone(namespace),
                 lineage: std::iter::once(namespace).chain(&parent.lineage).cloned().collect(),
-                layers: parent.layers + 1,
-                shared: Arc::clone(&parent.shared),
+                layer_count: parent.layer_count + 1,
+                base_keys: Arc::clone(&parent.base_keys),
                 overrides,
             };
             positions.insert(namespace.path.as_str(), self.descendants.len());
@@ -130,15 +136,15 @@ impl Effect {
 }
 
 /// The nearest value wins, unless an ancestor's value is final.
-fn resolve(above: Option<EffectiveValue>, own: Option<EffectiveValue>) -> Option<EffectiveValue> {
-    match above {
-        Some(above) if above.is_final => Some(above),
-        above => own.or(above),
+fn resolve_override(inherited: Option<EffectiveValue>, own: Option<EffectiveValue>) -> Option<EffectiveValue> {
+    match inherited {
+        Some(inherited) if inherited.is_final => Some(inherited),
+        inherited => own.or(inherited),
     }
 }
 
 /// The effect on the edited namespace alone, and the indexes of the keys that become final.
-fn own_effect<V: StateView>(
+fn compute_own_effect<V: StateView>(
     view: &V,
     namespace: &Arc<ConfigNamespace>,
     ancestors: &[Arc<ConfigNamespace>],
@@ -161,12 +167,13 @@ fn own_effect<V: StateView>(
     let keys: Vec<&ConfigKey> = edits.keys().collect();
     let mut above = BTreeMap::<usize, EffectiveValue>::new();
     for provider in providers.iter().rev() {
-        for (index, own) in stored_values(view, &provider.path, &keys)? {
-            let resolved = resolve(above.remove(&index), Some(own));
+        for (index, own) in load_stored_values(view, &provider.path, &keys)? {
+            let resolved = resolve_override(above.remove(&index), Some(own));
             above.extend(resolved.map(|resolved| (index, resolved)));
         }
     }
-    let mut own: BTreeMap<usize, EffectiveValue> = stored_values(view, &namespace.path, &keys)?.into_iter().collect();
+    let mut own: BTreeMap<usize, EffectiveValue> =
+        load_stored_values(view, &namespace.path, &keys)?.into_iter().collect();
     let (mut shared, mut inherited) = (Vec::new(), BTreeMap::new());
     let (mut final_keys, mut becomes_final) = (Vec::new(), BTreeSet::new());
     for (index, (key, key_edit)) in edits.into_iter().enumerate() {
@@ -183,8 +190,8 @@ fn own_effect<V: StateView>(
         }
         shared.push(KeyEffect {
             key,
-            before: resolve(above.clone().filter(|_| inherits_before), before),
-            after: resolve(above.filter(|_| inherits_after), change.after),
+            before: resolve_override(above.clone().filter(|_| inherits_before), before),
+            after: resolve_override(above.filter(|_| inherits_after), change.after),
         });
     }
     let after = std::iter::once(&edited).chain(ancestors);
@@ -196,15 +203,15 @@ fn own_effect<V: StateView>(
             namespace: Arc::clone(namespace),
             lineage: std::iter::once(namespace).chain(ancestors).cloned().collect(),
             schema_owners: after.filter(|it| owners.contains(&&it.path)).cloned().collect(),
-            layers: 1 + if inherits_after { providers.len() } else { 0 },
-            shared: shared.into(),
+            layer_count: 1 + if inherits_after { providers.len() } else { 0 },
+            base_keys: shared.into(),
             overrides: Arc::default(),
         },
         descendants: Vec::new(),
         inherited,
         final_keys,
         merged_keys: Vec::new(),
-        reach: OverrideImpact::default(),
+        override_impact: OverrideImpact::default(),
         is_governance: !matches!(edit, Edit::Values(_)),
     };
     Ok((effect, becomes_final))
@@ -219,7 +226,7 @@ enum KeyEdit {
 }
 
 /// The namespace's own value of a key after a [`KeyEdit`].
-struct OwnChange {
+struct KeyEditResult {
     after: Option<EffectiveValue>,
     /// Descendants' values of this key start to be overridden.
     becomes_final: bool,
@@ -234,7 +241,7 @@ impl KeyEdit {
         namespace: &NamespacePath,
         key: &ConfigKey,
         before: Option<&EffectiveValue>,
-    ) -> Result<OwnChange, V::Error> {
+    ) -> Result<KeyEditResult, V::Error> {
         // `final` survives a deletion, and takes effect again with the next value.
         let was_final = || match before {
             Some(before) => Ok(before.is_final),
@@ -262,7 +269,7 @@ impl KeyEdit {
             Self::Delete => (None, false, false),
             Self::Keep => (before.cloned(), false, false),
         };
-        Ok(OwnChange {
+        Ok(KeyEditResult {
             after,
             becomes_final,
             affects_final,
@@ -300,13 +307,13 @@ fn is_final<V: StateView>(view: &V, namespace: &NamespacePath, key: &ConfigKey) 
 }
 
 /// Looks up the live values that `namespace` itself stores for the sorted `keys`, each with its index in `keys`.
-fn stored_values<V: StateView>(
+fn load_stored_values<V: StateView>(
     view: &V,
     namespace: &NamespacePath,
     keys: &[&ConfigKey],
 ) -> Result<Vec<(usize, EffectiveValue)>, V::Error> {
-    let limit = keys.len().saturating_mul(LISTED_PER_LOOKUP);
-    let listed = (keys.len() > LISTED_PER_LOOKUP).then(|| view.list_keys(namespace, limit));
+    let limit = keys.len().saturating_mul(LISTED_KEYS_PER_LOOKUP);
+    let listed = (keys.len() > LISTED_KEYS_PER_LOOKUP).then(|| view.list_keys(namespace, limit));
     let candidates: Vec<usize> = match listed.transpose()? {
         Some(listed) if listed.len() < limit => listed.iter().filter_map(|key| keys.binary_search(&key).ok()).collect(),
         Some(_) | None => (0..keys.len()).collect(),

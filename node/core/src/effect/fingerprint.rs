@@ -49,7 +49,7 @@ impl Effect {
             if !read.all_descendants && self.merged_keys.is_empty() && view_effect.schema_owners().next().is_none() {
                 continue;
             }
-            input.push_field(b'v', view_effect.path().as_str(), view_effect.layers as u64);
+            input.push_field(b'v', view_effect.path().as_str(), view_effect.layer_count as u64);
             let mut is_cross_key = false;
             for owner in view_effect.schema_owners() {
                 input.push_field(b's', owner.path.as_str(), owner.revision);

@@ -30,7 +30,7 @@ impl ViewEffect {
     }
 
     /// The freeze of this namespace or an ancestor that covers `time`.
-    pub fn freeze(&self, time: Timestamp) -> Option<Hold<'_>> {
+    pub fn freeze_at(&self, time: Timestamp) -> Option<Hold<'_>> {
         freeze_at(&self.lineage, time).map(|(path, freeze)| Hold::Frozen(path, freeze))
     }
 }
@@ -38,26 +38,28 @@ impl ViewEffect {
 impl Effect {
     /// The views whose values change without going through their own workflow. A change of `final` or `inherit` bypasses that
     /// of the edited namespace too.
-    pub fn indirectly_changed(&self) -> impl Iterator<Item = &ViewEffect> {
+    pub fn indirectly_changed_views(&self) -> impl Iterator<Item = &ViewEffect> {
         let own = Some(&self.own).filter(|own| self.is_governance && self.affects(own));
         own.into_iter().chain(self.affected_descendants())
     }
 
     /// The indirectly changed views that have `protectInherited` in effect.
-    pub(crate) fn protected(&self, cluster: &ClusterRecord) -> impl Iterator<Item = &ViewEffect> {
-        self.indirectly_changed()
+    pub(crate) fn protected_views(&self, cluster: &ClusterRecord) -> impl Iterator<Item = &ViewEffect> {
+        self.indirectly_changed_views()
             .filter(|view| is_protected(&view.lineage, cluster))
     }
 
     /// Approvals that the strictest protected view requires; 0 if none requires any.
     pub(crate) fn required_approvals(&self, cluster: &ClusterRecord) -> u8 {
-        let required = self.protected(cluster).map(ViewEffect::required_approvals);
+        let required = self.protected_views(cluster).map(ViewEffect::required_approvals);
         required.max().unwrap_or(0)
     }
 
     /// Among the protected views frozen at `time`, the one whose freeze ends last.
-    pub fn freeze(&self, cluster: &ClusterRecord, time: Timestamp) -> Option<(&ViewEffect, Hold<'_>)> {
-        let frozen = self.protected(cluster).filter_map(|it| Some((it, it.freeze(time)?)));
+    pub fn longest_freeze(&self, cluster: &ClusterRecord, time: Timestamp) -> Option<(&ViewEffect, Hold<'_>)> {
+        let frozen = self
+            .protected_views(cluster)
+            .filter_map(|it| Some((it, it.freeze_at(time)?)));
         frozen.max_by_key(|(_, hold)| (hold.until().is_none(), hold.until()))
     }
 }

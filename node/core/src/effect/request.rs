@@ -16,9 +16,9 @@ use crate::value::ConfigValue;
 
 impl PublishRequest {
     /// The edit that publishing this request in `namespace` would make, or `None` if it cannot alter a view.
-    pub fn edit(&self, namespace: &ConfigNamespace) -> Option<Edit<'_>> {
+    pub fn to_edit(&self, namespace: &ConfigNamespace) -> Option<Edit<'_>> {
         match &self.subject {
-            Subject::Key(_) => Some(self.value_edit()),
+            Subject::Key(_) => Some(self.to_value_edit()),
             Subject::Governance(change) => match change.as_ref() {
                 GovernanceChange::Entry { key, meta } => Some(Edit::Final(key, meta.is_final)),
                 GovernanceChange::Settings(change) => {
@@ -31,7 +31,7 @@ impl PublishRequest {
     }
 
     /// The edit of the request's keys, including those that already have the requested value.
-    pub fn value_edit(&self) -> Edit<'_> {
+    pub fn to_value_edit(&self) -> Edit<'_> {
         Edit::Values(self.changes().map(|change| (change.key, change.value)).collect())
     }
 
@@ -46,13 +46,17 @@ impl PublishRequest {
 
     /// The effect of publishing this request now, or `None` if it cannot alter a view. `lineage` is that of its
     /// namespace.
-    pub fn effect<V: StateView>(&self, view: &V, lineage: &[Arc<ConfigNamespace>]) -> Result<Option<Effect>, V::Error> {
-        let Some(edit) = lineage.first().and_then(|own| self.edit(own)) else {
+    pub fn compute_effect<V: StateView>(
+        &self,
+        view: &V,
+        lineage: &[Arc<ConfigNamespace>],
+    ) -> Result<Option<Effect>, V::Error> {
+        let Some(edit) = lineage.first().and_then(|own| self.to_edit(own)) else {
             return Ok(None);
         };
         let mut effect = Effect::compute(view, lineage, &edit)?;
         if let Some((effect, recorded)) = effect.as_mut().zip(self.inheritance.as_ref()) {
-            effect.add_reach(&recorded.reach);
+            effect.add_override_impact(&recorded.reach);
         }
         Ok(effect)
     }
@@ -68,28 +72,31 @@ impl PublishRequest {
 
     /// Adds what the namespaces changed by `effect` require. Requirements never drop while a request is open.
     pub fn raise_requirements(&mut self, effect: &Effect, cluster: &ClusterRecord) {
-        let required = self.approvals_for(effect, cluster);
+        let required = self.required_approvals_for(effect, cluster);
         if required > self.required_approvals && self.spec().is_none() {
             self.inheritance.get_or_insert_default().counts_publishers = true;
         }
         self.required_approvals = self.required_approvals.max(required);
-        if !effect.reach.is_empty() {
-            self.inheritance.get_or_insert_default().reach.add(&effect.reach);
+        if !effect.override_impact.is_empty() {
+            self.inheritance
+                .get_or_insert_default()
+                .reach
+                .merge(&effect.override_impact);
         }
     }
 
     /// Approvals that the protected namespaces changed by `effect` require; one more if a machine submitted it.
-    pub(crate) fn approvals_for(&self, effect: &Effect, cluster: &ClusterRecord) -> u8 {
+    pub(crate) fn required_approvals_for(&self, effect: &Effect, cluster: &ClusterRecord) -> u8 {
         let required = effect.required_approvals(cluster);
         required + u8::from(required > 0 && is_submitted_by_machine(self, &cluster.identity))
     }
 
     /// The keys that this request deletes and that would now inherit a different value than at submission.
-    pub fn outdated_reveals<'a>(&'a self, effect: &'a Effect) -> impl Iterator<Item = &'a ConfigKey> {
+    pub fn keys_with_outdated_inheritance<'a>(&'a self, effect: &'a Effect) -> impl Iterator<Item = &'a ConfigKey> {
         let is_outdated_below = self.reveals_other_values(effect);
         let deleted = self.effective_changes().filter(|change| change.value.is_none());
         deleted.map(|change| change.key).filter(move |key| {
-            let was_final = || effect.own().key(key).is_some_and(KeyEffect::was_final);
+            let was_final = || effect.own_view().key(key).is_some_and(KeyEffect::was_final);
             self.inherits_other_value(key, effect) || (is_outdated_below && was_final())
         })
     }

@@ -5,7 +5,7 @@
 use super::{Preset, glob_matches};
 
 /// Lower-case patterns of workload identities.
-const MACHINES: &[&str] = &[
+const MACHINE_PATTERNS: &[&str] = &[
     "system:*",
     // AWS
     "eks:*",
@@ -34,7 +34,7 @@ const MACHINES: &[&str] = &[
 ];
 
 /// Lower-case patterns of the admin credentials that installers hand out.
-const SHARED_ADMINS: &[&str] = &[
+const SHARED_ADMIN_PATTERNS: &[&str] = &[
     "kubernetes-admin",
     "kubernetes-super-admin",
     "kube-admin",
@@ -54,7 +54,7 @@ const SHARED_ADMINS: &[&str] = &[
 ];
 
 /// Lower-case patterns of the session names that AWS tools generate.
-const GENERATED_SESSIONS: &[&str] = &[
+const GENERATED_SESSION_PATTERNS: &[&str] = &[
     "eksgettokenauth",
     "botocore-session-*",
     "aws-go-sdk-*",
@@ -76,23 +76,23 @@ const CI_ISSUERS: &[&str] = &[
 pub(super) const IDENTITY_CENTER_ROLES: &str = "arn:aws*:iam::*:role/AWSReservedSSO_*";
 
 /// `name`, and `name` without each prefix that an API server may have added, such as `oidc:` or `https://issuer#`.
-fn unprefixed(name: &str) -> impl Iterator<Item = &str> {
+fn unprefixed_variants(name: &str) -> impl Iterator<Item = &str> {
     let rests = name.match_indices([':', '#']).filter_map(|(at, _)| name.get(at + 1..));
     std::iter::once(name).chain(rests)
 }
 
 fn matches_any(patterns: &[&str], name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    unprefixed(&name).any(|name| patterns.iter().any(|pattern| glob_matches(pattern, name)))
+    unprefixed_variants(&name).any(|name| patterns.iter().any(|pattern| glob_matches(pattern, name)))
 }
 
 pub(super) fn is_machine(name: &str) -> bool {
     // An EKS access entry can put the session name behind any prefix.
-    matches_any(MACHINES, name) || matches_any(GENERATED_SESSIONS, name)
+    matches_any(MACHINE_PATTERNS, name) || matches_any(GENERATED_SESSION_PATTERNS, name)
 }
 
 pub(super) fn is_shared_admin(name: &str) -> bool {
-    matches_any(SHARED_ADMINS, name)
+    matches_any(SHARED_ADMIN_PATTERNS, name)
 }
 
 pub(super) fn is_ci_issuer(url: &str) -> bool {
@@ -118,7 +118,7 @@ fn is_rancher_id(name: &str) -> bool {
 }
 
 /// True if the platform gives this Kubernetes user name to people only.
-pub(super) fn is_personal(preset: Preset, name: &str) -> bool {
+pub(super) fn is_person_name(preset: Preset, name: &str) -> bool {
     match preset {
         Preset::Generic => true,
         // An access entry may build any name from a session name that the caller chooses.
@@ -154,11 +154,14 @@ impl<'a> AssumedRole<'a> {
 
     /// Returns whether the session name can identify a person: it is not a tool's default, a timestamp or an EC2
     /// instance ID.
-    pub(super) fn is_named(&self) -> bool {
+    pub(super) fn has_personal_name(&self) -> bool {
         let instance = self.session.strip_prefix("i-");
         let is_instance = instance.is_some_and(|id| id.len() >= 8 && id.bytes().all(|byte| byte.is_ascii_hexdigit()));
         let is_timestamp = self.session.len() >= 19 && self.session.bytes().all(|byte| byte.is_ascii_digit());
-        is_session_name(self.session) && !is_instance && !is_timestamp && !matches_any(GENERATED_SESSIONS, self.session)
+        is_session_name(self.session)
+            && !is_instance
+            && !is_timestamp
+            && !matches_any(GENERATED_SESSION_PATTERNS, self.session)
     }
 }
 

@@ -14,7 +14,7 @@ use crate::principal::{Actor, KUBERNETES_REALM, Principal, PrincipalKind};
 pub(super) const ALL_USERS: &str = "user:*";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NotAPerson {
+pub enum NonPersonReason {
     /// A service account, API key or known workload identity.
     Machine,
     /// An admin credential that an installer hands out.
@@ -43,9 +43,9 @@ pub fn aws_session_user(username: &str) -> Option<Principal> {
     AssumedRole::parse(username).map(|session| Principal::user(&session.user_name()))
 }
 
-impl fmt::Display for NotAPerson {
+impl fmt::Display for NonPersonReason {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const ADD: &str = "add to spec.identity of the ConfmanCluster:";
+        const ADD_TO_IDENTITY_HINT: &str = "add to spec.identity of the ConfmanCluster:";
         match self {
             Self::Machine => write!(formatter, "it is a machine identity; log in with a personal account"),
             Self::SharedAdmin => write!(
@@ -57,7 +57,7 @@ impl fmt::Display for NotAPerson {
             Self::UntrustedRole(role) => write!(
                 formatter,
                 "whoever assumes an AWS role can choose the session name. If the role's trust policy enforces the user's name, \
-                 {ADD} awsRoles: [{}]",
+                 {ADD_TO_IDENTITY_HINT} awsRoles: [{}]",
                 json!(role)
             ),
             Self::GeneratedSession => write!(
@@ -66,12 +66,12 @@ impl fmt::Display for NotAPerson {
             ),
             Self::NotIncluded(subject) => write!(
                 formatter,
-                "identity.humans.include does not match it. If it is a person, {ADD} humans: {{include: [{}]}}",
+                "identity.humans.include does not match it. If it is a person, {ADD_TO_IDENTITY_HINT} humans: {{include: [{}]}}",
                 json!(subject)
             ),
             Self::Ambiguous { subject, has_default } => write!(
                 formatter,
-                "machines can have such names too. If it is a person, {ADD} humans: {{include: [{}{}]}} (or a group that only \
+                "machines can have such names too. If it is a person, {ADD_TO_IDENTITY_HINT} humans: {{include: [{}{}]}} (or a group that only \
                  has people, as \"group:NAME\")",
                 if *has_default { "\"user:*\", " } else { "" },
                 json!(subject)
@@ -79,7 +79,7 @@ impl fmt::Display for NotAPerson {
             Self::CustomName(subject) => write!(
                 formatter,
                 "on EKS, a person is the session name of a trusted role, with - in place of @. Do not include a name that an access \
-                 entry builds from {{{{SessionName}}}}, which the caller chooses. If the name is fixed, {ADD} humans: {{include: \
+                 entry builds from {{{{SessionName}}}}, which the caller chooses. If the name is fixed, {ADD_TO_IDENTITY_HINT} humans: {{include: \
                  [\"user:*\", {}]}}",
                 json!(subject)
             ),
@@ -90,7 +90,7 @@ impl fmt::Display for NotAPerson {
 impl Identity {
     /// Resolves a login to its person through aliases and trusted AWS sessions. Returns the login itself if neither
     /// applies.
-    pub fn canonical(&self, login: &Principal) -> Principal {
+    pub fn resolve_person(&self, login: &Principal) -> Principal {
         let session = self.session_user(login);
         let login = session.as_ref().unwrap_or(login);
         self.aliases.get(login).unwrap_or(login).clone()
@@ -98,11 +98,11 @@ impl Identity {
 
     /// Resolves the actor's principal like `canonical`, keeping its groups and address. A trusted AWS session keeps its
     /// ARN among the groups, so that roles granted to the ARN still apply.
-    pub fn canonical_actor(&self, actor: &Actor) -> Actor {
+    pub fn resolve_actor(&self, actor: &Actor) -> Actor {
         let mut groups = actor.groups.clone();
         groups.extend(self.session_user(&actor.principal).map(|_| actor.principal.clone()));
         Actor {
-            principal: self.canonical(&actor.principal),
+            principal: self.resolve_person(&actor.principal),
             groups,
             ip: actor.ip.clone(),
         }
@@ -111,7 +111,7 @@ impl Identity {
     /// The user named by a session of a trusted AWS role.
     pub(super) fn session_user(&self, login: &Principal) -> Option<Principal> {
         let session = self.assumed_role(login)?;
-        (self.trusts(&session) && session.is_named()).then(|| Principal::user(&session.user_name()))
+        (self.trusts_role(&session) && session.has_personal_name()).then(|| Principal::user(&session.user_name()))
     }
 
     fn assumed_role<'a>(&self, login: &'a Principal) -> Option<AssumedRole<'a>> {
@@ -124,7 +124,7 @@ impl Identity {
         self.aws_roles.iter().map(String::as_str).chain(preset)
     }
 
-    fn trusts(&self, session: &AssumedRole<'_>) -> bool {
+    fn trusts_role(&self, session: &AssumedRole<'_>) -> bool {
         self.trusted_roles().any(|pattern| glob_matches(pattern, &session.role))
     }
 
@@ -134,50 +134,51 @@ impl Identity {
     }
 
     /// Checks that `login`, a member of `groups`, counts as a person and so may review.
-    pub fn check_person(&self, login: &Principal, groups: &BTreeSet<Principal>) -> Result<(), NotAPerson> {
-        let person = self.canonical(login);
+    pub fn check_person(&self, login: &Principal, groups: &BTreeSet<Principal>) -> Result<(), NonPersonReason> {
+        let person = self.resolve_person(login);
         if let Some(session) = self.assumed_role(login) {
-            if !self.trusts(&session) {
-                return Err(NotAPerson::UntrustedRole(session.role));
+            if !self.trusts_role(&session) {
+                return Err(NonPersonReason::UntrustedRole(session.role));
             }
-            if !session.is_named() {
-                return Err(NotAPerson::GeneratedSession);
+            if !session.has_personal_name() {
+                return Err(NonPersonReason::GeneratedSession);
             }
         }
-        self.check_name(&person)?;
+        self.check_name_can_be_person(&person)?;
         if self.preset.is_some() {
-            self.check_name(login)?;
+            self.check_name_can_be_person(login)?;
         }
         let subject = person.to_string();
         let matches = |pattern: &&String| glob_matches(pattern, &subject);
         if let Some(pattern) = self.humans.exclude.iter().find(matches) {
-            return Err(NotAPerson::Excluded(pattern.clone()));
+            return Err(NonPersonReason::Excluded(pattern.clone()));
         }
         if self.people_groups(groups).next().is_some() {
             return Ok(());
         }
         let included: Vec<&String> = self.humans.include.iter().filter(matches).collect();
         if included.is_empty() {
-            return Err(NotAPerson::NotIncluded(person));
+            return Err(NonPersonReason::NotIncluded(person));
         }
         // An alias or a trusted role is an explicit rule too.
-        if person != *login || !self.is_ambiguous(login) || included.iter().any(|pattern| is_explicit(pattern)) {
+        if person != *login || !self.is_ambiguous(login) || included.iter().any(|pattern| is_explicit_pattern(pattern))
+        {
             return Ok(());
         }
         if self.preset == Some(Preset::Eks) && login.realm == KUBERNETES_REALM && !login.name.starts_with("arn:") {
-            return Err(NotAPerson::CustomName(person));
+            return Err(NonPersonReason::CustomName(person));
         }
-        Err(NotAPerson::Ambiguous {
+        Err(NonPersonReason::Ambiguous {
             subject: person,
             has_default: included.iter().any(|pattern| *pattern == ALL_USERS),
         })
     }
 
     /// Rejects names that no setting can turn into a person.
-    fn check_name(&self, user: &Principal) -> Result<(), NotAPerson> {
+    fn check_name_can_be_person(&self, user: &Principal) -> Result<(), NonPersonReason> {
         let is_system = user.realm == KUBERNETES_REALM && user.name.starts_with("system:");
         if user.kind != PrincipalKind::User || user.realm == ANONYMOUS_REALM || is_system {
-            return Err(NotAPerson::Machine);
+            return Err(NonPersonReason::Machine);
         }
         let has_preset = self.preset.is_some();
         let mut issuers = self.issuers.iter().filter(|issuer| issuer.realm == user.realm);
@@ -185,15 +186,15 @@ impl Identity {
             issuer.subjects == IssuerSubjects::Machines
                 || (has_preset && issuer.subjects == IssuerSubjects::People && names::is_ci_issuer(&issuer.url))
         }) {
-            return Err(NotAPerson::MachineIssuer);
+            return Err(NonPersonReason::MachineIssuer);
         }
         if has_preset && names::is_shared_admin(&user.name) {
-            return Err(NotAPerson::SharedAdmin);
+            return Err(NonPersonReason::SharedAdmin);
         }
         // Only the API server's authenticator verifies the ARN of a session.
         let is_foreign_session = user.realm != KUBERNETES_REALM && AssumedRole::parse(&user.name).is_some();
         if has_preset && (names::is_machine(&user.name) || is_foreign_session) {
-            return Err(NotAPerson::Machine);
+            return Err(NonPersonReason::Machine);
         }
         Ok(())
     }
@@ -201,7 +202,7 @@ impl Identity {
     fn is_ambiguous(&self, login: &Principal) -> bool {
         self.preset.is_some_and(|preset| {
             names::is_ambiguous(&login.name)
-                || (login.realm == KUBERNETES_REALM && !names::is_personal(preset, &login.name))
+                || (login.realm == KUBERNETES_REALM && !names::is_person_name(preset, &login.name))
         })
     }
 
@@ -218,8 +219,8 @@ impl Identity {
         let has_group_rule = self.humans.group_patterns().next().is_some();
         match self.check_person(subject, &BTreeSet::new()) {
             Ok(()) => true,
-            Err(NotAPerson::NotIncluded(_)) => has_group_rule,
-            Err(NotAPerson::Ambiguous { .. } | NotAPerson::CustomName(_)) => {
+            Err(NonPersonReason::NotIncluded(_)) => has_group_rule,
+            Err(NonPersonReason::Ambiguous { .. } | NonPersonReason::CustomName(_)) => {
                 let is_session = subject.realm == KUBERNETES_REALM
                     && names::is_session_name(&subject.name)
                     && !subject.name.contains('@');
@@ -241,7 +242,7 @@ impl Identity {
 }
 
 /// Returns whether a pattern constrains the name, unlike `user:*` and `user:REALM/*`.
-fn is_explicit(pattern: &str) -> bool {
+fn is_explicit_pattern(pattern: &str) -> bool {
     let subject = pattern.strip_prefix("user:").unwrap_or(pattern);
     let name = subject.split_once('/').map_or(subject, |(_, name)| name);
     name.chars().any(|letter| letter != '*')

@@ -133,10 +133,10 @@ fn alias_resolution_keeps_groups_and_address() {
         groups: [login("group:corp/admins")].into(),
         ip: Some("10.0.0.1".to_owned()),
     };
-    let person = identity.canonical_actor(&actor);
+    let person = identity.resolve_actor(&actor);
     assert_eq!(person.principal, login("user:ada"));
     assert_eq!((person.groups, person.ip), (actor.groups, actor.ip));
-    assert_eq!(identity.canonical(&login("user:bob")), login("user:bob"));
+    assert_eq!(identity.resolve_person(&login("user:bob")), login("user:bob"));
 }
 
 #[test]

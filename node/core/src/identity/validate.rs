@@ -27,16 +27,16 @@ pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError
     let limit = format!("at most {} issuers", Identity::MAX_ISSUERS);
     require(identity.issuers.len() <= Identity::MAX_ISSUERS, "issuers", limit)?;
     let (mut realms, mut urls) = (BTreeSet::new(), BTreeSet::new());
-    for (index, checked) in identity.issuers.iter().enumerate() {
+    for (index, issuer) in identity.issuers.iter().enumerate() {
         let path = format!("issuers[{index}]");
-        validate_issuer(&path, checked)?;
+        validate_issuer(&path, issuer)?;
         let must_be_unique = "of no other issuer";
         require(
-            realms.insert(checked.realm.as_str()),
+            realms.insert(issuer.realm.as_str()),
             format!("{path}.realm"),
             must_be_unique,
         )?;
-        require(urls.insert(checked.url.as_str()), format!("{path}.url"), must_be_unique)?;
+        require(urls.insert(issuer.url.as_str()), format!("{path}.url"), must_be_unique)?;
     }
     validate_pem("clientCaPem", identity.client_ca_pem.as_deref())?;
     let is_user = |pattern: &str| pattern.starts_with("user:");
@@ -56,8 +56,8 @@ pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError
     validate_aliases(identity)
 }
 
-fn validate_issuer(at: &str, issuer: &Issuer) -> Result<(), IdentityError> {
-    let field = |name: &str| format!("{at}.{name}");
+fn validate_issuer(path: &str, issuer: &Issuer) -> Result<(), IdentityError> {
+    let field = |name: &str| format!("{path}.{name}");
     match issuer.subjects {
         IssuerSubjects::People | IssuerSubjects::Machines => {
             let reserved = [KUBERNETES_REALM, CERTIFICATE_REALM, ANONYMOUS_REALM];
@@ -92,7 +92,7 @@ fn validate_issuer(at: &str, issuer: &Issuer) -> Result<(), IdentityError> {
     require(groups, field("groupsClaim"), limit)?;
     match &issuer.keys {
         IssuerKeys::Discovery => {}
-        IssuerKeys::Url(at) => validate_url(&field("keys.url"), at)?,
+        IssuerKeys::Url(path) => validate_url(&field("keys.url"), path)?,
         IssuerKeys::Inline(text) => validate_jwks(&field("keys.inline"), text)?,
     }
     if let Some(client) = &issuer.console {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::{IdError, Timestamp, shape_error};
+use super::{IdError, Timestamp, format_error};
 
 const UNITS: [(char, u32); 4] = [('d', 86_400), ('h', 3_600), ('m', 60), ('s', 1)];
 
@@ -34,11 +34,11 @@ impl Period {
                     .find_map(|(name, unit)| Some((part.strip_suffix(*name)?, *unit)))?;
                 sum.checked_add(digits.parse::<u32>().ok()?.checked_mul(unit)?)
             });
-        let wrong = || shape_error("duration", text, "([0-9]+[dhms])+, like 90s or 1h30m");
-        seconds.filter(|_| !text.is_empty()).map(Self).ok_or_else(wrong)
+        let invalid = || format_error("duration", text, "([0-9]+[dhms])+, like 90s or 1h30m");
+        seconds.filter(|_| !text.is_empty()).map(Self).ok_or_else(invalid)
     }
 
-    pub fn after(self, start: Timestamp) -> Timestamp {
+    pub fn end_from(self, start: Timestamp) -> Timestamp {
         Timestamp::from_millis(start.as_millis() + i64::from(self.0) * 1000)
     }
 }

@@ -15,13 +15,13 @@ pub fn iter_lineage(lineage: &[Arc<ConfigNamespace>]) -> impl Iterator<Item = &C
 /// blocks all inherited roles except admin of `/`.
 pub fn strongest_role<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace>, actor: &Actor) -> Option<Role> {
     let mut strongest = None;
-    let mut is_cut = false;
+    let mut inheritance_ended = false;
     for namespace in lineage {
         let own = namespace.own_role(actor);
-        if !is_cut || (namespace.path.is_root() && own == Some(Role::Admin)) {
+        if !inheritance_ended || (namespace.path.is_root() && own == Some(Role::Admin)) {
             strongest = strongest.max(own);
         }
-        is_cut |= !namespace.settings.governance.inherit;
+        inheritance_ended |= !namespace.settings.governance.inherit;
     }
     strongest
 }
@@ -52,7 +52,7 @@ pub fn effective_workflow<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamesp
     lineage
         .into_iter()
         .filter_map(ConfigNamespace::own_workflow)
-        .reduce(Workflow::stricter)
+        .reduce(Workflow::merge_strictest)
         .unwrap_or(Workflow::REVIEWED)
 }
 
@@ -61,10 +61,10 @@ pub fn effective_workflow<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamesp
 pub fn inheritance_chain<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
 ) -> impl Iterator<Item = &'a ConfigNamespace> {
-    let mut is_cut = false;
+    let mut inheritance_ended = false;
     lineage.into_iter().take_while(move |namespace| {
-        let reached = !is_cut;
-        is_cut |= !namespace.settings.governance.inherit;
+        let reached = !inheritance_ended;
+        inheritance_ended |= !namespace.settings.governance.inherit;
         reached
     })
 }

@@ -195,7 +195,7 @@ pub enum Rejection {
     FinalKey { key: ConfigKey, ancestor: NamespacePath },
     #[error("the schema does not allow it (violations: {})", violations.len())]
     ValidationFailed { violations: Vec<Violation> },
-    #[error("workflow.warnings is deny: {}", Warning::summary(warnings))]
+    #[error("workflow.warnings is deny: {}", Warning::summarize(warnings))]
     WarningsDenied { warnings: Vec<Warning> },
     /// The state that the leader validated has changed since. The leader validates again and retries.
     #[error("the namespace changed while its schema was evaluated; try again")]
@@ -207,7 +207,7 @@ pub enum Rejection {
     )]
     PlainSecretInObject { key: ConfigKey },
     /// A secret would enter the log unencrypted.
-    #[error("{key} is a secret, and {}", if *is_stored { STORED_IN_PLAIN_TEXT } else { NO_SEALING_KEY })]
+    #[error("{key} is a secret, and {}", if *is_stored { STORED_IN_PLAIN_TEXT_MESSAGE } else { NO_SEALING_KEY_MESSAGE })]
     NotSealed {
         key: ConfigKey,
         /// True if the value comes from a request, draft or version that predates the key becoming a secret.
@@ -217,7 +217,7 @@ pub enum Rejection {
     #[error("there is no revision {revision} of schema {path}")]
     SchemaNotFound { path: NamespacePath, revision: u64 },
     /// The request has too few approvals under the current policy.
-    #[error("{counted} approvals count, {required} are needed{}", if *needs_admin { ADMIN_NEEDED } else { "" })]
+    #[error("{counted} approvals count, {required} are needed{}", if *needs_admin { ADMIN_NEEDED_SUFFIX } else { "" })]
     NotEnoughApprovals {
         /// The approvals that currently count.
         counted: u8,
@@ -251,10 +251,10 @@ pub enum Rejection {
     UndoUnavailable { detail: String },
 }
 
-const ADMIN_NEEDED: &str = ", including one from an admin of the namespace and of its parent";
-const NO_SEALING_KEY: &str = "the nodes have no sealing key; set spec.encryptionKeySecretRef of the ConfmanCluster, or \
+const ADMIN_NEEDED_SUFFIX: &str = ", including one from an admin of the namespace and of its parent";
+const NO_SEALING_KEY_MESSAGE: &str = "the nodes have no sealing key; set spec.encryptionKeySecretRef of the ConfmanCluster, or \
                               --sealing-keys, or give a reference";
-const STORED_IN_PLAIN_TEXT: &str = "this value was stored in plain text before a schema said so; submit a new value, \
+const STORED_IN_PLAIN_TEXT_MESSAGE: &str = "this value was stored in plain text before a schema said so; submit a new value, \
                                     which will be protected";
 
 fn approval_required_message(namespace: &NamespacePath, cause: &str) -> String {

@@ -39,8 +39,11 @@ pub struct InitialiseCluster {
 }
 
 impl InitialiseCluster {
-    pub fn cluster_version(&self) -> u16 {
-        let needed = self.identity.cluster_version().max(self.workflow.cluster_version());
+    pub fn starting_cluster_version(&self) -> u16 {
+        let needed = self
+            .identity
+            .min_cluster_version()
+            .max(self.workflow.min_cluster_version());
         needed.max(self.initial_version.unwrap_or(needed))
     }
 }
@@ -60,7 +63,7 @@ pub struct RetireStampKey {
 }
 
 impl RetireStampKey {
-    pub const CLUSTER_VERSION: u16 = 2;
+    pub const MIN_CLUSTER_VERSION: u16 = 2;
 }
 
 /// Changes the cluster-wide governance from the `ConfmanCluster` object. A loosening opens a governance request on `/`.

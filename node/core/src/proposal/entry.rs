@@ -94,7 +94,7 @@ pub struct RollBackEntry {
 /// Updates a key's metadata. Clearing `final` or removing a pin opens a governance request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct DescribeEntry {
+pub struct UpdateEntryMetadata {
     pub actor: Actor,
     pub namespace: NamespacePath,
     /// The key must have, or have had, a version.
@@ -112,7 +112,7 @@ pub struct DescribeEntry {
 /// Only the proposing leader evaluates the schema.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct NoteRotation {
+pub struct MarkRotationDue {
     pub namespace: NamespacePath,
     pub key: ConfigKey,
     pub version: u64,

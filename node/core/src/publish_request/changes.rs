@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Content, Operation, PublishRequest, RequestSpec, Terms, content_digest};
-use crate::cluster_version::EFFECTIVE_VIEWS;
+use super::{KeyChangeContent, Operation, PublishRequest, RequestSpec, Terms, content_digest};
+use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, NamespacePath};
 use crate::value::ConfigValue;
@@ -32,7 +32,7 @@ pub struct KeyChange {
 
 impl KeyChange {
     /// A change that restores `version`, or deletes the key if that is 0, provided that `live` is the live version.
-    pub fn restoring(key: ConfigKey, version: u64, live: u64) -> Self {
+    pub fn for_restore(key: ConfigKey, version: u64, live: u64) -> Self {
         let to_version = (version > 0).then_some(version);
         Self {
             key,
@@ -96,12 +96,12 @@ pub struct RequestedChange<'a> {
 }
 
 impl<'a> RequestedChange<'a> {
-    pub fn is_hidden(&self) -> bool {
+    pub fn is_masked(&self) -> bool {
         self.is_sensitive || self.value.is_some_and(|value| value.protection().is_some())
     }
 
-    fn content(self, cluster_id: &'a ClusterId, namespace: &'a NamespacePath) -> Content<'a> {
-        Content {
+    fn to_content(self, cluster_id: &'a ClusterId, namespace: &'a NamespacePath) -> KeyChangeContent<'a> {
+        KeyChangeContent {
             cluster_id,
             namespace,
             key: self.key,
@@ -125,7 +125,7 @@ pub fn change_set_digest(contents: &[Digest]) -> Digest {
 impl RequestSpec {
     pub const MAX_KEYS: usize = 2_000;
     /// Maximum total size of a change set's values, including those from drafts and earlier versions.
-    pub const MAX_SET_BYTES: usize = 4 * 1024 * 1024;
+    pub const MAX_CHANGE_SET_BYTES: usize = 4 * 1024 * 1024;
     /// Maximum total size of the values in one `PublishRequest` object.
     pub const MAX_OBJECT_BYTES: usize = 1024 * 1024;
 
@@ -150,16 +150,16 @@ impl RequestSpec {
     }
 
     /// The minimum cluster version that supports this spec.
-    pub(crate) fn cluster_version(&self) -> u16 {
+    pub(crate) fn min_cluster_version(&self) -> u16 {
         if self.expected_revision.is_some() {
-            return EFFECTIVE_VIEWS;
+            return EFFECTIVE_VIEWS_VERSION;
         }
-        let key_versions = self.keys().map(ConfigKey::cluster_version);
-        key_versions.fold(1 + u16::from(self.is_set() || !self.terms.is_empty()), u16::max)
+        let key_versions = self.keys().map(ConfigKey::min_cluster_version);
+        key_versions.fold(1 + u16::from(self.is_change_set() || !self.terms.is_empty()), u16::max)
     }
 
     /// A change set has more than one key.
-    pub fn is_set(&self) -> bool {
+    pub fn is_change_set(&self) -> bool {
         !self.more.is_empty()
     }
 
@@ -215,7 +215,7 @@ impl RequestSpec {
 
 impl PublishRequest {
     /// A change set has more than one key.
-    pub fn is_set(&self) -> bool {
+    pub fn is_change_set(&self) -> bool {
         !self.key_states.is_empty()
     }
 
@@ -247,13 +247,13 @@ impl PublishRequest {
     }
 
     /// The changes that undo this published request, provided that none of its keys has changed since.
-    pub fn inverse(&self) -> impl Iterator<Item = KeyChange> {
+    pub fn inverse_changes(&self) -> impl Iterator<Item = KeyChange> {
         self.effective_changes().filter_map(|change| {
             let published = change
                 .published_version
                 .filter(|version| *version > change.base_version)?;
             let live = if change.value.is_some() { published } else { 0 };
-            Some(KeyChange::restoring(change.key.clone(), change.base_version, live))
+            Some(KeyChange::for_restore(change.key.clone(), change.base_version, live))
         })
     }
 
@@ -269,7 +269,7 @@ impl PublishRequest {
         }
     }
 
-    pub(crate) fn set_published(&mut self, index: usize, version: u64, is_sensitive: bool) {
+    pub(crate) fn set_published_version(&mut self, index: usize, version: u64, is_sensitive: bool) {
         self.is_sensitive |= is_sensitive;
         match self.key_states.get_mut(index) {
             Some(state) => (state.published_version, state.is_sensitive) = (Some(version), is_sensitive),
@@ -281,10 +281,10 @@ impl PublishRequest {
     pub(crate) fn digest_of_changes(&self, cluster_id: &ClusterId) -> Digest {
         let contents = self
             .effective_changes()
-            .map(|change| change.content(cluster_id, &self.namespace));
+            .map(|change| change.to_content(cluster_id, &self.namespace));
         let contents: Vec<Digest> = contents.map(|content| content_digest(&content)).collect();
-        self.terms.bind(match contents.as_slice() {
-            [only] if !self.is_set() => *only,
+        self.terms.bind_to_digest(match contents.as_slice() {
+            [only] if !self.is_change_set() => *only,
             all => change_set_digest(all),
         })
     }

@@ -56,7 +56,7 @@ impl GovernanceChange {
     }
 
     /// The loosenings of a settings or cluster change, which can be edited and resubmitted. Empty for other changes.
-    pub fn loosened(&self) -> &[Loosening] {
+    pub fn loosenings(&self) -> &[Loosening] {
         match self {
             Self::Settings(change) => &change.loosened,
             Self::Cluster(change) => &change.loosened,

@@ -33,7 +33,7 @@ impl Terms {
     }
 
     /// Combines the `content` digest with these terms. Empty terms leave it unchanged.
-    pub fn bind(self, content: Digest) -> Digest {
+    pub fn bind_to_digest(self, content: Digest) -> Digest {
         #[derive(Serialize)]
         struct TermsDigestInput {
             content: Digest,

@@ -23,18 +23,18 @@ pub struct UndoRecord {
 impl PublishRequest {
     /// When the request was published, or `None` if it has created no version.
     pub fn published_at(&self) -> Option<Timestamp> {
-        let has_published = self.state == RequestState::Published && self.inverse().next().is_some();
+        let has_published = self.state == RequestState::Published && self.inverse_changes().next().is_some();
         let step = self.steps.iter().find(|step| step.kind == StepKind::Published);
         step.filter(|_| has_published).map(|step| step.at)
     }
 
     /// Returns whether the request was published in an earlier, since deleted namespace at the same path.
-    pub fn predates(&self, namespace: &ConfigNamespace) -> bool {
+    pub fn predates_namespace(&self, namespace: &ConfigNamespace) -> bool {
         self.published_at().is_some_and(|time| time < namespace.created_at)
     }
 
     /// When the undo window expires, if capped at `longest`. `None` without a window or before publication.
-    pub fn undo_until(&self, longest: Period) -> Option<Timestamp> {
-        Some(self.terms.undo_window?.min(longest).after(self.published_at()?))
+    pub fn undo_deadline(&self, longest: Period) -> Option<Timestamp> {
+        Some(self.terms.undo_window?.min(longest).end_from(self.published_at()?))
     }
 }

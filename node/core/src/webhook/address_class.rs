@@ -13,7 +13,7 @@ pub struct Network(IpNet);
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is no network like 10.0.0.0/8 or fd00::/8, with no bit set behind the prefix")]
-pub struct NotANetwork(String);
+pub struct ParseNetworkError(String);
 
 impl Network {
     const fn new(address: IpAddr, prefix: u8) -> Self {
@@ -26,10 +26,10 @@ impl Network {
 }
 
 impl FromStr for Network {
-    type Err = NotANetwork;
+    type Err = ParseNetworkError;
 
-    fn from_str(text: &str) -> Result<Self, NotANetwork> {
-        let invalid = || NotANetwork(text.chars().take(64).collect());
+    fn from_str(text: &str) -> Result<Self, ParseNetworkError> {
+        let invalid = || ParseNetworkError(text.chars().take(64).collect());
         let (address, prefix) = text.split_once('/').ok_or_else(invalid)?;
         // Avoid the parser of `IpNet`, which accepts leading zeros in an address.
         let address: IpAddr = address.parse().map_err(|_| invalid())?;
@@ -115,16 +115,16 @@ const IPV6_RANGES: [(Network, AddressClass); 11] = [
     (v6(0x2000_0000_0000_0000, 0, 3), AddressClass::Public),      // everything that is assigned
 ];
 
-const MAPPED: Network = v6(0, 0xffff_0000_0000, 96);
+const IPV4_MAPPED: Network = v6(0, 0xffff_0000_0000, 96);
 const NAT64: Network = v6(0x0064_ff9b_0000_0000, 0, 96);
 const SIX_TO_FOUR: Network = v6(0x2002_0000_0000_0000, 0, 16);
 
 /// Classifies `address`. If it embeds an IPv4 address (mapped, NAT64, 6to4), that one is classified and returned
 /// instead, so that allowlists need only one form.
-pub fn classify(address: IpAddr) -> (IpAddr, AddressClass) {
+pub fn classify_address(address: IpAddr) -> (IpAddr, AddressClass) {
     let embedded = match address {
         IpAddr::V4(address) => Some(address),
-        IpAddr::V6(ipv6) if MAPPED.contains(address) || NAT64.contains(address) => Some(embedded_ipv4(ipv6, 0)),
+        IpAddr::V6(ipv6) if IPV4_MAPPED.contains(address) || NAT64.contains(address) => Some(embedded_ipv4(ipv6, 0)),
         IpAddr::V6(ipv6) if SIX_TO_FOUR.contains(address) => Some(embedded_ipv4(ipv6, 80)),
         IpAddr::V6(_) => None,
     };
@@ -187,7 +187,7 @@ mod tests {
         ];
         for (class, texts) in table {
             for text in texts.split_whitespace() {
-                assert_eq!(classify(address(text)).1, class, "{text}");
+                assert_eq!(classify_address(address(text)).1, class, "{text}");
             }
         }
     }

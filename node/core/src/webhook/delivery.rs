@@ -19,7 +19,7 @@ pub struct Delivery {
     /// The namespace that configures the target. The event may come from a descendant.
     pub namespace: NamespacePath,
     pub target: TargetName,
-    /// ID of the audit event to deliver; see [`crate::audit::AuditEvent::id_of`].
+    /// ID of the audit event to deliver; see [`crate::audit::AuditEvent::format_id`].
     pub event_id: String,
     pub event: WebhookEvent,
     /// Proposal time of the event.
@@ -135,7 +135,7 @@ impl Delivery {
     /// Maximum delay that a target may request with `Retry-After`, in seconds.
     pub const MAX_RETRY_AFTER_S: u32 = 24 * 3600;
     /// Jitter lengthens a delay by at most the delay divided by this.
-    pub const JITTER_SHARE: i64 = 4;
+    pub const JITTER_DIVISOR: i64 = 4;
 
     pub(super) fn new(
         namespace: &NamespacePath,
@@ -170,14 +170,14 @@ impl Delivery {
         }
         let attempts = self.attempts.saturating_add(1);
         let (state, delay_s) = match (retry_decision(result), Self::RETRY_DELAYS_S.get(attempts as usize - 1)) {
-            (RetryDecision::Done, _) => (DeliveryState::Delivered, 0),
+            (RetryDecision::Delivered, _) => (DeliveryState::Delivered, 0),
             (RetryDecision::GiveUp, _) | (RetryDecision::Retry { .. }, None) => (DeliveryState::Dead, 0),
             (RetryDecision::Retry { not_before_s }, Some(delay_s)) => {
                 (DeliveryState::Pending, not_before_s.max(*delay_s))
             }
         };
         let wait_ms = i64::from(delay_s) * 1000;
-        let jitter_ms = wait_ms * i64::from(jitter_permille.min(1000)) / 1000 / Self::JITTER_SHARE;
+        let jitter_ms = wait_ms * i64::from(jitter_permille.min(1000)) / 1000 / Self::JITTER_DIVISOR;
         Self {
             attempts,
             next_attempt_at: Timestamp::from_millis(at.as_millis() + wait_ms + jitter_ms),
@@ -191,14 +191,14 @@ impl Delivery {
 const _: () = assert!(Delivery::MAX_ATTEMPTS as usize == Delivery::RETRY_DELAYS_S.len() + 1);
 
 enum RetryDecision {
-    Done,
+    Delivered,
     Retry { not_before_s: u32 },
     GiveUp,
 }
 
 fn retry_decision(result: DeliveryResult) -> RetryDecision {
     match result {
-        DeliveryResult::Delivered { .. } => RetryDecision::Done,
+        DeliveryResult::Delivered { .. } => RetryDecision::Delivered,
         DeliveryResult::Refused { status: 410, .. } => RetryDecision::GiveUp,
         DeliveryResult::Refused {
             status: 429 | 503,

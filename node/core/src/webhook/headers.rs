@@ -7,13 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use super::{WebhookError, WebhookUrl};
 
-/// Headers by lower-case name. [`WebhookUrl::SECRET`] in a value stands for the token in the secret file.
+/// Headers by lower-case name. [`WebhookUrl::SECRET_PLACEHOLDER`] in a value stands for the token in the secret file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "BTreeMap<String, String>", into = "BTreeMap<String, String>")]
 pub struct WebhookHeaders(BTreeMap<String, String>);
 
 impl WebhookHeaders {
-    pub const MAX: usize = 16;
+    pub const MAX_HEADERS: usize = 16;
     pub const MAX_NAME_BYTES: usize = 64;
     pub const MAX_VALUE_BYTES: usize = 1024;
 
@@ -22,7 +22,7 @@ impl WebhookHeaders {
     /// # Errors
     /// [`WebhookError::TooManyHeaders`] and [`WebhookError::Header`], which never contains a value.
     pub fn parse(given: BTreeMap<String, String>) -> Result<Self, WebhookError> {
-        let (actual, limit) = (given.len(), Self::MAX);
+        let (actual, limit) = (given.len(), Self::MAX_HEADERS);
         if actual > limit {
             return Err(WebhookError::TooManyHeaders { actual, limit });
         }
@@ -46,13 +46,15 @@ impl WebhookHeaders {
         self.0.is_empty()
     }
 
-    /// The names and values, with [`WebhookUrl::SECRET`] not yet substituted.
+    /// The names and values, with [`WebhookUrl::SECRET_PLACEHOLDER`] not yet substituted.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    pub fn has_secret(&self) -> bool {
-        self.0.values().any(|value| value.contains(WebhookUrl::SECRET))
+    pub fn has_secret_placeholder(&self) -> bool {
+        self.0
+            .values()
+            .any(|value| value.contains(WebhookUrl::SECRET_PLACEHOLDER))
     }
 }
 
@@ -96,7 +98,7 @@ fn check_value(name: &str, value: &str) -> Result<(), &'static str> {
     if !value.bytes().all(|byte| (b' '..=b'~').contains(&byte)) || value.trim() != value {
         return Err("a value is visible ASCII, with spaces only inside");
     }
-    if matches!(name, "authorization" | "cookie") && !value.contains(WebhookUrl::SECRET) {
+    if matches!(name, "authorization" | "cookie") && !value.contains(WebhookUrl::SECRET_PLACEHOLDER) {
         return Err(
             "viewers of the namespace could read it; write {secret} in its place, and the credential as token into \
                     the secret",

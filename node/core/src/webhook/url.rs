@@ -29,7 +29,7 @@ struct UrlComponents<'a> {
 impl WebhookUrl {
     pub const MAX_BYTES: usize = 2048;
     /// The placeholder for the token in the secret file. It may appear once, in the path or query.
-    pub const SECRET: &'static str = "{secret}";
+    pub const SECRET_PLACEHOLDER: &'static str = "{secret}";
 
     /// Parses and validates a URL.
     ///
@@ -75,7 +75,7 @@ impl WebhookUrl {
         rest.split(['/', '?']).next().unwrap_or_default()
     }
 
-    /// The path and query, at least `/`, with [`WebhookUrl::SECRET`] not yet substituted.
+    /// The path and query, at least `/`, with [`WebhookUrl::SECRET_PLACEHOLDER`] not yet substituted.
     ///
     /// # Panics
     /// Never: the URL was validated on construction.
@@ -86,8 +86,8 @@ impl WebhookUrl {
         }
     }
 
-    pub fn has_secret(&self) -> bool {
-        self.0.contains(Self::SECRET)
+    pub fn has_secret_placeholder(&self) -> bool {
+        self.0.contains(Self::SECRET_PLACEHOLDER)
     }
 
     fn components(&self) -> UrlComponents<'_> {
@@ -113,7 +113,7 @@ fn parse_components(text: &str) -> Result<UrlComponents<'_>, &'static str> {
     if authority.contains('@') {
         return Err("it has a user or a password; use the secret file");
     }
-    let (host, port) = host_and_port(authority)?;
+    let (host, port) = parse_authority(authority)?;
     match (is_https, port) {
         (false, _) if !is_loopback(host) => return Err("plain http is for loopback in dev only; use https"),
         (false, None | Some(443)) => return Err("plain http needs a port of 1024 or above"),
@@ -128,7 +128,7 @@ fn parse_components(text: &str) -> Result<UrlComponents<'_>, &'static str> {
     })
 }
 
-fn host_and_port(authority: &str) -> Result<(WebhookHost<'_>, Option<u16>), &'static str> {
+fn parse_authority(authority: &str) -> Result<(WebhookHost<'_>, Option<u16>), &'static str> {
     let (host, port) = if let Some(rest) = authority.strip_prefix('[') {
         let (address, port) = rest.split_once(']').ok_or("the host is not an IPv6 address")?;
         let address: Ipv6Addr = address.parse().map_err(|_| "the host is not an IPv6 address")?;
@@ -181,7 +181,7 @@ fn is_loopback(host: WebhookHost<'_>) -> bool {
 
 /// Validates an RFC 3986 path and query. Rejects dot segments, which servers resolve differently.
 fn check_path_and_query(text: &str) -> Result<(), &'static str> {
-    let without_secret = text.replacen(WebhookUrl::SECRET, "", 1);
+    let without_secret = text.replacen(WebhookUrl::SECRET_PLACEHOLDER, "", 1);
     if without_secret.contains(['{', '}']) {
         return Err("only {secret} may stand in braces, and only once");
     }

@@ -1,7 +1,7 @@
 //! Converts the single-key HTTP actions of a random history into commands.
 
 use confman_core::proposal::{
-    Command, DeleteEntry, DescribeEntry, OpenRequest, Precondition, PutDraft, RollBackEntry, SetIdentity,
+    Command, DeleteEntry, OpenRequest, Precondition, PutDraft, RollBackEntry, SetIdentity, UpdateEntryMetadata,
 };
 use confman_core::publish_request::{KeyChange, Operation, RequestSpec};
 use confman_core::state::StateView as _;
@@ -85,7 +85,7 @@ pub(crate) fn http_command(world: &World, action: &HistoryAction) -> Option<Comm
         }
         HistoryAction::Describe { who, at, meta } => {
             let (namespace, key) = key_path(&prefer_live_key(world, *at));
-            Command::DescribeEntry(DescribeEntry {
+            Command::DescribeEntry(UpdateEntryMetadata {
                 actor: caller(PEOPLE[*who]),
                 namespace,
                 key,

@@ -32,7 +32,7 @@ fn world() -> World {
 fn forged(event: &AuditEvent, change: impl FnOnce(&mut AuditEvent)) -> AuditEvent {
     let mut event = event.clone();
     change(&mut event);
-    event.hash = event.computed_hash();
+    event.hash = event.compute_hash();
     event
 }
 
@@ -282,7 +282,7 @@ fn decreasing_index_term_or_time_is_detected() {
         ("time", |event| event.time = Timestamp::from_millis(0)),
         ("index", |event| {
             event.position.index = 1;
-            event.id = AuditEvent::id_of(1, event.seq);
+            event.id = AuditEvent::format_id(1, event.seq);
         }),
         ("id", |event| event.id = "evt_1000_0".to_owned()),
     ];

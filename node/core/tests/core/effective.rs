@@ -97,7 +97,7 @@ fn page(tree: &Tree, at: &NamespacePath, after: Option<&ConfigKey>, limit: usize
             .filter(move |(name, _)| after.is_none_or(|after| *name > after));
         rest.map(|(name, found)| Ok::<_, Infallible>(own_key(name, *found)))
     });
-    let page = EffectiveKeys::over(layers).take(limit);
+    let page = EffectiveKeys::new(layers).take(limit);
     let Ok(page) = page.collect::<Result<Vec<_>, Infallible>>();
     page
 }
@@ -150,7 +150,7 @@ proptest! {
 fn unreadable_layer_ends_view_with_error() {
     let good = |name: &str| Ok(own_key(&key(name), (1, false)));
     let layers = [vec![good("A"), good("C")], vec![good("B"), Err("the disk is gone")]];
-    let view: Vec<_> = EffectiveKeys::over(layers.map(Vec::into_iter)).take(3).collect();
+    let view: Vec<_> = EffectiveKeys::new(layers.map(Vec::into_iter)).take(3).collect();
     let keys: Vec<_> = view.iter().flatten().map(|found| found.own.key.to_string()).collect();
     assert_eq!(keys, ["A", "B"]);
     assert_eq!(view.last(), Some(&Err("the disk is gone")));

@@ -173,8 +173,8 @@ impl Coverage {
     fn on_decided(&mut self, request: &PublishRequest) {
         let is_published = request.state == RequestState::Published;
         let is_superseded = request.state == RequestState::Superseded;
-        self.count("a change set is published", is_published && request.is_set());
-        self.count("a change set is superseded", is_superseded && request.is_set());
+        self.count("a change set is published", is_published && request.is_change_set());
+        self.count("a change set is superseded", is_superseded && request.is_change_set());
         let by_several = is_published && request.required_approvals > 1;
         self.count("a deletion with several approvers", by_several && is_deletion(request));
         self.count("a deletion is superseded", is_superseded && is_deletion(request));

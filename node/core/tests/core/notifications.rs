@@ -7,7 +7,7 @@ use confman_core::audit::AuditAction;
 use confman_core::namespace::{NamespaceSettings, Workflow};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
-use confman_core::proposal::{Command, NoteRotation, RecordDelivery};
+use confman_core::proposal::{Command, MarkRotationDue, RecordDelivery};
 use confman_core::state::{Change, StateView as _};
 use confman_core::webhook::{Delivery, DeliveryResult, FailureCause, TargetHealth, TargetState, WebhookEvent};
 use confman_testing::builders::{UNREVIEWED, governance, key, path, settings, webhook_target, workflow};
@@ -59,7 +59,7 @@ fn record(world: &mut World, delivery: &Delivery, result: DeliveryResult) {
 }
 
 fn note_rotation(version: u64) -> Command {
-    Command::NoteRotation(NoteRotation {
+    Command::NoteRotation(MarkRotationDue {
         namespace: path("/payments"),
         key: key("rate"),
         version,
@@ -169,7 +169,7 @@ fn rotation_is_audited_and_notified_once_per_version() {
 fn rotation_of_missing_key_changes_nothing() {
     let mut world = world(UNREVIEWED);
     assert_eq!(world.propose(note_rotation(1)).changes, [], "no such key");
-    let nowhere = Command::NoteRotation(NoteRotation {
+    let nowhere = Command::NoteRotation(MarkRotationDue {
         namespace: path("/nowhere"),
         key: key("rate"),
         version: 1,

@@ -121,10 +121,10 @@ fn only_indexes_between_kept_and_recovery_are_lost() {
     let at = world.next_position().index;
     world.apply(command).expect("a recovery");
     let cluster = world.cluster();
-    assert!(!cluster.has_lost(1));
-    assert!(cluster.has_lost(at - 1));
-    assert!(!cluster.has_lost(at));
-    assert!(!cluster.has_lost(at + 1));
+    assert!(!cluster.has_lost_entry(1));
+    assert!(cluster.has_lost_entry(at - 1));
+    assert!(!cluster.has_lost_entry(at));
+    assert!(!cluster.has_lost_entry(at + 1));
 }
 
 #[test]

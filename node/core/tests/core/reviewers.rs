@@ -2,7 +2,7 @@
 
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
-use confman_core::reviewers::{approvals, eligible_subjects, waits_for};
+use confman_core::reviewers::{count_approvals, eligible_subjects, is_waiting_for};
 use confman_testing::acts::{PEOPLE, any_history};
 use confman_testing::builders::{KEY, path, sign, spec, stamped_review_command, user, workflow};
 use confman_testing::history::play;
@@ -12,7 +12,7 @@ use proptest::prelude::*;
 fn waits_for_name(world: &World, request: &PublishRequest, name: &str) -> bool {
     let actor = user(name).actor();
     let lineage = lineage(&world.state, &request.namespace);
-    waits_for(request, &lineage, &world.cluster().identity, &actor)
+    is_waiting_for(request, &lineage, &world.cluster().identity, &actor)
 }
 
 /// Returns whether an approval by `name` would count now. A `FinalKey` rejection counts too, since it does not depend
@@ -80,7 +80,7 @@ fn request_does_not_wait_for_approver_or_requester() {
         [false, false, true, false, true]
     );
     let lineage = lineage(&world.state, &request.namespace);
-    let counted = approvals(&request, &lineage, &world.cluster().identity);
+    let counted = count_approvals(&request, &lineage, &world.cluster().identity);
     assert_eq!((counted.approvers.len(), counted.required), (1, 2));
     assert!(!counted.are_enough());
     assert_eq!(request.namespace, path("/payments"));

@@ -3,7 +3,7 @@
 use confman_core::namespace::NamespaceSettings;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, DeclareNamespace, FailedRollout, RaiseClusterVersion, UndoRollout};
-use confman_core::safeguards::{GOVERNED_SAFEGUARDS, SAFEGUARDS_LABEL, Safeguards};
+use confman_core::safeguards::{SAFEGUARDS_LABEL, SAFEGUARDS_MIN_CLUSTER_VERSION, Safeguards};
 use confman_testing::builders::{path, result_label, settings, spec};
 use confman_testing::world::World;
 use serde_json::{Value, json};
@@ -12,7 +12,7 @@ use crate::governance::payments;
 
 fn world() -> World {
     let mut world = World::new();
-    for to in 2..=GOVERNED_SAFEGUARDS {
+    for to in 2..=SAFEGUARDS_MIN_CLUSTER_VERSION {
         let raised = world.apply(Command::RaiseClusterVersion(RaiseClusterVersion { to }));
         raised.expect("the version rises");
     }

@@ -6,7 +6,7 @@ use confman_core::cluster::StampKey;
 use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, Timestamp};
 use confman_core::namespace::{Governance, NamespaceSettings, governance_digest};
-use confman_core::publish_request::{Content, Operation, RequestSpec, content_digest, spec_digest};
+use confman_core::publish_request::{KeyChangeContent, Operation, RequestSpec, content_digest, spec_digest};
 use confman_core::stamp::{
     GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampKeyStatement, Statement, stamp_digest,
 };
@@ -110,7 +110,7 @@ fn value_digests_match_vectors() {
 #[test]
 fn content_digests_match_vectors() {
     for ContentVector { content, digest } in digests().contents {
-        let computed = content_digest(&Content {
+        let computed = content_digest(&KeyChangeContent {
             cluster_id: &content.cluster_id,
             namespace: &content.namespace,
             key: &content.key,

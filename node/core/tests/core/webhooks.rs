@@ -138,7 +138,7 @@ fn header_names_are_lowercased() {
         kept_as,
         [("authorization", "Bearer {secret}"), ("x-team", "payments, eu")]
     );
-    assert!(kept.has_secret());
+    assert!(kept.has_secret_placeholder());
 }
 
 #[test]
@@ -198,12 +198,12 @@ fn secret_name_cannot_escape_directory() {
 #[test]
 fn targets_are_limited_to_16_with_unique_names() {
     let targets: Vec<_> = (0..17).map(|number| target(&format!("hook-{number}"))).collect();
-    assert_eq!(WebhookTarget::check_all(&targets[..16]), Ok(()));
+    assert_eq!(WebhookTarget::validate_targets(&targets[..16]), Ok(()));
     assert_eq!(
-        WebhookTarget::check_all(&targets),
+        WebhookTarget::validate_targets(&targets),
         Err(WebhookError::TooMany { actual: 17, limit: 16 })
     );
-    let twice = WebhookTarget::check_all(&[target("hook"), target("hook")]);
+    let twice = WebhookTarget::validate_targets(&[target("hook"), target("hook")]);
     assert_eq!(
         twice,
         Err(WebhookError::DuplicateName {
@@ -218,7 +218,7 @@ fn unknown_target_fields_are_rejected() {
     assert!(serde_json::from_str::<WebhookTarget>(text).is_err());
     let text = r#"{"name":"hook","url":"https://example.org","secret":"hook","events":["rolledBack"]}"#;
     let target: WebhookTarget = serde_json::from_str(text).expect("defaults fill the rest");
-    assert!(target.wants(WebhookEvent::RolledBack) && !target.wants(WebhookEvent::Published));
+    assert!(target.subscribes_to(WebhookEvent::RolledBack) && !target.subscribes_to(WebhookEvent::Published));
 }
 
 #[test]

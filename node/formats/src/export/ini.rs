@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 
 use super::ExportError;
 use crate::message::Report;
-use crate::options::Quotes;
+use crate::options::QuoteMode;
 use crate::read::ini::read;
 use crate::tree::{self, Node};
 
@@ -38,7 +38,7 @@ fn render_entry(name: &str, value: &Value) -> Result<String, ExportError> {
 /// Returns `written` if it parses back as the member `name` with `value`.
 fn check_round_trip(written: String, name: &str, value: tree::Value) -> Result<String, ExportError> {
     let expected = tree::Value::Map(vec![(name.to_owned(), Node::new(1, value))]);
-    let read = read(&written, Some(Quotes::Keep), &mut Report::default());
+    let read = read(&written, Some(QuoteMode::Keep), &mut Report::default());
     if read.is_ok_and(|read| read.value == expected) && !written.contains(['\r', '\0', '\u{feff}']) {
         return Ok(written);
     }

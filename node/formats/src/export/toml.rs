@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::ExportError;
-use crate::resolve::json_string;
+use crate::resolve::to_json_string;
 
 /// Fails if `document` contains a null.
 pub fn to_toml(document: &Map<String, Value>) -> Result<String, ExportError> {
@@ -15,8 +15,13 @@ pub fn to_toml(document: &Map<String, Value>) -> Result<String, ExportError> {
 /// Writes the members of one table. `path` is its header followed by a dot, or empty at the top level.
 fn write_table(members: &Map<String, Value>, path: &str, out: &mut String) -> Result<(), ExportError> {
     for (name, value) in members.iter().filter(|(_, value)| !value.is_object()) {
-        let null = || ExportError::new(&format!("{path}{name}"), "TOML has no null");
-        out.extend([&render_key(name), " = ", &render_inline(value).ok_or_else(null)?, "\n"]);
+        let null_error = || ExportError::new(&format!("{path}{name}"), "TOML has no null");
+        out.extend([
+            &render_key(name),
+            " = ",
+            &render_inline(value).ok_or_else(null_error)?,
+            "\n",
+        ]);
     }
     for (name, value) in members {
         if let Value::Object(inner) = value {
@@ -59,5 +64,5 @@ fn render_key(name: &str) -> String {
 
 /// A JSON string is a TOML string, except that TOML also escapes DEL.
 fn render_string(text: &str) -> String {
-    json_string(text).replace('\u{7f}', "\\u007f")
+    to_json_string(text).replace('\u{7f}', "\\u007f")
 }

@@ -12,7 +12,7 @@ fn import_file(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> ImportResult
         options.set(option, value).expect("an option");
     }
     let (bytes, key) = (bytes.as_ref(), None);
-    import(&[Source { name, bytes, key }], &options)
+    import(&[SourceFile { name, bytes, key }], &options)
 }
 
 fn values(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> Value {
@@ -262,7 +262,7 @@ fn config_map_manifest_imports_its_entries() {
 fn size_depth_and_alias_expansion_are_limited() {
     let level = |n: usize| format!("a{n}: &a{n} [{}]\n", format!("*a{},", n - 1).repeat(9));
     let laughs = "a0: &a0 x\n".to_owned() + &(1..30).map(level).collect::<String>();
-    let keys: Vec<_> = (0..=limits::KEYS).map(|n| format!("k{n}=1")).collect();
+    let keys: Vec<_> = (0..=limits::MAX_KEYS).map(|n| format!("k{n}=1")).collect();
     for (name, text, expected) in [
         ("a.yaml", laughs, "aliases expand"),
         (
@@ -271,8 +271,12 @@ fn size_depth_and_alias_expansion_are_limited() {
             "deeper than 64",
         ),
         ("a.toml", format!("{}a = 1", "a.".repeat(70)), "deeper than 64"),
-        ("a.json", format!("[{}]", "1,".repeat(limits::VALUES)), "200000 values"),
-        (".env", "#".repeat(limits::FILE_BYTES + 1), "2097152 bytes"),
+        (
+            "a.json",
+            format!("[{}]", "1,".repeat(limits::MAX_VALUES)),
+            "200000 values",
+        ),
+        (".env", "#".repeat(limits::MAX_FILE_BYTES + 1), "2097152 bytes"),
         (".env", keys.join("\n"), "2000 keys"),
     ] {
         let messages = import_file(name, text, "").messages;
@@ -280,5 +284,5 @@ fn size_depth_and_alias_expansion_are_limited() {
         assert!(is_reported, "{messages:?}");
     }
     let messages = import_file(".env", "a=$B\n".repeat(500), "").messages;
-    assert_eq!(messages.len(), limits::MESSAGES + 1);
+    assert_eq!(messages.len(), limits::MAX_MESSAGES + 1);
 }

@@ -7,14 +7,14 @@ use crate::message::Message;
 use crate::tree::{Members, Node, Value};
 
 /// Returns the `kind` of a manifest, if it belongs to Kubernetes' core API group.
-pub(crate) fn kind(document: &Node) -> Option<&str> {
+pub(crate) fn manifest_kind(document: &Node) -> Option<&str> {
     let field = |name| document.member(name)?.value.scalar_text();
     field("kind").filter(|_| field("apiVersion") == Some("v1"))
 }
 
 /// The entries of `data` and `binaryData`.
-pub(crate) fn members(document: &Node) -> Result<Members, Message> {
-    if kind(document) != Some("ConfigMap") {
+pub(crate) fn read_members(document: &Node) -> Result<Members, Message> {
+    if manifest_kind(document) != Some("ConfigMap") {
         let text = "expected the manifest of one ConfigMap; for a Secret, submit references with --secret-ref";
         return Err(Message::error(text).at_line(document.line));
     }

@@ -14,7 +14,7 @@ pub(crate) fn is_export(document: &Node) -> bool {
 }
 
 /// Returns the keys in the selected Consul folder, named relative to it.
-pub(crate) fn members(document: &Node, options: &Options, report: &mut Report) -> Result<Members, Message> {
+pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Report) -> Result<Members, Message> {
     let malformed = |line| Message::error("expected the output of `consul kv export`").at_line(line);
     let Value::List(entries) = &document.value else {
         return Err(malformed(document.line));

@@ -5,14 +5,14 @@
 
 use crate::lines::LineIndex;
 use crate::message::{Message, Report};
-use crate::options::Quotes;
-use crate::tree::{Budget, Members, Node, Value};
+use crate::options::QuoteMode;
+use crate::tree::{Members, Node, ParseBudget, Value};
 
 const BLANK: [char; 3] = [' ', '\t', '\r'];
 const KEEP_QUOTES_EFFECT: &str = "takes everything after = as it is, as Docker does";
 
-pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> Result<Node, Message> {
-    let (lines, mut budget, mut members) = (LineIndex::new(text), Budget::default(), Members::new());
+pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -> Result<Node, Message> {
+    let (lines, mut budget, mut members) = (LineIndex::new(text), ParseBudget::default(), Members::new());
     let mut rest = text.trim_start();
     while !rest.is_empty() {
         if rest.starts_with('#') {
@@ -28,7 +28,7 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
             value: String::new(),
             warnings: Vec::new(),
         };
-        if quotes == Some(Quotes::Keep) {
+        if quotes == Some(QuoteMode::Keep) {
             reader.read_verbatim();
         } else {
             let result = reader.read().map_err(|text| Message::error(text).at_line(line));
@@ -126,7 +126,7 @@ impl<'t> ValueReader<'t> {
             );
         }
         for (at, _) in value.match_indices('$') {
-            self.check_reference(&value[at + 1..]);
+            self.warn_if_reference(&value[at + 1..]);
         }
         // Trailing backslashes are the only escape outside quotes, because an export has no other way to end a value
         // with one.
@@ -144,7 +144,7 @@ impl<'t> ValueReader<'t> {
         self.rest = rest;
     }
 
-    fn check_reference(&mut self, after_dollar: &str) {
+    fn warn_if_reference(&mut self, after_dollar: &str) {
         if after_dollar.starts_with(|next: char| next.is_ascii_alphabetic() || "{(_".contains(next)) {
             self.warn("the $ reference is not expanded and stays in the value; write the value out if it should be");
         }
@@ -161,7 +161,7 @@ impl<'t> ValueReader<'t> {
                 }
                 '\\' => self.push_escaped(characters.next().unwrap_or('\\')),
                 '$' => {
-                    self.check_reference(characters.as_str());
+                    self.warn_if_reference(characters.as_str());
                     self.value.push('$');
                 }
                 other => self.value.push(other),

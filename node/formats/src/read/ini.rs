@@ -7,28 +7,28 @@
 use std::collections::BTreeMap;
 
 use crate::message::{Message, Report};
-use crate::options::Quotes;
+use crate::options::QuoteMode;
 use crate::syntax::SyntaxError;
-use crate::tree::{Budget, Members, Node, Value};
+use crate::tree::{Members, Node, ParseBudget, Value};
 
 /// Parses INI text with LF line endings. Each section becomes an object.
-pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> Result<Node, SyntaxError> {
-    let (mut top, mut budget) = (Members::new(), Budget::default());
+pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -> Result<Node, SyntaxError> {
+    let (mut top_level, mut budget) = (Members::new(), ParseBudget::default());
     let mut sections: BTreeMap<&str, (usize, Members)> = BTreeMap::new();
-    let mut members = &mut top;
+    let mut members = &mut top_level;
     // The indentation of the last name, if its value may continue on the next line, and the number of blank lines
     // since.
-    let (mut open, mut blanks) = (None, 0);
-    for (line, whole) in (1..).zip(text.split('\n')) {
-        let content = whole.trim();
+    let (mut open_indent, mut blank_lines) = (None, 0);
+    for (line, raw_line) in (1..).zip(text.split('\n')) {
+        let content = raw_line.trim();
         if content.is_empty() || content.starts_with([';', '#']) {
-            blanks += usize::from(content.is_empty());
+            blank_lines += usize::from(content.is_empty());
             continue;
         }
         budget.count_value(line, 2)?;
-        let indent = whole.len() - whole.trim_start().len();
-        let breaks = std::mem::take(&mut blanks) + 1;
-        if open.is_some_and(|open| indent > open)
+        let indent = raw_line.len() - raw_line.trim_start().len();
+        let line_breaks = std::mem::take(&mut blank_lines) + 1;
+        if open_indent.is_some_and(|open_indent| indent > open_indent)
             && let Some((name, node)) = members.last_mut()
             && let Value::Text(value) = &mut node.value
         {
@@ -37,22 +37,22 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
                     "this indented line continues the value above; remove the indentation if it is a key or a section";
                 report.add(Message::warning(text).at_line(line).for_key(name));
             }
-            value.extend(std::iter::repeat_n('\n', breaks));
+            value.extend(std::iter::repeat_n('\n', line_breaks));
             value.push_str(content);
         } else if let Some(header) = content.strip_prefix('[') {
             let name = parse_section_name(header).ok_or_else(|| SyntaxError::new(line, "expected [section]"))?;
             members = &mut sections.entry(name).or_insert_with(|| (line, Members::new())).1;
-            open = None;
+            open_indent = None;
         } else {
             let (name, value) = parse_member(content, line, quotes, report)?;
-            open = Some(indent);
+            open_indent = Some(indent);
             members.push((name.to_owned(), Node::new(line, value)));
         }
     }
     let sections = sections.into_iter();
-    top.extend(sections.map(|(name, (line, members))| (name.to_owned(), Node::new(line, Value::Map(members)))));
-    top.sort_by_key(|(_, node)| node.line);
-    Ok(Node::new(1, Value::Map(top)))
+    top_level.extend(sections.map(|(name, (line, members))| (name.to_owned(), Node::new(line, Value::Map(members)))));
+    top_level.sort_by_key(|(_, node)| node.line);
+    Ok(Node::new(1, Value::Map(top_level)))
 }
 
 fn parse_section_name(header: &str) -> Option<&str> {
@@ -69,7 +69,7 @@ fn is_only_comment(text: &str) -> bool {
 fn parse_member<'t>(
     content: &'t str,
     line: usize,
-    quotes: Option<Quotes>,
+    quotes: Option<QuoteMode>,
     report: &mut Report,
 ) -> Result<(&'t str, Value), SyntaxError> {
     // .NET has `Logging:Level=x`, and Python `url: http://host?a=b`.
@@ -91,7 +91,7 @@ fn parse_member<'t>(
             .suggest("quotes", "strip", "removes them, as PHP does");
         report.add(message.at_line(line).for_key(name));
     }
-    let should_strip = quotes == Some(Quotes::Strip);
+    let should_strip = quotes == Some(QuoteMode::Strip);
     let value = if should_strip { stripped } else { written };
     Ok((name, Value::Text(value.to_owned())))
 }

@@ -5,15 +5,20 @@ use jsonc_parser::common::Ranged as _;
 
 use crate::lines::LineIndex;
 use crate::syntax::{self, SyntaxError};
-use crate::tree::{Budget, Node, Spelling, Value};
+use crate::tree::{Node, NumberSpelling, ParseBudget, Value};
 
 /// `None` if `text` has only comments.
 pub(crate) fn read(text: &str) -> Result<Option<Node>, SyntaxError> {
-    let convert = |value| convert(value, 0, &LineIndex::new(text), &mut Budget::default());
-    syntax::parse_json(text)?.map(convert).transpose()
+    let to_tree = |value| build_node(value, 0, &LineIndex::new(text), &mut ParseBudget::default());
+    syntax::parse_json(text)?.map(to_tree).transpose()
 }
 
-fn convert(value: ast::Value<'_>, depth: usize, lines: &LineIndex, budget: &mut Budget) -> Result<Node, SyntaxError> {
+fn build_node(
+    value: ast::Value<'_>,
+    depth: usize,
+    lines: &LineIndex,
+    budget: &mut ParseBudget,
+) -> Result<Node, SyntaxError> {
     let line = lines.line_at(value.start());
     budget.count_value(line, depth)?;
     let value = match value {
@@ -24,18 +29,18 @@ fn convert(value: ast::Value<'_>, depth: usize, lines: &LineIndex, budget: &mut 
             if matches!(digits, [b'0', b'0'..=b'9', ..]) {
                 return Err(SyntaxError::new(line, "a number has a leading zero; quote it"));
             }
-            Value::number(number.value, Some(number.value.to_owned()), Spelling::Number)
+            Value::from_number(number.value, Some(number.value.to_owned()), NumberSpelling::Number)
         }
         ast::Value::StringLit(text) => Value::Text(text.value.into_owned()),
         ast::Value::Array(array) => {
             let items = array.elements.into_iter();
-            let items = items.map(|item| convert(item, depth + 1, lines, budget));
+            let items = items.map(|item| build_node(item, depth + 1, lines, budget));
             Value::List(items.collect::<Result<_, _>>()?)
         }
         ast::Value::Object(object) => {
             let members = object.properties.into_iter().map(|member| {
                 let line = lines.line_at(member.range.start);
-                let node = convert(member.value, depth + 1, lines, budget)?;
+                let node = build_node(member.value, depth + 1, lines, budget)?;
                 Ok((member.name.into_string(), Node::new(line, node.value)))
             });
             Value::Map(members.collect::<Result<_, _>>()?)

@@ -4,15 +4,15 @@
 //! returns only unescaped text, so a dropped backslash or a missing separator could not be reported.
 
 use crate::message::{Message, Report};
-use crate::options::Quotes;
+use crate::options::QuoteMode;
 use crate::syntax::SyntaxError;
-use crate::tree::{Budget, Members, Node, Value};
+use crate::tree::{Members, Node, ParseBudget, Value};
 
 const BLANK: [char; 3] = [' ', '\t', '\u{c}'];
 
 /// Parses text with LF line endings, and returns its non-empty documents.
-pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> Result<Vec<Node>, SyntaxError> {
-    let (mut documents, mut members, mut budget) = (Vec::new(), Members::new(), Budget::default());
+pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -> Result<Vec<Node>, SyntaxError> {
+    let (mut documents, mut members, mut budget) = (Vec::new(), Members::new(), ParseBudget::default());
     let mut lines = (1..).zip(text.split('\n'));
     while let Some((line, first)) = lines.next() {
         if matches!(first.trim_end(), "#---" | "!---") && !members.is_empty() {
@@ -22,15 +22,15 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
         if part.starts_with(['#', '!']) || part == "\\" {
             continue;
         }
-        let mut logical = String::new();
+        let mut logical_line = String::new();
         while (part.len() - part.trim_end_matches('\\').len()) % 2 == 1 {
-            logical.push_str(&part[..part.len() - 1]);
+            logical_line.push_str(&part[..part.len() - 1]);
             part = lines.next().map_or("", |(_, next)| next.trim_start_matches(BLANK));
         }
-        logical.push_str(part);
-        if !logical.is_empty() {
+        logical_line.push_str(part);
+        if !logical_line.is_empty() {
             budget.count_value(line, 1)?;
-            members.push(parse_member(&logical, line, quotes, report)?);
+            members.push(parse_member(&logical_line, line, quotes, report)?);
         }
     }
     documents.push(members);
@@ -42,18 +42,18 @@ pub(crate) fn read(text: &str, quotes: Option<Quotes>, report: &mut Report) -> R
 }
 
 fn parse_member(
-    logical: &str,
+    logical_line: &str,
     line: usize,
-    quotes: Option<Quotes>,
+    quotes: Option<QuoteMode>,
     report: &mut Report,
 ) -> Result<(String, Node), SyntaxError> {
     let mut is_escaped = false;
-    let end = logical.find(|character: char| {
+    let end = logical_line.find(|character: char| {
         let is_end = !is_escaped && (BLANK.contains(&character) || matches!(character, '=' | ':'));
         is_escaped = !is_escaped && character == '\\';
         is_end
     });
-    let (name, rest) = logical.split_at(end.unwrap_or(logical.len()));
+    let (name, rest) = logical_line.split_at(end.unwrap_or(logical_line.len()));
     let rest = rest.trim_start_matches(BLANK);
     let separated = rest.strip_prefix(['=', ':']);
     let written = separated.unwrap_or(rest).trim_start_matches(BLANK);
@@ -79,7 +79,7 @@ fn parse_member(
             .suggest("quotes", "strip", "removes them");
         report.add(message.at_line(line).for_key(&name));
     }
-    let value = inside.filter(|_| quotes == Some(Quotes::Strip)).unwrap_or(&value);
+    let value = inside.filter(|_| quotes == Some(QuoteMode::Strip)).unwrap_or(&value);
     Ok((name, Node::new(line, Value::Text(value.to_owned()))))
 }
 

@@ -5,13 +5,13 @@ use toml::de::{DeTable, DeValue};
 
 use crate::lines::LineIndex;
 use crate::syntax::{self, SyntaxError};
-use crate::tree::{Budget, Node, Spelling, Value};
+use crate::tree::{Node, NumberSpelling, ParseBudget, Value};
 
 pub(crate) fn read(text: &str) -> Result<Node, SyntaxError> {
     let mut reader = Reader {
         text,
         lines: LineIndex::new(text),
-        budget: Budget::default(),
+        budget: ParseBudget::default(),
     };
     Ok(Node::new(1, reader.read_table(&syntax::parse_toml(text)?, 1)?))
 }
@@ -19,7 +19,7 @@ pub(crate) fn read(text: &str) -> Result<Node, SyntaxError> {
 struct Reader<'t> {
     text: &'t str,
     lines: LineIndex,
-    budget: Budget,
+    budget: ParseBudget,
 }
 
 impl Reader<'_> {
@@ -42,12 +42,16 @@ impl Reader<'_> {
             DeValue::Datetime(_) => Value::Date(written.to_owned()),
             DeValue::Integer(integer) => {
                 let number = i128::from_str_radix(integer.as_str(), integer.radix());
-                Value::number(written, number.ok().map(|it| it.to_string()), Spelling::Irrelevant)
+                Value::from_number(
+                    written,
+                    number.ok().map(|it| it.to_string()),
+                    NumberSpelling::Irrelevant,
+                )
             }
             DeValue::Float(float) => {
                 let digits = float.as_str().trim_start_matches('+');
                 let is_finite = !digits.ends_with("inf") && !digits.ends_with("nan");
-                Value::number(written, is_finite.then(|| digits.to_owned()), Spelling::Number)
+                Value::from_number(written, is_finite.then(|| digits.to_owned()), NumberSpelling::Number)
             }
             DeValue::Array(items) => {
                 let items = items.iter();

@@ -7,14 +7,14 @@ use granit_parser::{Event, ScalarStyle, Span, Tag};
 use crate::limits;
 use crate::message::excerpt;
 use crate::syntax::{self, SyntaxError};
-use crate::tree::{Budget, Members, Node, Spelling, Value};
+use crate::tree::{Members, Node, NumberSpelling, ParseBudget, Value};
 
 /// Drops empty documents.
 pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
     let mut reader = Reader {
         events: syntax::yaml_events(text),
         anchors: BTreeMap::new(),
-        budget: Budget::default(),
+        budget: ParseBudget::default(),
         copied_bytes: 0,
     };
     let mut documents = Vec::new();
@@ -28,21 +28,21 @@ pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
     Ok(documents)
 }
 
-type Spanned<'t> = (Event<'t>, Span);
+type SpannedEvent<'t> = (Event<'t>, Span);
 
 struct Reader<E> {
     events: E,
     anchors: BTreeMap<usize, Node>,
-    budget: Budget,
+    budget: ParseBudget,
     copied_bytes: usize,
 }
 
-impl<'t, E: Iterator<Item = Result<Spanned<'t>, SyntaxError>>> Reader<E> {
-    fn next_in_collection(&mut self) -> Result<Option<Spanned<'t>>, SyntaxError> {
+impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<E> {
+    fn next_in_collection(&mut self) -> Result<Option<SpannedEvent<'t>>, SyntaxError> {
         Ok(self.events.next().transpose()?.filter(|(event, _)| event.is_node()))
     }
 
-    fn read_node(&mut self, (event, span): Spanned<'t>, depth: usize) -> Result<Node, SyntaxError> {
+    fn read_node(&mut self, (event, span): SpannedEvent<'t>, depth: usize) -> Result<Node, SyntaxError> {
         let line = span.start.line();
         self.budget.count_value(line, depth)?;
         let is_text = event.tag().map_or(Ok(false), |tag| is_string_tag(tag, line))?;
@@ -88,7 +88,7 @@ impl<'t, E: Iterator<Item = Result<Spanned<'t>, SyntaxError>>> Reader<E> {
                 .ok_or_else(|| SyntaxError::new(line, "a key has no value"))?;
             let value = self.read_node(value, depth)?.value;
             if is_merge {
-                merge(value, line, &mut merged)?;
+                collect_merged_members(value, line, &mut merged)?;
             } else {
                 members.push((name, Node::new(line, value)));
             }
@@ -102,7 +102,7 @@ impl<'t, E: Iterator<Item = Result<Spanned<'t>, SyntaxError>>> Reader<E> {
 }
 
 /// Appends the members that `<<` merges. Earlier ones win.
-fn merge(value: Value, line: usize, merged: &mut Members) -> Result<(), SyntaxError> {
+fn collect_merged_members(value: Value, line: usize, merged: &mut Members) -> Result<(), SyntaxError> {
     let sources = if let Value::List(items) = value {
         items
     } else {
@@ -119,10 +119,13 @@ fn merge(value: Value, line: usize, merged: &mut Members) -> Result<(), SyntaxEr
 
 /// Charges a copy of `node` against the alias and depth limits, before the copy is made.
 fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Result<(), SyntaxError> {
-    Budget::default().count_value(line, depth)?;
+    ParseBudget::default().count_value(line, depth)?;
     *copied += 32 + node.value.scalar_text().map_or(0, str::len);
-    if *copied > limits::ALIAS_BYTES {
-        let message = format!("anchors and aliases expand to more than {} bytes", limits::ALIAS_BYTES);
+    if *copied > limits::MAX_ALIAS_BYTES {
+        let message = format!(
+            "anchors and aliases expand to more than {} bytes",
+            limits::MAX_ALIAS_BYTES
+        );
         return Err(SyntaxError::new(line, message));
     }
     if let Value::List(items) = &node.value {
@@ -164,13 +167,13 @@ fn resolve_plain_scalar(text: &str) -> Value {
 fn parse_number(text: &str) -> Option<Value> {
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
     if matches!(unsigned, ".inf" | ".Inf" | ".INF") || matches!(text, ".nan" | ".NaN" | ".NAN") {
-        return Some(Value::number(text, None, Spelling::Number));
+        return Some(Value::from_number(text, None, NumberSpelling::Number));
     }
     for (prefix, radix) in [("0x", 16), ("0o", 8)] {
         let digits = text.strip_prefix(prefix).filter(|digits| !digits.is_empty());
         if let Some(digits) = digits.filter(|digits| digits.chars().all(|digit| digit.is_digit(radix))) {
             let json = u128::from_str_radix(digits, radix).ok().map(|it| it.to_string());
-            return Some(Value::number(text, json, Spelling::Number));
+            return Some(Value::from_number(text, json, NumberSpelling::Number));
         }
     }
     let is_grouped = unsigned.contains('_') && unsigned.starts_with(|first: char| first.is_ascii_digit());
@@ -185,11 +188,11 @@ fn parse_number(text: &str) -> Option<Value> {
     }
     let is_version = fraction.ends_with('0') && !fraction.trim_end_matches('0').is_empty();
     let spelling = if is_grouped {
-        Spelling::Text
+        NumberSpelling::Text
     } else if is_version || (whole.len() > 1 && whole.starts_with('0')) {
-        Spelling::Ambiguous
+        NumberSpelling::Ambiguous
     } else {
-        Spelling::Number
+        NumberSpelling::Number
     };
     let sign = if text.starts_with('-') { "-" } else { "" };
     let whole = Some(whole.trim_start_matches('0')).filter(|whole| !whole.is_empty());
@@ -200,5 +203,5 @@ fn parse_number(text: &str) -> Option<Value> {
         format!("e{exponent}")
     };
     let json = format!("{sign}{}{point}{fraction}{exponent}", whole.unwrap_or("0"));
-    Some(Value::number(text, Some(json), spelling))
+    Some(Value::from_number(text, Some(json), spelling))
 }

@@ -5,11 +5,11 @@ use confman_api::spring::SpringTarget;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::{ConfigValue, ValueType};
 
-use super::flatten::{FlattenError, Flattener, ON_PROFILE, Properties, take_items};
-use super::{Key, profiles};
+use super::flatten::{FlattenError, Flattener, ON_PROFILE_PROPERTY, Properties, take_list_property};
+use super::{LayerKey, profiles};
 use crate::decode::{decode, guess_charset};
 use crate::message::Report;
-use crate::options::Quotes;
+use crate::options::QuoteMode;
 use crate::read;
 use crate::tree::Node;
 
@@ -17,9 +17,9 @@ use crate::tree::Node;
 const SHARED_STEM: &str = "application";
 /// Lowest precedence first.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "properties"];
-/// The name of [`ON_PROFILE`] before Spring Boot 2.4.
-const OLD_ON_PROFILE: &str = "spring.profiles";
-const ON_PLATFORM: &str = "spring.config.activate.on-cloud-platform";
+/// The name of [`ON_PROFILE_PROPERTY`] before Spring Boot 2.4.
+const LEGACY_ON_PROFILE_PROPERTY: &str = "spring.profiles";
+const ON_PLATFORM_PROPERTY: &str = "spring.config.activate.on-cloud-platform";
 
 /// How an application reads a key. A greater value takes precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,7 +39,7 @@ pub(super) struct FileRank {
 }
 
 impl KeyKind {
-    pub(super) fn classify(key: &Key, target: &SpringTarget) -> Self {
+    pub(super) fn classify(key: &LayerKey, target: &SpringTarget) -> Self {
         let Some((stem, extension)) = split_file_name(&key.name, &key.value) else {
             return Self::Property;
         };
@@ -50,8 +50,13 @@ impl KeyKind {
             let profile = match stem.strip_prefix(prefix)? {
                 "" => None,
                 rest => {
-                    let wanted = rest.strip_prefix('-')?;
-                    Some(target.profiles.iter().rposition(|it| it.eq_ignore_ascii_case(wanted))?)
+                    let profile_name = rest.strip_prefix('-')?;
+                    Some(
+                        target
+                            .profiles
+                            .iter()
+                            .rposition(|it| it.eq_ignore_ascii_case(profile_name))?,
+                    )
                 }
             };
             Some(FileRank {
@@ -83,22 +88,24 @@ impl FileRank {
         flattener: &mut Flattener,
     ) -> Result<Vec<(usize, Properties)>, FlattenError> {
         let documents = parse_documents(value, self.extension)?;
-        let mut found = Vec::new();
+        let mut active_documents = Vec::new();
         for (number, document) in (1..).zip(documents) {
             let line = document.line;
             let mut properties = flattener.flatten_document(document)?;
-            let mut conditions = take_items(&mut properties, ON_PROFILE);
-            conditions.extend(take_items(&mut properties, OLD_ON_PROFILE));
+            let mut conditions = take_list_property(&mut properties, ON_PROFILE_PROPERTY);
+            conditions.extend(take_list_property(&mut properties, LEGACY_ON_PROFILE_PROPERTY));
             let matches = conditions.iter().map(|condition| profiles::matches(condition, active));
-            let matches: Vec<_> = matches.collect::<Option<_>>().ok_or(FlattenError::Line(line))?;
-            let platforms = take_items(&mut properties, ON_PLATFORM);
+            let matches: Vec<_> = matches
+                .collect::<Option<_>>()
+                .ok_or(FlattenError::MalformedLine(line))?;
+            let platforms = take_list_property(&mut properties, ON_PLATFORM_PROPERTY);
             if (matches.is_empty() || matches.contains(&true))
                 && platforms.iter().all(|it| it.eq_ignore_ascii_case("kubernetes"))
             {
-                found.push((number, properties));
+                active_documents.push((number, properties));
             }
         }
-        Ok(found)
+        Ok(active_documents)
     }
 }
 
@@ -112,16 +119,16 @@ fn split_file_name(key: &ConfigKey, value: &ConfigValue) -> Option<(String, usiz
 
 fn parse_documents(value: &ConfigValue, extension: usize) -> Result<Vec<Node>, FlattenError> {
     let bytes = value.canonical_bytes();
-    let decoded = decode(bytes, guess_charset(bytes)).map_err(|_| FlattenError::Line(1))?;
+    let decoded = decode(bytes, guess_charset(bytes)).map_err(|_| FlattenError::MalformedLine(1))?;
     let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
     Ok(match EXTENSIONS[extension] {
-        "properties" => read::properties::read(&text, Some(Quotes::Keep), &mut Report::default())?,
+        "properties" => read::properties::read(&text, Some(QuoteMode::Keep), &mut Report::default())?,
         _ => read::yaml::read(&text)?,
     })
 }
 
 /// True if some application at or above `namespace` would read `key` as a file.
-pub(super) fn is_file_in(key: &ConfigKey, namespace: &NamespacePath) -> bool {
+pub(super) fn is_read_as_file(key: &ConfigKey, namespace: &NamespacePath) -> bool {
     let name = key.as_str().to_ascii_lowercase();
     let Some((stem, _)) = name.rsplit_once('.').filter(|(_, it)| EXTENSIONS.contains(it)) else {
         return false;
@@ -154,7 +161,8 @@ pub(super) fn candidate_groups(key: &ConfigKey, value: &ConfigValue) -> Vec<Cand
     let documents = split_file_name(key, value).and_then(|(_, extension)| parse_documents(value, extension).ok());
     for document in documents.into_iter().flatten() {
         let mut properties = flattener.flatten_document(document).unwrap_or_default();
-        let conditions = [ON_PROFILE, OLD_ON_PROFILE, ON_PLATFORM].map(|name| take_items(&mut properties, name));
+        let conditions = [ON_PROFILE_PROPERTY, LEGACY_ON_PROFILE_PROPERTY, ON_PLATFORM_PROPERTY]
+            .map(|name| take_list_property(&mut properties, name));
         groups.push(CandidateGroup {
             is_document: true,
             conditions: conditions.concat(),

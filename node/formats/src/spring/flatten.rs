@@ -13,20 +13,20 @@ use crate::tree::{Node, Number, Value};
 use crate::write::to_flat_text;
 
 /// The property that ties a document to profiles.
-pub(super) const ON_PROFILE: &str = "spring.config.activate.on-profile";
+pub(super) const ON_PROFILE_PROPERTY: &str = "spring.config.activate.on-profile";
 
 pub(super) type Properties = BTreeMap<String, Json>;
 
 #[derive(Debug)]
 pub(super) enum FlattenError {
     /// The content is malformed at this line.
-    Line(usize),
+    MalformedLine(usize),
     TooLarge,
 }
 
 impl From<SyntaxError> for FlattenError {
     fn from(error: SyntaxError) -> Self {
-        Self::Line(error.line)
+        Self::MalformedLine(error.line)
     }
 }
 
@@ -50,37 +50,38 @@ impl Flattener {
             }
         };
         let mut properties = Properties::new();
-        self.add(key.to_string(), tree, &mut properties)?;
+        self.add_properties(key.to_string(), tree, &mut properties)?;
         // An imported document may still have this condition, but its namespace now selects the profile. Left in, it
         // would make the client disable the whole source.
-        take_items(&mut properties, ON_PROFILE);
+        take_list_property(&mut properties, ON_PROFILE_PROPERTY);
         Ok(properties)
     }
 
     pub(super) fn flatten_document(&mut self, document: Node) -> Result<Properties, FlattenError> {
         let Value::Map(members) = document.value else {
-            return Err(FlattenError::Line(document.line));
+            return Err(FlattenError::MalformedLine(document.line));
         };
         let mut properties = Properties::new();
         for (name, member) in members {
-            self.add(name, member.value, &mut properties)?;
+            self.add_properties(name, member.value, &mut properties)?;
         }
         Ok(properties)
     }
 
-    fn add(&mut self, name: String, value: Value, properties: &mut Properties) -> Result<(), FlattenError> {
+    fn add_properties(&mut self, name: String, value: Value, properties: &mut Properties) -> Result<(), FlattenError> {
         let bytes = name.len() + value.scalar_text().map_or(0, str::len);
         self.bytes_left = self.bytes_left.checked_sub(bytes).ok_or(FlattenError::TooLarge)?;
         let leaf = match value {
             Value::Map(members) => {
                 return members.into_iter().try_for_each(|(inner, member)| {
                     let separator = if inner.starts_with('[') { "" } else { "." };
-                    self.add(format!("{name}{separator}{inner}"), member.value, properties)
+                    self.add_properties(format!("{name}{separator}{inner}"), member.value, properties)
                 });
             }
             Value::List(items) if !items.is_empty() => {
                 let mut items = items.into_iter().enumerate();
-                return items.try_for_each(|(at, item)| self.add(format!("{name}[{at}]"), item.value, properties));
+                return items
+                    .try_for_each(|(at, item)| self.add_properties(format!("{name}[{at}]"), item.value, properties));
             }
             // Spring has no null: a source with one does not override the next.
             Value::Null | Value::List(_) | Value::Bytes(_) => Json::from(""),
@@ -96,7 +97,7 @@ impl Flattener {
 
 /// Returns a JSON number if that is exact, and otherwise the text. A leading zero means octal, as in YAML 1.1.
 fn number_to_json(number: Number) -> Json {
-    let octal = number.written.strip_prefix('0');
+    let octal = number.source_text.strip_prefix('0');
     if let Some(Ok(value)) = octal.map(|digits| u64::from_str_radix(digits, 8)) {
         return value.into();
     }
@@ -106,21 +107,21 @@ fn number_to_json(number: Number) -> Json {
         Ok(value) if !(is_integer && (value.is_f64() || octal.is_some_and(|it| it.starts_with(char::is_numeric)))) => {
             value.into()
         }
-        Ok(_) | Err(_) => number.written.into(),
+        Ok(_) | Err(_) => number.source_text.into(),
     }
 }
 
 /// Removes the property `name`, whether a single value or a list, and returns its comma-separated items.
-pub(super) fn take_items(properties: &mut Properties, name: &str) -> Vec<String> {
-    let wanted = PropertyName::parse(name);
+pub(super) fn take_list_property(properties: &mut Properties, name: &str) -> Vec<String> {
+    let target_name = PropertyName::parse(name);
     let mut items = Vec::new();
     properties.retain(|name, value| {
-        if !name.starts_with("spring.") || PropertyName::parse(name).outermost_list() != wanted.as_str() {
+        if !name.starts_with("spring.") || PropertyName::parse(name).outermost_list() != target_name.as_str() {
             return true;
         }
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        let found = text.split(',').map(str::trim).filter(|item| !item.is_empty());
-        items.extend(found.map(str::to_owned));
+        let parts = text.split(',').map(str::trim).filter(|item| !item.is_empty());
+        items.extend(parts.map(str::to_owned));
         false
     });
     items

@@ -15,31 +15,32 @@ pub struct FinalLocks {
     keys: BTreeSet<ConfigKey>,
     properties: BTreeSet<String>,
     /// Objects and lists, which are locked along with everything that is or could be nested in them.
-    trees: BTreeSet<String>,
+    subtrees: BTreeSet<String>,
 }
 
 impl FinalLocks {
     /// Adds the properties that a final key locks for any application and profile.
     pub fn add_key(&mut self, key: &ConfigKey, value: &ConfigValue) {
-        self.add(key, value, &possible_properties(key, value));
+        self.add_flattened(key, value, &possible_properties(key, value));
     }
 
     /// Returns `true` if `self` locks a property of a descendant's key that `other` does not.
     pub fn locks_more_than(&self, other: &Self, key: &ConfigKey, value: &ConfigValue) -> bool {
         let properties = possible_properties(key, value);
         let mut names = properties.keys().map(|name| PropertyName::parse(name));
-        !other.has_key(key) && names.any(|name| self.covers(&name) && !other.covers(&name))
+        !other.has_key(key) && names.any(|name| self.is_locked(&name) && !other.is_locked(&name))
     }
 
-    pub(super) fn add(&mut self, key: &ConfigKey, value: &ConfigValue, properties: &Properties) {
+    pub(super) fn add_flattened(&mut self, key: &ConfigKey, value: &ConfigValue, properties: &Properties) {
         self.keys.insert(key.clone());
         if value.value_type() == ValueType::Json {
-            self.trees.insert(PropertyName::parse(key.as_str()).as_str().to_owned());
+            self.subtrees
+                .insert(PropertyName::parse(key.as_str()).as_str().to_owned());
         }
         for name in properties.keys().map(|name| PropertyName::parse(name)) {
             // Any item in a nearer source would replace the whole list.
             if name.is_in_list() {
-                self.trees.insert(name.outermost_list().to_owned());
+                self.subtrees.insert(name.outermost_list().to_owned());
             }
             self.properties.insert(name.as_str().to_owned());
         }
@@ -59,12 +60,12 @@ impl FinalLocks {
 
     /// Returns `true` if setting `name` in a nearer source would override something final. `a[0]` and `a.0` override
     /// `a=x,y`.
-    pub(super) fn covers(&self, name: &PropertyName) -> bool {
+    pub(super) fn is_locked(&self, name: &PropertyName) -> bool {
         let is_item_of = |list: &str| {
             let next = name.as_str()[list.len()..].lines().next();
             next.is_some_and(|next| next.parse::<usize>().is_ok()) && self.properties.contains(list)
         };
-        self.has_property(name) || name.prefixes().any(|it| self.trees.contains(it) || is_item_of(it))
+        self.has_property(name) || name.prefixes().any(|it| self.subtrees.contains(it) || is_item_of(it))
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::ConfigValue;
 
-use super::files::{candidate_groups, is_file_in};
+use super::files::{candidate_groups, is_read_as_file};
 use super::name::PropertyName;
 
 /// The Spring properties that differ between two values of a key.
@@ -33,7 +33,7 @@ impl<'k> ChangedProperties<'k> {
                 properties.collect::<BTreeSet<_>>()
             });
             let differing = old.symmetric_difference(&new);
-            differing.map(|(name, ..)| override_unit(name)).collect()
+            differing.map(|(name, ..)| overridden_name(name)).collect()
         };
         Self {
             key,
@@ -45,21 +45,21 @@ impl<'k> ChangedProperties<'k> {
     /// Returns `true` if the Spring clients of `namespace` see a changed property, although it overrides the key with
     /// `value`.
     pub fn affects(&self, namespace: &NamespacePath, value: &ConfigValue) -> bool {
-        let is_file = is_file_in(self.key, namespace);
+        let is_file = is_read_as_file(self.key, namespace);
         let changed = if is_file { &self.as_file } else { &self.as_property };
         // A profile-specific document overrides nothing for the other profiles.
         let groups = candidate_groups(self.key, value).into_iter();
         let unconditional = groups.filter(|group| group.is_document == is_file && group.conditions.is_empty());
         let overridden: BTreeSet<_> = unconditional
             .flat_map(|group| group.properties)
-            .map(|(name, _)| override_unit(&name))
+            .map(|(name, _)| overridden_name(&name))
             .collect();
         !changed.is_subset(&overridden)
     }
 }
 
 /// Returns what a source overrides as a whole: the property itself, or the outermost list that contains it.
-fn override_unit(name: &str) -> String {
+fn overridden_name(name: &str) -> String {
     PropertyName::parse(name).outermost_list().to_owned()
 }
 

@@ -23,9 +23,9 @@ fn eval_expression<'t>(
     active: &[String],
     depth: usize,
 ) -> Option<bool> {
-    let (mut result, mut first) = (eval_operand(tokens, active, depth)?, None);
+    let (mut result, mut first_operator) = (eval_operand(tokens, active, depth)?, None);
     while let Some(operator) = tokens.next_if(|token| matches!(*token, "&" | "|")) {
-        if *first.get_or_insert(operator) != operator {
+        if *first_operator.get_or_insert(operator) != operator {
             return None;
         }
         let next = eval_operand(tokens, active, depth)?;
@@ -43,7 +43,7 @@ fn eval_operand<'t>(
     active: &[String],
     depth: usize,
 ) -> Option<bool> {
-    match tokens.next().filter(|_| depth < limits::DEPTH)? {
+    match tokens.next().filter(|_| depth < limits::MAX_DEPTH)? {
         "!" => eval_operand(tokens, active, depth + 1).map(|result| !result),
         "(" => eval_expression(tokens, active, depth + 1).filter(|_| tokens.next() == Some(")")),
         ")" | "&" | "|" => None,

@@ -6,7 +6,7 @@ use super::*;
 
 /// In a key's name, a leading `!` marks it final and `?` hidden from the caller.
 fn layer(namespace: &str, keys: &Value) -> Layer {
-    let key = |(name, value): (&String, &Value)| Key {
+    let key = |(name, value): (&String, &Value)| LayerKey {
         name: ConfigKey::parse(name.trim_start_matches(['!', '?'])).expect("a key"),
         value: ConfigValue::from_json_text(&value.to_string()).expect("a value"),
         is_final: name.starts_with('!'),
@@ -22,7 +22,7 @@ fn layer(namespace: &str, keys: &Value) -> Layer {
 /// Names and properties of the sources of `/shop/orders` with the profiles `eu,prod`.
 fn sources(own: &Value, inherited: &Value) -> Result<Value, SpringError> {
     let target = SpringTarget::parse("shop/orders/eu,prod", false).expect("a target");
-    let sources = property_sources(&target, &[layer("/shop/orders", own), layer("/shop", inherited)])?;
+    let sources = build_property_sources(&target, &[layer("/shop/orders", own), layer("/shop", inherited)])?;
     Ok(sources.into_iter().map(|it| json!([it.name, it.source])).collect())
 }
 
@@ -65,7 +65,7 @@ fn hidden_value_is_neither_shown_nor_silently_dropped() {
     let expected = json!([["/shop/orders", {"db.password": "dev", "hosts[0]": "x"}]]);
     assert_eq!(sources(&own, &replaced), Ok(expected));
     let problem = sources(&own, &json!({"?db": {"password": "prod", "user": "root"}}));
-    let problem = problem.expect_err("db.user would be missing").problem();
+    let problem = problem.expect_err("db.user would be missing").to_problem();
     assert_eq!((problem.status, problem.field.as_deref()), (403, Some("db")));
 }
 

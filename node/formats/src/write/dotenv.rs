@@ -5,9 +5,10 @@
 use confman_core::ids::ConfigKey;
 
 use super::{Entry, Layout, RenderError, RenderOutput, normalize_separators, to_flat_text};
+pub use crate::compat::write_dotenv::*;
 
 /// Variables that bash does not let a file set, or that have a special meaning to it.
-const RESERVED: [&str; 23] = [
+const RESERVED_VARIABLES: [&str; 23] = [
     "_",
     "BASHOPTS",
     "BASHPID",
@@ -34,7 +35,7 @@ const RESERVED: [&str; 23] = [
 ];
 
 /// Variables whose value bash evaluates as arithmetic, which runs the command in `a[$(command)]`.
-const ARITHMETIC: [&str; 5] = ["HISTCMD", "MAILCHECK", "OPTIND", "SECONDS", "SRANDOM"];
+const ARITHMETIC_VARIABLES: [&str; 5] = ["HISTCMD", "MAILCHECK", "OPTIND", "SECONDS", "SRANDOM"];
 
 /// Longest line, with its line feed, that Docker and kustomize read.
 const MAX_DOCKER_LINE_BYTES: usize = 64 * 1024;
@@ -71,7 +72,7 @@ pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect
 
 /// Returns a key's variable name: `Logging:LogLevel` becomes `Logging__LogLevel`, `routes[0].id` becomes `routes_0_id`,
 /// and `2fa` becomes `_2fa`.
-pub fn name_of(key: &str) -> String {
+pub fn variable_name(key: &str) -> String {
     let name = normalize_separators(key, '_').replace(|it: char| !it.is_ascii_alphanumeric(), "_");
     if name.starts_with(|first: char| first.is_ascii_digit()) {
         format!("_{name}")
@@ -81,14 +82,14 @@ pub fn name_of(key: &str) -> String {
 }
 
 impl Dialect {
-    pub(super) fn name(self, key: &ConfigKey) -> Result<String, RenderError> {
+    pub(super) fn checked_variable_name(self, key: &ConfigKey) -> Result<String, RenderError> {
         if !key.as_str().is_ascii() {
             let reason = "has a character outside ASCII, which the name of an environment variable cannot have";
             let key = key.clone();
             return Err(RenderError::InvalidName { key, reason });
         }
-        let name = name_of(key.as_str());
-        if self == Self::Sh && RESERVED.contains(&name.as_str()) {
+        let name = variable_name(key.as_str());
+        if self == Self::Sh && RESERVED_VARIABLES.contains(&name.as_str()) {
             return Err(RenderError::ReservedName { key: key.clone(), name });
         }
         Ok(name)
@@ -100,7 +101,7 @@ impl Dialect {
             return Err(RenderError::ZeroByte { key: key.clone() });
         }
         let written = match self {
-            Self::Sh if ARITHMETIC.contains(&name) && text.parse::<u32>().is_err() => {
+            Self::Sh if ARITHMETIC_VARIABLES.contains(&name) && text.parse::<u32>().is_err() => {
                 Err("is not a whole number, and a shell would evaluate it under this name")
             }
             Self::Sh => Ok(quote_for_sh(&text)),
@@ -121,13 +122,13 @@ fn is_safe_unquoted(text: &str) -> bool {
         if it.is_ascii() {
             it.is_ascii_alphanumeric() || "_./:@%+,-=?*^[]".contains(it)
         } else {
-            !is_trimmed(it)
+            !is_trimmed_by_parsers(it)
         }
     })
 }
 
 /// Returns `true` for characters that some parser trims or treats as a line ending.
-fn is_trimmed(it: char) -> bool {
+fn is_trimmed_by_parsers(it: char) -> bool {
     it.is_whitespace() || it.is_control() || it == '\u{feff}'
 }
 
@@ -181,7 +182,7 @@ fn quote_for_node(text: String) -> Result<String, &'static str> {
         return Ok(format!("{quote}{text}{quote}"));
     }
     let ends_early = text.contains(['#', '\n', '\u{2028}', '\u{2029}']);
-    if ends_early || text.starts_with(quotes) || text.trim_matches(is_trimmed) != text {
+    if ends_early || text.starts_with(quotes) || text.trim_matches(is_trimmed_by_parsers) != text {
         return Err("needs quotes, and none of Node's three kinds can hold it");
     }
     Ok(text)
@@ -214,7 +215,7 @@ mod tests {
             ("logo", ConfigValue::from_bytes(vec![0, 159, 146, 150]).expect("small")),
         ];
         let expected = "rate_limit=1000\n_2fa=true\nnone=null\nlimits='{\"a\":[1,\"x\"]}'\nlogo=AJ+Slg==\n";
-        assert_eq!(rendered(Dialect::Sh, &entries).complete().as_deref(), Ok(expected));
+        assert_eq!(rendered(Dialect::Sh, &entries).into_complete().as_deref(), Ok(expected));
     }
 
     #[test]
@@ -230,7 +231,7 @@ mod tests {
             (Dialect::Docker, "Corner Shop", "Corner Shop"),
             (Dialect::Node, r#"{"msg":"it's"}"#, r#"`{"msg":"it's"}`"#),
         ] {
-            let file = rendered(dialect, &[("V", text(value))]).complete();
+            let file = rendered(dialect, &[("V", text(value))]).into_complete();
             assert_eq!(file, Ok(format!("V={expected}\n")));
         }
     }
@@ -242,7 +243,7 @@ mod tests {
             assert!(file.omitted.len() == 1 && !file.output.contains("$(id)"), "{file:?}");
         }
         let number = rendered(Dialect::Sh, &[("SECONDS", text("30"))]);
-        assert_eq!(number.complete().as_deref(), Ok("SECONDS=30\n"));
+        assert_eq!(number.into_complete().as_deref(), Ok("SECONDS=30\n"));
     }
 
     #[test]
@@ -258,7 +259,7 @@ mod tests {
             ("a > b", "a___b"),
             (".env", "_env"),
         ] {
-            assert_eq!(name_of(key), name);
+            assert_eq!(variable_name(key), name);
         }
     }
 
@@ -274,6 +275,6 @@ mod tests {
         assert_eq!(variables, "a_b=a-b\nc_d=c_d\n");
         assert!(comments.contains("# left out a.b: the keys a-b and a.b would both be named a_b\n"));
         let docker = rendered(Dialect::Docker, &[("UID", text("1000"))]);
-        assert_eq!(docker.complete().as_deref(), Ok("UID=1000\n"));
+        assert_eq!(docker.into_complete().as_deref(), Ok("UID=1000\n"));
     }
 }

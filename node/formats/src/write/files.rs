@@ -22,7 +22,7 @@ pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> RenderOutput<
     RenderOutput { output, omitted }
 }
 
-pub(super) fn name(key: &ConfigKey) -> Result<String, RenderError> {
+pub(super) fn file_name(key: &ConfigKey) -> Result<String, RenderError> {
     let name = normalize_separators(key.as_str(), '.');
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
     let reason = if !name.bytes().all(is_allowed) {
@@ -59,7 +59,7 @@ mod tests {
             (&too_long, None),
         ] {
             let key = ConfigKey::parse(key).expect("a key");
-            assert_eq!(name(&key).ok().as_deref(), expected, "{key}");
+            assert_eq!(file_name(&key).ok().as_deref(), expected, "{key}");
         }
     }
 }

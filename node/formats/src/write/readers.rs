@@ -59,7 +59,7 @@ const TRICKY_VALUES: [&str; 36] = [
 type Variables = BTreeMap<String, String>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reader {
+enum EnvParser {
     Shell(&'static str),
     PythonDotenv,
     NodeDotenv,
@@ -73,21 +73,25 @@ enum Reader {
 struct Harness {
     dir: TempDir,
     server: SocketAddr,
-    bodies: Receiver<Vec<u8>>,
+    request_bodies: Receiver<Vec<u8>>,
 }
 
 impl Harness {
     fn new() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let (server, (sender, bodies)) = (listener.local_addr().expect("an address"), channel());
+        let (server, (sender, request_bodies)) = (listener.local_addr().expect("an address"), channel());
         std::thread::spawn(move || {
             let streams = listener.incoming().flatten();
-            let bodies = streams.filter_map(|stream| serve_request(&stream));
-            let mut bodies = bodies.filter(|body| !body.is_empty());
-            bodies.try_for_each(|body| sender.send(body))
+            let request_bodies = streams.filter_map(|stream| serve_request(&stream));
+            let mut request_bodies = request_bodies.filter(|body| !body.is_empty());
+            request_bodies.try_for_each(|body| sender.send(body))
         });
         let dir = tempfile::tempdir().expect("a folder");
-        Self { dir, server, bodies }
+        Self {
+            dir,
+            server,
+            request_bodies,
+        }
     }
 
     /// Standard output, or `None` if the command fails.
@@ -100,32 +104,32 @@ impl Harness {
         text.filter(|_| output.status.success())
     }
 
-    fn write(&self, name: &str, text: &str) {
+    fn write_file(&self, name: &str, text: &str) {
         std::fs::write(self.dir.path().join(name), text).expect("the file can be written");
     }
 
     /// Returns the variables starting with `V_` that `reader` finds in `file`, or `None` if it rejects the file.
-    fn read(&self, reader: Reader, file: &str) -> Option<Variables> {
-        self.write("config.env", file);
+    fn parse_env_file(&self, reader: EnvParser, file: &str) -> Option<Variables> {
+        self.write_file("config.env", file);
         let json = |command: &mut Command| serde_json::from_str::<Variables>(&self.run(command)?).ok();
         let mut variables = match reader {
-            Reader::Shell(shell) => {
+            EnvParser::Shell(shell) => {
                 let script = ["-c", "set -aeu; . ./config.env; exec env -0"];
-                pairs(self.run(Command::new(shell).args(script))?.split_terminator('\0'))
+                parse_assignments(self.run(Command::new(shell).args(script))?.split_terminator('\0'))
             }
-            Reader::PythonDotenv => {
+            EnvParser::PythonDotenv => {
                 let script = "import dotenv, json; print(json.dumps(dotenv.dotenv_values('config.env')))";
                 json(Command::new("python3").args(["-c", script]).env("PYTHONPATH", "python"))?
             }
-            Reader::NodeDotenv => {
+            EnvParser::NodeDotenv => {
                 let script = "JSON.stringify(require('dotenv').parse(fs.readFileSync('config.env')))";
                 json(Command::new("node").args(["-p", script]))?
             }
-            Reader::NodeEnvFile => {
+            EnvParser::NodeEnvFile => {
                 json(Command::new("node").args(["--env-file=config.env", "-p", "JSON.stringify(process.env)"]))?
             }
-            Reader::Docker => self.read_with_docker()?,
-            Reader::Kustomize => self.read_with_kustomize()?,
+            EnvParser::Docker => self.read_with_docker()?,
+            EnvParser::Kustomize => self.read_with_kustomize()?,
         };
         variables.retain(|name, _| name.starts_with("V_"));
         Some(variables)
@@ -136,16 +140,18 @@ impl Harness {
         let create = ["create", "--env-file", "config.env", "image"];
         let mut docker = Command::new("docker");
         self.run(docker.args(["--config", ".", "--host", &host]).args(create))?;
-        let request: Value = serde_json::from_slice(&self.bodies.recv().ok()?).ok()?;
-        Some(pairs(request["Env"].as_array()?.iter().filter_map(Value::as_str)))
+        let request: Value = serde_json::from_slice(&self.request_bodies.recv().ok()?).ok()?;
+        Some(parse_assignments(
+            request["Env"].as_array()?.iter().filter_map(Value::as_str),
+        ))
     }
 
     fn read_with_kustomize(&self) -> Option<Variables> {
         let kustomization = "configMapGenerator: [{name: env, envs: [config.env]}]";
-        self.write("kustomization.yaml", kustomization);
+        self.write_file("kustomization.yaml", kustomization);
         let cluster = format!("clusters: [{{name: c, cluster: {{server: 'http://{}'}}}}]", self.server);
         let context = "contexts: [{name: c, context: {cluster: c}}]\ncurrent-context: c";
-        self.write("kubeconfig", &format!("{cluster}\n{context}"));
+        self.write_file("kubeconfig", &format!("{cluster}\n{context}"));
         let mut kubectl = Command::new("kubectl");
         let map = self.run(kubectl.args(["kustomize", "."]).env("KUBECONFIG", "kubeconfig"))?;
         let map: Value = serde_yaml::from_str(&map).ok()?;
@@ -153,7 +159,7 @@ impl Harness {
     }
 
     /// Asserts that `reader` reads back exactly the values that `dialect` renders, both tricky and random ones.
-    fn assert_exact(&self, reader: Reader, dialect: Dialect) {
+    fn assert_round_trip(&self, reader: EnvParser, dialect: Dialect) {
         let strategy = "[^\0]{0,12}|[anr'\"\\\\$`{}()!#~*?;&|<>= \n\r\t\u{a0}\u{2028}-]{0,8}|[a'\"`\\\\# \n]{0,6}";
         let mut runner = TestRunner::deterministic();
         let random = (0..1500).map(|_| strategy.new_tree(&mut runner).expect("a value").current());
@@ -161,9 +167,9 @@ impl Harness {
         let longest = "x".repeat(64 * 1024 - "V_LONG=\n".len());
         let variables = values.enumerate().map(|(index, value)| (format!("V_{index}"), value));
         let long = [("V_LONGER".to_owned(), longest.clone()), ("V_LONG".to_owned(), longest)];
-        let (file, expected) = rendered(variables.chain(long).collect(), dialect);
+        let (file, expected) = render_dotenv(variables.chain(long).collect(), dialect);
         assert!(expected.len() > 900, "{dialect} renders {} values", expected.len());
-        let found = self.read(reader, &file).unwrap_or_default();
+        let found = self.parse_env_file(reader, &file).unwrap_or_default();
         for (name, value) in &expected {
             assert_eq!(found.get(name), Some(value), "{reader:?} reads {name}");
         }
@@ -172,11 +178,11 @@ impl Harness {
 
     /// Counts the tricky values that `reader` reads correctly, each in a file with a second variable after it. This is
     /// one cell of the documented table.
-    fn count_correct(&self, reader: Reader, dialect: Dialect) -> usize {
+    fn count_correct(&self, reader: EnvParser, dialect: Dialect) -> usize {
         let is_right = |value: &&str| {
             let variables = [("V_1", *value), ("V_2", "next")].map(|(name, value)| (name.to_owned(), value.to_owned()));
-            let (file, _) = rendered(variables.clone().into(), dialect);
-            self.read(reader, &file) == Some(variables.into())
+            let (file, _) = render_dotenv(variables.clone().into(), dialect);
+            self.parse_env_file(reader, &file) == Some(variables.into())
         };
         TRICKY_VALUES.into_iter().filter(is_right).count()
     }
@@ -200,12 +206,12 @@ fn serve_request(mut stream: &TcpStream) -> Option<Vec<u8>> {
     Some(body)
 }
 
-fn pairs<'t>(lines: impl Iterator<Item = &'t str>) -> Variables {
+fn parse_assignments<'t>(lines: impl Iterator<Item = &'t str>) -> Variables {
     let pairs = lines.filter_map(|line| line.split_once('='));
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-fn entries(variables: &Variables) -> BTreeMap<ConfigKey, ConfigValue> {
+fn to_config_entries(variables: &Variables) -> BTreeMap<ConfigKey, ConfigValue> {
     let entry = |(key, value): (&String, &String)| {
         let value = ConfigValue::from_text(value).expect("small");
         (ConfigKey::parse(key).expect("a key"), value)
@@ -214,8 +220,8 @@ fn entries(variables: &Variables) -> BTreeMap<ConfigKey, ConfigValue> {
 }
 
 /// Returns the rendered file, and the `variables` that were not omitted from it.
-fn rendered(mut variables: Variables, dialect: Dialect) -> (String, Variables) {
-    let file = dotenv::render(&entries(&variables), dialect);
+fn render_dotenv(mut variables: Variables, dialect: Dialect) -> (String, Variables) {
+    let file = dotenv::render(&to_config_entries(&variables), dialect);
     for error in &file.omitted {
         variables.remove(error.key().as_str());
     }
@@ -225,9 +231,9 @@ fn rendered(mut variables: Variables, dialect: Dialect) -> (String, Variables) {
 #[test]
 fn shells_and_node_read_their_dialects_exactly() {
     let harness = Harness::new();
-    harness.assert_exact(Reader::Shell("sh"), Dialect::Sh);
-    harness.assert_exact(Reader::Shell("bash"), Dialect::Sh);
-    harness.assert_exact(Reader::NodeEnvFile, Dialect::Node);
+    harness.assert_round_trip(EnvParser::Shell("sh"), Dialect::Sh);
+    harness.assert_round_trip(EnvParser::Shell("bash"), Dialect::Sh);
+    harness.assert_round_trip(EnvParser::NodeEnvFile, Dialect::Node);
 }
 
 #[test]
@@ -241,20 +247,20 @@ fn long_documented_table_matches_real_parsers() {
         .run(Command::new("python3").args(pip))
         .expect("pip installs python-dotenv");
     let readers = [
-        ("bash", Reader::Shell("bash"), Some(Dialect::Sh)),
-        ("dash", Reader::Shell("dash"), Some(Dialect::Sh)),
-        ("python-dotenv", Reader::PythonDotenv, None),
-        ("Node's `dotenv`", Reader::NodeDotenv, Some(Dialect::Node)),
-        ("`node --env-file`", Reader::NodeEnvFile, Some(Dialect::Node)),
-        ("`docker --env-file`", Reader::Docker, Some(Dialect::Docker)),
-        ("kustomize `envs`", Reader::Kustomize, Some(Dialect::Docker)),
+        ("bash", EnvParser::Shell("bash"), Some(Dialect::Sh)),
+        ("dash", EnvParser::Shell("dash"), Some(Dialect::Sh)),
+        ("python-dotenv", EnvParser::PythonDotenv, None),
+        ("Node's `dotenv`", EnvParser::NodeDotenv, Some(Dialect::Node)),
+        ("`node --env-file`", EnvParser::NodeEnvFile, Some(Dialect::Node)),
+        ("`docker --env-file`", EnvParser::Docker, Some(Dialect::Docker)),
+        ("kustomize `envs`", EnvParser::Kustomize, Some(Dialect::Docker)),
     ];
     let mut rows = Vec::new();
-    for (name, reader, own) in readers {
-        own.inspect(|own| harness.assert_exact(reader, *own));
+    for (name, reader, native_dialect) in readers {
+        native_dialect.inspect(|native_dialect| harness.assert_round_trip(reader, *native_dialect));
         let cells = [Dialect::Sh, Dialect::Node, Dialect::Docker].map(|dialect| {
             // A shell would run what the other dialects leave unquoted.
-            if matches!(reader, Reader::Shell(_)) && dialect != Dialect::Sh {
+            if matches!(reader, EnvParser::Shell(_)) && dialect != Dialect::Sh {
                 return "unsafe".to_owned();
             }
             harness.count_correct(reader, dialect).to_string()
@@ -290,14 +296,14 @@ fn long_java_reads_every_key_and_value_exactly() {
         .map(|(index, value)| (format!("v{index}"), (*value).to_owned()));
     let expected: Variables = values.chain(keys.map(|key| (key.to_owned(), key.to_owned()))).collect();
     let harness = Harness::new();
-    harness.write("config.properties", &properties::render(&entries(&expected)));
-    let program = r#"class Read { public static void main(String[] none) throws Exception {
+    harness.write_file("config.properties", &properties::render(&to_config_entries(&expected)));
+    let java_source = r#"class Read { public static void main(String[] none) throws Exception {
         var all = new java.util.Properties();
         all.load(new java.io.FileInputStream("config.properties"));
         for (var it : all.entrySet()) System.out.write((it.getKey() + "\0" + it.getValue() + "\0").getBytes("UTF-8"));
         System.out.flush();
     } }"#;
-    harness.write("Read.java", program);
+    harness.write_file("Read.java", java_source);
     let printed = harness
         .run(Command::new("java").arg("Read.java"))
         .expect("Java reads it");

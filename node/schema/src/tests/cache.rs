@@ -70,11 +70,11 @@ fn compile_error_is_cached() {
 #[test]
 fn default_capacity_is_never_exceeded() {
     let cache = SchemaCache::default();
-    for text in (0..2 * SchemaCache::CAPACITY).map(schema_text) {
+    for text in (0..2 * SchemaCache::DEFAULT_CAPACITY).map(schema_text) {
         let digest = Digest::of(text.as_bytes());
         assert!(cache.get_cached(digest).is_none());
         assert!(cache.get(digest, &text).is_ok());
         assert!(cache.get_cached(digest).is_some());
-        assert!(cache.len() <= SchemaCache::CAPACITY);
+        assert!(cache.len() <= SchemaCache::DEFAULT_CAPACITY);
     }
 }

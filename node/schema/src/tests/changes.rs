@@ -1,10 +1,10 @@
 //! Tests which violations a change introduces, and their messages.
 
 use confman_core::ids::RequestId;
-use confman_core::schema::{MAX_VIOLATIONS, TOO_MANY};
+use confman_core::schema::{MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD};
 use serde_json::{Map, Value, json};
 
-use super::super::OpenChange;
+use super::super::OpenRequestChange;
 use super::{change, key, locations, object, schema_for_key_a, schema_set, schema_value};
 
 #[test]
@@ -118,7 +118,7 @@ fn violations_beyond_limit_are_counted() {
     let required = schema_set([json!({ "required": names })]);
     let violations = required.violations(&object(&json!({})));
     assert_eq!(violations.len(), MAX_VIOLATIONS + 1);
-    assert_eq!(violations[MAX_VIOLATIONS].keyword, TOO_MANY);
+    assert_eq!(violations[MAX_VIOLATIONS].keyword, TOO_MANY_VIOLATIONS_KEYWORD);
     assert_eq!(violations[MAX_VIOLATIONS].message, "and 10 more");
 }
 
@@ -146,7 +146,7 @@ fn binding_reports_broken_live_values_and_requests() {
     let live = object(&json!({ "old": "text", "a": 1 }));
     let [deletes, breaks, fits] = ["r1", "r2", "r3"].map(|id| RequestId::parse(id).expect("an id"));
     let (a, b, c) = (key("a"), key("b"), key("c"));
-    let open_change = |request, key, value: Option<Value>| OpenChange {
+    let open_change = |request, key, value: Option<Value>| OpenRequestChange {
         request,
         key,
         held: value.as_ref().map(schema_value),

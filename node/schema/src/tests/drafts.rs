@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use confman_core::namespace::SchemaReference;
 use confman_core::schema::MAX_SCHEMA_BYTES;
-use confman_core::schema_text::{StoredTexts, canonical_text};
+use confman_core::schema_text::{StoredSchemaTexts, canonical_text};
 use serde_json::{Value, json};
 
 use super::{CompiledSchema, SchemaSet, compile, locations, object, rejection, schema_set};
@@ -137,7 +137,7 @@ fn stored_schemas_keep_own_draft_and_may_share_id() {
             },
         })
     };
-    let stored: StoredTexts = [1, 2]
+    let stored: StoredSchemaTexts = [1, 2]
         .map(|revision| {
             let reference = SchemaReference::from_uri(&format!("confman:/shared/types?revision={revision}"));
             (reference.expect("a reference"), types(10 * revision).to_string())
@@ -146,7 +146,7 @@ fn stored_schemas_keep_own_draft_and_may_share_id() {
     let compile = |a: &str| {
         let b = "confman:/shared/types?revision=2#/definitions/port";
         let schema = json!({ "properties": { "a": { "$ref": a }, "b": { "$ref": b } } });
-        CompiledSchema::compile_with(&schema.to_string(), &stored)
+        CompiledSchema::compile_with_stored(&schema.to_string(), &stored)
     };
     let schema = compile("confman:/shared/types?revision=1#/definitions/port").expect("accepted");
     assert_eq!(schema.cluster_version(), 2);
@@ -169,12 +169,12 @@ fn stored_schema_id_cannot_replace_another_document() {
     let stored = |uri: &str, schema: Value| (SchemaReference::from_uri(uri).expect("a reference"), schema.to_string());
     for (id, document) in [(TYPES, TYPES), ("json-schema:///", "")] {
         let other = json!({ "$defs": { "copy": { "$id": id, "$defs": { "password": {} } } } });
-        let stored = StoredTexts::from([stored(TYPES, json!({ "$defs": secret })), stored(OTHER, other)]);
+        let stored = StoredSchemaTexts::from([stored(TYPES, json!({ "$defs": secret })), stored(OTHER, other)]);
         let schema = json!({
             "$defs": secret,
             "properties": { "a": { "$ref": format!("{document}#/$defs/password") }, "b": { "$ref": OTHER } },
         });
-        let error = CompiledSchema::compile_with(&schema.to_string(), &stored).err();
+        let error = CompiledSchema::compile_with_stored(&schema.to_string(), &stored).err();
         let error = error.expect("rejected").to_string();
         assert!(error.contains("is ambiguous"), "{id}: {error}");
     }

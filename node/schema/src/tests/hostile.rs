@@ -187,7 +187,7 @@ fn exponential_validation_is_aborted() {
         (ending_in(json!(false), "anyOf"), json!(1)),
         (exponential_schema(28, |reference| json!({ "items": reference })), deep),
     ] {
-        assert!(!schema_set([schema]).is_quick(&object(&json!({ "a": value }))));
+        assert!(!schema_set([schema]).fits_quick_budget(&object(&json!({ "a": value }))));
     }
     let reading = schema_set([ending_in(json!({ "pattern": "a[ab]{900}c|^a" }), "allOf")]);
     let violations = validate_new_key(&reading, &json!("a".repeat(1000)));
@@ -260,7 +260,7 @@ fn expensive_regex_is_budgeted_by_text_length() {
         let after = object(&json!({ "a": "ab".repeat(letters / 2) }));
         let violations = schema_set.validate_change(&object(&json!({})), &after, &key("a"));
         (
-            schema_set.is_quick(&after),
+            schema_set.fits_quick_budget(&after),
             locations(&violations).remove(0).1.to_owned(),
         )
     };
@@ -296,8 +296,9 @@ fn alternatives_do_not_copy_large_value() {
 
 #[test]
 fn large_enums_and_long_names_are_charged() {
-    let is_quick =
-        |schema: Value, value: Value| schema_set([key_schema(&schema)]).is_quick(&object(&json!({ "a": value })));
+    let is_quick = |schema: Value, value: Value| {
+        schema_set([key_schema(&schema)]).fits_quick_budget(&object(&json!({ "a": value })))
+    };
     let wide = json!({ "items": { "enum": (0..1000).map(|number| json!([number])).collect::<Vec<_>>() } });
     assert!(is_quick(wide.clone(), json!(vec![[0]; 1000])));
     assert!(!is_quick(wide, json!(vec![[999]; 1000])));

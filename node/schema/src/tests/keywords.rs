@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use super::{NamespaceObject, SchemaValue, change, key, locations, object, schema_for_key_a, schema_set, schema_value};
+use super::{
+    NamespaceDocument, SchemaValue, change, key, locations, object, schema_for_key_a, schema_set, schema_value,
+};
 
 #[test]
 fn allowed_values_are_enforced_at_any_depth() {
@@ -41,7 +43,7 @@ fn immutable_key_is_set_only_once() {
     let violations = change(&fixed, &json!({ "a": 1 }), "a", None);
     assert_eq!(locations(&violations), [("/a", "x-confman-immutable")]);
     let before = object(&json!({ "a": "env://A" }));
-    let after = before.with_change(&key("a"), Some(SchemaValue::reference("env://A")));
+    let after = before.with_change(&key("a"), Some(SchemaValue::from_secret_ref("env://A")));
     let violations = fixed.validate_change(&before, &after, &key("a"));
     assert_eq!(violations.len(), 1, "a reference differs from its text");
 }
@@ -62,16 +64,16 @@ fn secret_ref_key_accepts_only_references() {
     let schema = json!({ "type": "string", "minLength": 100, "x-confman-secret-ref": true });
     let secret = schema_for_key_a(&schema);
     let validate = |value: SchemaValue| {
-        let before = NamespaceObject::default();
+        let before = NamespaceDocument::default();
         secret.validate_change(&before, &before.with_change(&key("a"), Some(value)), &key("a"))
     };
-    assert_eq!(validate(SchemaValue::reference("vault://a/b")), []);
+    assert_eq!(validate(SchemaValue::from_secret_ref("vault://a/b")), []);
     let violations = validate(schema_value(&json!("x".repeat(100))));
     assert_eq!(locations(&violations), [("/a", "x-confman-secret-ref")]);
     let plain = validate(schema_value(&json!("vault://a/b")));
     let expected = [("/a", "minLength"), ("/a", "x-confman-secret-ref")];
     assert_eq!(locations(&plain), expected, "text is not a reference");
-    let violations = validate(SchemaValue::sealed("sha256:1"));
+    let violations = validate(SchemaValue::encrypted_placeholder("sha256:1"));
     assert_eq!(locations(&violations), [("/a", "x-confman-secret-ref")]);
 }
 
@@ -82,18 +84,18 @@ fn placeholders_of_encrypted_key_skip_shape_checks() {
         "required": ["a"],
     })]);
     let validate = |name: &str, value: SchemaValue| {
-        let before = NamespaceObject::default();
+        let before = NamespaceDocument::default();
         encrypted.validate_change(&before, &before.with_change(&key(name), Some(value)), &key(name))
     };
-    assert_eq!(validate("a", SchemaValue::reference("env://A")), []);
-    assert_eq!(validate("a", SchemaValue::sealed("sha256:1")), []);
+    assert_eq!(validate("a", SchemaValue::from_secret_ref("env://A")), []);
+    assert_eq!(validate("a", SchemaValue::encrypted_placeholder("sha256:1")), []);
     assert_eq!(validate("a", schema_value(&json!(5))), []);
     // A value is validated before it is encrypted.
     let violations = validate("a", schema_value(&json!("five")));
     assert_eq!(locations(&violations), [("/a", "type")]);
-    let violations = validate("plain", SchemaValue::reference("env://A"));
+    let violations = validate("plain", SchemaValue::from_secret_ref("env://A"));
     assert_eq!(locations(&violations), [("/plain", "type")]);
-    let violations = validate("never", SchemaValue::reference("env://A"));
+    let violations = validate("never", SchemaValue::from_secret_ref("env://A"));
     assert_eq!(locations(&violations), [("/never", "false")]);
 }
 

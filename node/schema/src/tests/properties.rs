@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use serde_json::{Map, Value, json};
 
 use super::super::findings::{self, Findings};
-use super::{NamespaceObject, SchemaSet, compile, key, object, schema_set};
+use super::{NamespaceDocument, SchemaSet, compile, key, object, schema_set};
 
 /// Schemas without the immutable and deprecated rules, which depend on the change rather than the state.
 fn schemas() -> Vec<Value> {
@@ -41,12 +41,15 @@ fn objects() -> impl Strategy<Value = Map<String, Value>> {
     prop::collection::btree_map("[abcd]", values(), 0..4).prop_map(|members| members.into_iter().collect())
 }
 
-fn identities(schema_set: &SchemaSet, schema: &Value, object: &NamespaceObject) -> BTreeSet<String> {
+fn identities(schema_set: &SchemaSet, schema: &Value, object: &NamespaceDocument) -> BTreeSet<String> {
     let schema = compile(schema).expect("accepted");
     match findings::validate(&schema, object, &|key| schema_set.key_rules(key)) {
         Findings::None => BTreeSet::new(),
         Findings::BudgetExceeded(violation) => BTreeSet::from([violation.message]),
-        Findings::Listed(found) => found.into_iter().map(|finding| finding.identity.to_string()).collect(),
+        Findings::Violations(found) => found
+            .into_iter()
+            .map(|finding| finding.fingerprint.to_string())
+            .collect(),
     }
 }
 
@@ -109,7 +112,7 @@ proptest! {
         ]),
     ) {
         let (schemas, key) = (schema_set([schema]), key("a"));
-        let of = |value: &Option<Value>| NamespaceObject::default().with_change(&key, value.as_ref().map(super::schema_value));
+        let of = |value: &Option<Value>| NamespaceDocument::default().with_change(&key, value.as_ref().map(super::schema_value));
         let after = of(&value);
         let validation = schemas.validate_change(&of(&before), &after, &key);
         if schemas.is_valid_for_any_previous(&after, &key) {

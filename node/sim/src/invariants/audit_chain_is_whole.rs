@@ -1,6 +1,6 @@
 //! Invariant: every accepted change has an audit event, and the events form one chain without gaps.
 
-use confman_core::audit::Chain;
+use confman_core::audit::VerifiedChain;
 use confman_core::state::{Change, StateView as _};
 use openraft::EntryPayload;
 
@@ -47,7 +47,7 @@ fn needs_audit(change: &Change) -> bool {
 }
 
 fn check(state: &StoredState) -> Result<(), String> {
-    let mut chain = Chain::default();
+    let mut chain = VerifiedChain::default();
     for event in state.memory.audit() {
         chain.push(event).map_err(|error| error.to_string())?;
     }

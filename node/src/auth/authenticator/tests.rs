@@ -16,7 +16,7 @@ const MAX_FAILURES: u32 = 5;
 fn record(name: &str, text: &str) -> ApiKeyRecord {
     ApiKeyRecord {
         name: name.to_owned(),
-        hash: digest_of(text),
+        hash: api_key_digest(text),
         environment: "test".to_owned(),
         scope: KeyScope::default(),
         created_by: Principal::user("ada"),
@@ -106,7 +106,7 @@ async fn throttled_address_still_accepts_valid_credentials() {
     let leaf = params.signed_by(&rcgen::KeyPair::generate().expect("a key"), &ca);
     let certificate = Credential::ClientCertificate([leaf.expect("a certificate").der().clone()].into());
     // Simulate a flood of forged tokens.
-    authenticator.budget.exhaust(Duration::from_hours(1));
+    authenticator.failure_budget.exhaust(Duration::from_hours(1));
     for valid in [key(&text), token(&signer), certificate] {
         let caller = authenticator.log_in(&valid, CLIENT_ADDRESS).await;
         assert!(caller.is_ok(), "first use of {valid:?}: {caller:?}");
@@ -119,12 +119,12 @@ async fn throttled_address_still_accepts_valid_credentials() {
 #[tokio::test]
 async fn anonymous_reads_require_cluster_setting() {
     let closed = authenticator_with(Identity::default(), []);
-    assert_eq!(closed.anonymous(), Err(LoginError::Missing));
+    assert_eq!(closed.anonymous_caller(), Err(LoginError::Missing));
     let open = Identity {
         anonymous_reads: true,
         ..Identity::default()
     };
-    let caller = authenticator_with(open.clone(), []).anonymous().expect("open");
+    let caller = authenticator_with(open.clone(), []).anonymous_caller().expect("open");
     assert_eq!(caller.person.principal.to_string(), "user:anonymous/anonymous");
     assert!(caller.scope.read_only && !open.is_human(&caller.person.principal));
 }
@@ -146,14 +146,14 @@ async fn identity_change_applies_to_next_request() {
     let source = Arc::new(MutableAuthSource(Mutex::default()));
     let shared = Arc::clone(&source) as Arc<dyn AuthSource>;
     let authenticator = Authenticator::with_proxy(ApiKeys::default(), shared, MAX_FAILURES, None);
-    assert!(authenticator.anonymous().is_err());
+    assert!(authenticator.anonymous_caller().is_err());
     *source.0.lock() = Arc::new(Identity {
         anonymous_reads: true,
         ..Identity::default()
     });
-    assert!(authenticator.anonymous().is_ok());
+    assert!(authenticator.anonymous_caller().is_ok());
     *source.0.lock() = Arc::default();
-    assert!(authenticator.anonymous().is_err());
+    assert!(authenticator.anonymous_caller().is_err());
 }
 
 #[tokio::test]

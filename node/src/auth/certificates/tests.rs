@@ -37,7 +37,7 @@ fn signed_chain(params: &CertificateParams, authority: &Authority) -> Certificat
 
 fn client_ca_trusting(authority: &Authority) -> ClientCa {
     let client_ca = ClientCa::default();
-    client_ca.set(Some(&authority.pem()));
+    client_ca.set_roots(Some(&authority.pem()));
     client_ca
 }
 
@@ -93,8 +93,8 @@ fn certificates_are_rejected_without_client_ca() {
     let client_ca = ClientCa::default();
     let error = || client_ca.authenticate(&chain, now()).err();
     assert_eq!(error(), Some(ClientCertificateError::NotConfigured));
-    client_ca.set(Some(&authority.pem()));
+    client_ca.set_roots(Some(&authority.pem()));
     assert_eq!(error(), None);
-    client_ca.set(None);
+    client_ca.set_roots(None);
     assert_eq!(error(), Some(ClientCertificateError::NotConfigured));
 }

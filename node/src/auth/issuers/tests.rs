@@ -5,12 +5,12 @@ use confman_oidc_testing::{Behavior, Server, Signer};
 use serde_json::json;
 
 use super::*;
-use crate::auth::service_accounts::tests::mounted;
+use crate::auth::service_accounts::tests::load_mounted_issuer;
 use crate::time::now;
 
 const UNTHROTTLED: RefreshPolicy = RefreshPolicy {
     min_fetch_interval: Duration::ZERO,
-    ..DEFAULT_POLICY
+    ..DEFAULT_REFRESH_POLICY
 };
 
 fn issuers(settings: Issuer, policy: RefreshPolicy) -> Issuers {
@@ -33,7 +33,7 @@ async fn expect_login(issuers: &Issuers, token: &str) -> VerifiedLogin {
 async fn trusted_token_yields_user_groups_and_expiry() {
     let (elliptic, rsa) = (Signer::es256("one"), Signer::rs256("two"));
     let server = Server::start(&[&elliptic, &rsa]).await;
-    let trusted = issuers(server.settings(), DEFAULT_POLICY);
+    let trusted = issuers(server.settings(), DEFAULT_REFRESH_POLICY);
     for signer in [&elliptic, &rsa] {
         let claims = server.claims();
         let verified = expect_login(&trusted, &signer.token(&claims)).await;
@@ -132,7 +132,7 @@ async fn unreachable_issuer_reports_keys_unavailable() {
 async fn unknown_key_ids_do_not_cause_repeated_fetches() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
-    let trusted = issuers(server.settings(), DEFAULT_POLICY);
+    let trusted = issuers(server.settings(), DEFAULT_REFRESH_POLICY);
     assert!(log_in(&trusted, &signer.token(&server.claims())).await.is_ok());
     for count in 0..50 {
         let unknown = Signer::es256(&format!("made-up-{count}")).token(&server.claims());
@@ -147,7 +147,7 @@ async fn cached_keys_expire_after_max_age() {
     let server = Server::start(&[&signer]).await;
     let no_caching = RefreshPolicy {
         max_key_age: Duration::ZERO,
-        ..DEFAULT_POLICY
+        ..DEFAULT_REFRESH_POLICY
     };
     let trusted = issuers(server.settings(), no_caching);
     let rejected = log_in(&trusted, &signer.token(&server.claims())).await;
@@ -160,11 +160,11 @@ async fn background_refresh_fetches_only_stale_keys() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
     let trusted = issuers(server.settings(), UNTHROTTLED);
-    trusted.refresh_due().await;
-    trusted.refresh_due().await;
+    trusted.refresh_stale_keys().await;
+    trusted.refresh_stale_keys().await;
     assert_eq!(server.jwks_request_count(), 1, "fresh keys are not fetched again");
     let unchanged = Issuers::with_discovery(&[server.settings()], None, &trusted);
-    unchanged.refresh_due().await;
+    unchanged.refresh_stale_keys().await;
     assert_eq!(server.jwks_request_count(), 1, "an unchanged issuer keeps its keys");
 }
 
@@ -173,7 +173,7 @@ async fn background_refresh_fetches_only_stale_keys() {
 async fn invalid_tokens_are_rejected_with_specific_reason() {
     let (signer, rsa, stranger) = (Signer::es256("one"), Signer::rs256("two"), Signer::es256("one"));
     let server = Server::start(&[&signer, &rsa]).await;
-    let trusted = issuers(server.settings(), DEFAULT_POLICY);
+    let trusted = issuers(server.settings(), DEFAULT_REFRESH_POLICY);
     let good = server.claims();
     let seconds = now().as_millis() / 1000;
     let with = |name: &str, value: serde_json::Value| {
@@ -266,7 +266,7 @@ async fn custom_claims_resolve_and_email_must_be_verified() {
     let mut settings = server.settings();
     settings.groups_claim = Some("/realm_access/roles".to_owned());
     settings.username_claim = "email".to_owned();
-    let trusted = issuers(settings, DEFAULT_POLICY);
+    let trusted = issuers(settings, DEFAULT_REFRESH_POLICY);
     let mut claims = server.claims();
     claims["realm_access"] = json!({"roles": ["a", "b"]});
     claims["email"] = json!("ada@example.com");
@@ -283,7 +283,7 @@ async fn mounted_issuer_authenticates_only_service_accounts() {
     let signer = Signer::es256("one");
     let server = Server::start(&[&signer]).await;
     let jwks = json!({"keys": [signer.jwk()]}).to_string();
-    let trusted = issuers(mounted(&server.url(), &jwks), DEFAULT_POLICY);
+    let trusted = issuers(load_mounted_issuer(&server.url(), &jwks), DEFAULT_REFRESH_POLICY);
     let mut claims = server.claims();
     claims["sub"] = json!("system:serviceaccount:apps:web");
     let verified = expect_login(&trusted, &signer.token(&claims)).await;
@@ -317,7 +317,7 @@ async fn only_discoverable_issuer_fetches_beyond_inline_keys() {
     assert_eq!(log_in(&pinned, &by_new).await, Err(JwsError::UnknownKey.into()));
 
     let trusted = Issuers::with_discovery(std::slice::from_ref(&settings), Some(&settings), &pinned);
-    trusted.refresh_due().await;
+    trusted.refresh_stale_keys().await;
     assert!(log_in(&trusted, &by_old).await.is_ok());
     assert_eq!(server.jwks_request_count(), 0, "the inline keys suffice");
     assert!(log_in(&trusted, &by_new).await.is_ok());

@@ -20,13 +20,13 @@ const SCHEMA: &str = r#"{"properties": {"rate-limit": {"type": "integer", "minim
 pub(super) async fn prepare(url: &str, users: &DevUsers) -> anyhow::Result<String> {
     let ada = Client::new(&ClientOptions {
         endpoints: vec![url.to_owned()],
-        credential: Credential::Token(users.token("ada")),
+        credential: Credential::Token(users.issue_token("ada")),
         ca_pem: None,
         timeout: Duration::from_secs(30),
     })?;
     let namespace = NamespacePath::parse(NAMESPACE)?;
-    if ada.namespace(&namespace).await?.is_none() {
-        add_samples(&ada, &ada.with_token(&users.token("bob"))).await?;
+    if ada.get_namespace(&namespace).await?.is_none() {
+        add_samples(&ada, &ada.with_token(&users.issue_token("bob"))).await?;
     }
     let filter = RequestFilter {
         namespace: Some(namespace),
@@ -34,9 +34,9 @@ pub(super) async fn prepare(url: &str, users: &DevUsers) -> anyhow::Result<Strin
         submitter: Some(Principal::parse("user:dev/ada")?),
         ..RequestFilter::default()
     };
-    let pending = ada.publish_requests(&filter, &Paging::default()).await?;
+    let pending = ada.list_publish_requests(&filter, &Paging::default()).await?;
     let review = match pending.items.first() {
-        Some(item) => ada.publish_request(&item.id).await?.as_ref().map(review_commands),
+        Some(item) => ada.get_publish_request(&item.id).await?.as_ref().map(review_commands),
         None => None,
     };
     Ok(format!(

@@ -20,16 +20,17 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::context::{RequestContext, bad_parameter};
 use super::proof;
 use super::reservation::MAX_UNRESERVED_BYTES;
+pub use crate::compat::http_extract_body::*;
 
 /// Most bodies arrive within this time. Slower ones count against the limit on waiting requests.
 const FAST_BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Reads the whole body, up to [`limits::BODY`] and within [`limits::BODY_TIME`]. An oversized `Content-Length` is
+/// Reads the whole body, up to [`limits::BODY`] and within [`limits::BODY_TIMEOUT`]. An oversized `Content-Length` is
 /// rejected before reading, and so is any `Content-Encoding`, because the decoded size cannot be known in advance.
 ///
 /// The request gives up its concurrency slot meanwhile, so that slow clients cannot hold slots.
 pub async fn read(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
-    let bytes = receive(ctx, body).await?;
+    let bytes = receive_body(ctx, body).await?;
     proof::check_body(&ctx.caller, &bytes)?;
     Ok(bytes)
 }
@@ -39,7 +40,7 @@ pub(crate) fn to_utf8(headers: &HeaderMap, bytes: Bytes) -> Result<Bytes, Proble
     if !media_type(headers).is_some_and(|kind| kind == "text/plain" || kind.ends_with("json")) {
         return Ok(bytes);
     }
-    match confman_formats::decode(&bytes, charset(headers)).map(|decoded| decoded.text) {
+    match confman_formats::decode(&bytes, charset_parameter(headers)).map(|decoded| decoded.text) {
         Ok(Cow::Borrowed(text)) => Ok(bytes.slice_ref(text.as_bytes())),
         Ok(Cow::Owned(text)) => Ok(text.into()),
         // Tolerate an unknown charset if the body is ASCII, which reads the same in whichever one was meant.
@@ -55,14 +56,14 @@ pub(crate) fn to_utf8(headers: &HeaderMap, bytes: Bytes) -> Result<Bytes, Proble
     }
 }
 
-fn charset(headers: &HeaderMap) -> Option<&str> {
+fn charset_parameter(headers: &HeaderMap) -> Option<&str> {
     let parameters = headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').skip(1);
     let mut parameters = parameters.filter_map(|parameter| parameter.split_once('='));
     let (_, label) = parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
     Some(label.trim().trim_matches('"'))
 }
 
-async fn receive(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
+async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
     let headers = ctx.headers();
     let encoding = headers.get(CONTENT_ENCODING);
     if encoding.is_some_and(|encoding| encoding != "identity") {
@@ -74,17 +75,22 @@ async fn receive(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
     let content_length = headers.get(CONTENT_LENGTH).and_then(|value| value.to_str().ok());
     let content_length = content_length.and_then(|text| text.parse::<u64>().ok());
     if content_length.is_some_and(|length| length > limits::BODY.value as u64) {
-        return Err(too_large());
+        return Err(body_too_large());
     }
     if body.is_end_stream() {
         return Ok(Bytes::new());
     }
     let length = body.size_hint().exact().and_then(|length| usize::try_from(length).ok());
     let (mut body, mut bytes) = (Limited::new(body, limits::BODY.value), Vec::new());
-    let deadline = Instant::now() + limits::BODY_TIME.duration();
+    let deadline = Instant::now() + limits::BODY_TIMEOUT.duration();
     // Without a known length, read first to find out whether the body needs a reservation.
     if length.is_none_or(|length| length <= MAX_UNRESERVED_BYTES) {
-        read_with_deadline(ctx, deadline, read_past(MAX_UNRESERVED_BYTES, &mut body, &mut bytes)).await?;
+        read_with_deadline(
+            ctx,
+            deadline,
+            read_until_over(MAX_UNRESERVED_BYTES, &mut body, &mut bytes),
+        )
+        .await?;
         if bytes.len() <= MAX_UNRESERVED_BYTES {
             return Ok(bytes.into());
         }
@@ -92,13 +98,13 @@ async fn receive(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
     let max_bytes = length.unwrap_or(usize::MAX).min(limits::BODY.value);
     let waiting_since = Instant::now();
     if let Some(reservation) = &ctx.reservation
-        && !reservation.try_take(max_bytes)
+        && !reservation.try_reserve(max_bytes)
     {
-        Box::pin(ctx.long_wait(reservation.take(max_bytes))).await?;
+        Box::pin(ctx.long_wait_without_slot(reservation.reserve(max_bytes))).await?;
     }
     bytes.reserve_exact(length.map_or(0, |_| max_bytes));
     let deadline = deadline + waiting_since.elapsed();
-    read_with_deadline(ctx, deadline, read_past(usize::MAX, &mut body, &mut bytes)).await?;
+    read_with_deadline(ctx, deadline, read_until_over(usize::MAX, &mut body, &mut bytes)).await?;
     if let Some(reservation) = &ctx.reservation {
         reservation.shrink_to(bytes.len());
     }
@@ -106,12 +112,12 @@ async fn receive(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
 }
 
 /// Appends to `bytes` until it holds more than `count` bytes or the body ends.
-async fn read_past(count: usize, body: &mut Limited<Body>, bytes: &mut Vec<u8>) -> Result<(), Problem> {
+async fn read_until_over(count: usize, body: &mut Limited<Body>, bytes: &mut Vec<u8>) -> Result<(), Problem> {
     while bytes.len() <= count {
         match body.frame().await {
             None => break,
             Some(Ok(frame)) => bytes.extend_from_slice(frame.data_ref().map_or(&[], |data| data)),
-            Some(Err(error)) if error.is::<LengthLimitError>() => return Err(too_large()),
+            Some(Err(error)) if error.is::<LengthLimitError>() => return Err(body_too_large()),
             Some(Err(error)) => return Err(invalid_body(format!("the body was truncated: {error}"))),
         }
     }
@@ -134,7 +140,7 @@ async fn read_with_deadline(
             let detail = "the body did not arrive in time; nothing was changed";
             Problem::new(ProblemType::RequestTimeout, detail)
                 .field("body")
-                .limit(limits::BODY_TIME.text())
+                .limit(limits::BODY_TIMEOUT.format_value())
         })?
     })
     .await
@@ -145,11 +151,11 @@ pub async fn read_request<T: DeserializeOwned + Validate<Context = ()>>(
     ctx: &RequestContext,
     body: Body,
 ) -> Result<T, Problem> {
-    read_json(ctx, body).await.and_then(validated)
+    read_json(ctx, body).await.and_then(validate_body)
 }
 
 /// Like [`read_request`], for a handler that has already [`read`] the body and still needs its bytes.
-pub(crate) fn peek_request<T: DeserializeOwned + Validate<Context = ()>>(
+pub(crate) fn decode_request<T: DeserializeOwned + Validate<Context = ()>>(
     ctx: &RequestContext,
     bytes: &Bytes,
 ) -> Result<T, Problem> {
@@ -158,10 +164,10 @@ pub(crate) fn peek_request<T: DeserializeOwned + Validate<Context = ()>>(
 }
 
 pub fn parse_request<T: DeserializeOwned + Validate<Context = ()>>(bytes: &[u8]) -> Result<T, Problem> {
-    parse_json(bytes).and_then(validated)
+    parse_json(bytes).and_then(validate_body)
 }
 
-fn validated<T: Validate<Context = ()>>(body: T) -> Result<T, Problem> {
+fn validate_body<T: Validate<Context = ()>>(body: T) -> Result<T, Problem> {
     validation::validate(&body).map(|()| body)
 }
 
@@ -202,35 +208,38 @@ pub fn expect_json(headers: &HeaderMap) -> Result<(), Problem> {
 /// Parses the body of a write as a config value, according to its media type and the `type` parameter.
 pub fn parse_value(ctx: &RequestContext, bytes: &[u8]) -> Result<ConfigValue, Problem> {
     let headers = ctx.headers();
-    let kind = media_type(headers);
-    let kind = kind.as_deref().unwrap_or("");
-    if !matches!(kind, "application/json" | "text/plain" | "application/octet-stream") {
+    let content_type = media_type(headers);
+    let content_type = content_type.as_deref().unwrap_or("");
+    if !matches!(
+        content_type,
+        "application/json" | "text/plain" | "application/octet-stream"
+    ) {
         return Err(unsupported_media_type(
             "application/json, text/plain, application/octet-stream",
         ));
     }
-    let json = kind == "application/json";
-    let reference = match ctx.parameter("type") {
+    let is_json = content_type == "application/json";
+    let is_secret_ref = match ctx.parameter("type") {
         None => false,
-        Some("secret-ref") if kind == "text/plain" => true,
+        Some("secret-ref") if content_type == "text/plain" => true,
         Some(_) => {
             let problem = bad_parameter("type", "must be secret-ref, of a body that is text/plain");
             return Err(problem.limit("secret-ref"));
         }
     };
-    if kind == "application/octet-stream" {
-        return ConfigValue::from_bytes(bytes.to_vec()).map_err(|error| invalid_value(&error));
+    if content_type == "application/octet-stream" {
+        return ConfigValue::from_bytes(bytes.to_vec()).map_err(|error| invalid_value_problem(&error));
     }
     let text = std::str::from_utf8(bytes).map_err(|_| invalid_body("the body is not UTF-8"))?;
-    let value = if reference {
+    let value = if is_secret_ref {
         ConfigValue::from_reference(text.trim_end())
-    } else if json {
+    } else if is_json {
         check_depth(bytes)?;
         ConfigValue::from_json_text(text)
     } else {
         ConfigValue::from_text(text)
     };
-    value.map_err(|error| invalid_value(&error))
+    value.map_err(|error| invalid_value_problem(&error))
 }
 
 /// Media type without parameters, in lower case.
@@ -241,30 +250,30 @@ fn media_type(headers: &HeaderMap) -> Option<String> {
 
 /// Rejects JSON nested deeper than [`limits::VALUE_DEPTH`] without parsing it.
 fn check_depth(bytes: &[u8]) -> Result<(), Problem> {
-    let (mut depth, mut in_text, mut escaped) = (0_usize, false, false);
+    let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);
     for byte in bytes {
-        match (in_text, *byte) {
+        match (in_string, *byte) {
             (true, _) if escaped => escaped = false,
             (true, b'\\') => escaped = true,
-            (true, b'"') => in_text = false,
-            (false, b'"') => in_text = true,
+            (true, b'"') => in_string = false,
+            (false, b'"') => in_string = true,
             (false, b'{' | b'[') => depth += 1,
             (false, b'}' | b']') => depth = depth.saturating_sub(1),
             (true | false, _) => {}
         }
         if depth > limits::VALUE_DEPTH.value {
             let problem = invalid_body(format!("nested deeper than {} levels", limits::VALUE_DEPTH.value));
-            return Err(problem.limit(limits::VALUE_DEPTH.text()));
+            return Err(problem.limit(limits::VALUE_DEPTH.format_value()));
         }
     }
     Ok(())
 }
 
-pub fn invalid_value(error: &ValueError) -> Problem {
+pub fn invalid_value_problem(error: &ValueError) -> Problem {
     let problem = |kind| Problem::new(kind, error.to_string()).field("value");
     match error {
-        ValueError::TooLarge { .. } => problem(ProblemType::TooLarge).limit(limits::VALUE.text()),
-        ValueError::TooDeep { .. } => problem(ProblemType::InvalidBody).limit(limits::VALUE_DEPTH.text()),
+        ValueError::TooLarge { .. } => problem(ProblemType::TooLarge).limit(limits::VALUE.format_value()),
+        ValueError::TooDeep { .. } => problem(ProblemType::InvalidBody).limit(limits::VALUE_DEPTH.format_value()),
         ValueError::Malformed(_)
         | ValueError::InexactNumber(_)
         | ValueError::DuplicateMember(_)
@@ -273,11 +282,11 @@ pub fn invalid_value(error: &ValueError) -> Problem {
     }
 }
 
-fn too_large() -> Problem {
+fn body_too_large() -> Problem {
     let detail = format!("the body has more than {} bytes", limits::BODY.value);
     Problem::new(ProblemType::TooLarge, detail)
         .field("body")
-        .limit(limits::BODY.text())
+        .limit(limits::BODY.format_value())
 }
 
 fn unsupported_media_type(supported: &str) -> Problem {
@@ -303,7 +312,7 @@ mod tests {
     fn depth_check_ignores_brackets_in_strings() {
         let deep = "[".repeat(limits::VALUE_DEPTH.value + 1);
         let problem = check_depth(deep.as_bytes()).expect_err("too deep");
-        assert_eq!(problem.limit, Some(limits::VALUE_DEPTH.text()));
+        assert_eq!(problem.limit, Some(limits::VALUE_DEPTH.format_value()));
         let text = format!("\"{deep}\\\"{deep}\"");
         assert_eq!(check_depth(text.as_bytes()), Ok(()));
         let wide = "[]".repeat(1000);

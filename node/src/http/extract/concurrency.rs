@@ -34,33 +34,36 @@ pub struct RequestSlot {
 }
 
 impl ConcurrencyLimiter {
-    const HALF: usize = limits::REQUESTS.value / 2;
+    const HALF_CAPACITY: usize = limits::CONCURRENT_REQUESTS.value / 2;
 
-    /// Allows [`limits::REQUESTS`] active requests, and as many waiting ones.
+    /// Allows [`limits::CONCURRENT_REQUESTS`] active requests, and as many waiting ones.
     pub fn new() -> Arc<Self> {
         Arc::new(Self {
-            first_come: Arc::new(Semaphore::new(Self::HALF)),
-            per_address: Shares::new(Self::HALF),
-            waiting: Shares::new(limits::REQUESTS.value),
+            first_come: Arc::new(Semaphore::new(Self::HALF_CAPACITY)),
+            per_address: Shares::new(Self::HALF_CAPACITY),
+            waiting: Shares::new(limits::CONCURRENT_REQUESTS.value),
         })
     }
 
-    pub fn taken(&self) -> usize {
-        Self::HALF - self.first_come.available_permits() + self.per_address.taken()
+    pub fn slots_in_use(&self) -> usize {
+        Self::HALF_CAPACITY - self.first_come.available_permits() + self.per_address.in_use()
     }
 
     fn acquire(&self, address: IpAddr, quota: Quota) -> Result<SlotPermit, Problem> {
         if let Ok(permit) = Arc::clone(&self.first_come).try_acquire_owned() {
             return Ok(SlotPermit::FirstCome { _permit: permit });
         }
-        let share = self.per_address.take_within(quota, address, 1).ok_or_else(overloaded)?;
+        let share = self
+            .per_address
+            .take_within(quota, address, 1)
+            .ok_or_else(overloaded_problem)?;
         Ok(SlotPermit::PerAddress { _permit: share })
     }
 }
 
 impl RequestSlot {
     /// Takes a slot for `address` within its `quota`, or fails as overloaded.
-    pub fn begin_within(quota: Quota, limiter: &Arc<ConcurrencyLimiter>, address: IpAddr) -> Result<Self, Problem> {
+    pub fn acquire_within(quota: Quota, limiter: &Arc<ConcurrencyLimiter>, address: IpAddr) -> Result<Self, Problem> {
         let permit = limiter.acquire(address, quota)?;
         Ok(Self {
             limiter: Arc::clone(limiter),
@@ -70,27 +73,27 @@ impl RequestSlot {
         })
     }
 
-    pub fn pause(&self) {
+    pub fn release(&self) {
         drop(self.permit.lock().take());
     }
 
     /// Fails as overloaded if no slot is free.
-    pub fn resume(&self) -> Result<(), Problem> {
+    pub fn reacquire(&self) -> Result<(), Problem> {
         let permit = self.limiter.acquire(self.address, self.quota)?;
         *self.permit.lock() = Some(permit);
         Ok(())
     }
 
     /// Counts this request against the limit on waiting requests until the returned share is dropped.
-    pub fn wait(&self) -> Result<Share<IpAddr>, Problem> {
+    pub fn begin_waiting(&self) -> Result<Share<IpAddr>, Problem> {
         let share = self.limiter.waiting.take_within(self.quota, self.address, 1);
-        share.ok_or_else(overloaded)
+        share.ok_or_else(overloaded_problem)
     }
 }
 
-fn overloaded() -> Problem {
+fn overloaded_problem() -> Problem {
     let detail = "the node is at its limit of concurrent requests; nothing was done";
-    Problem::new(ProblemType::Overloaded, detail).limit(limits::REQUESTS.text())
+    Problem::new(ProblemType::Overloaded, detail).limit(limits::CONCURRENT_REQUESTS.format_value())
 }
 
 #[cfg(test)]
@@ -103,17 +106,24 @@ mod tests {
     fn slots_are_shared_fairly_and_released_on_pause() {
         let limiter = ConcurrencyLimiter::new();
         let address = |number: u32| IpAddr::from(Ipv4Addr::from(number));
-        let begin = |quota, number| RequestSlot::begin_within(quota, &limiter, address(number));
+        let begin = |quota, number| RequestSlot::acquire_within(quota, &limiter, address(number));
         let greedy: Vec<_> = std::iter::from_fn(|| begin(Quota::Fair, 1).ok()).collect();
-        assert_eq!(greedy.len(), ConcurrencyLimiter::HALF + ConcurrencyLimiter::HALF / 2);
-        assert_eq!(limiter.taken(), greedy.len());
+        assert_eq!(
+            greedy.len(),
+            ConcurrencyLimiter::HALF_CAPACITY + ConcurrencyLimiter::HALF_CAPACITY / 2
+        );
+        assert_eq!(limiter.slots_in_use(), greedy.len());
         assert!(begin(Quota::Fair, 2).is_ok(), "another address still gets a slot");
-        greedy.iter().for_each(RequestSlot::pause);
-        assert_eq!(limiter.taken(), 0);
-        assert!(greedy[0].resume().is_ok());
-        assert_eq!(limiter.taken(), 1);
+        greedy.iter().for_each(RequestSlot::release);
+        assert_eq!(limiter.slots_in_use(), 0);
+        assert!(greedy[0].reacquire().is_ok());
+        assert_eq!(limiter.slots_in_use(), 1);
         let proxied = std::iter::from_fn(|| begin(Quota::Unlimited, 3).ok());
         let proxied: Vec<_> = proxied.collect();
-        assert_eq!(proxied.len(), limits::REQUESTS.value - 1, "a proxy may take the rest");
+        assert_eq!(
+            proxied.len(),
+            limits::CONCURRENT_REQUESTS.value - 1,
+            "a proxy may take the rest"
+        );
     }
 }

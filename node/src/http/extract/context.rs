@@ -86,21 +86,24 @@ impl RequestContext {
         let Some(slot) = self.slot() else {
             return wait.await;
         };
-        slot.pause();
+        slot.release();
         let output = wait.await?;
-        slot.resume()?;
+        slot.reacquire()?;
         Ok(output)
     }
 
     /// Like [`Self::without_slot`], for long waits, which count against the limit on waiting requests.
-    pub async fn long_wait<T>(&self, wait: impl Future<Output = Result<T, Problem>>) -> Result<T, Problem> {
+    pub async fn long_wait_without_slot<T>(
+        &self,
+        wait: impl Future<Output = Result<T, Problem>>,
+    ) -> Result<T, Problem> {
         let _waiting = self.begin_waiting()?;
         self.without_slot(wait).await
     }
 
     /// Counts this request against the limit on waiting requests until the guard is dropped.
     pub fn begin_waiting(&self) -> Result<Option<Share<IpAddr>>, Problem> {
-        self.slot().map(RequestSlot::wait).transpose()
+        self.slot().map(RequestSlot::begin_waiting).transpose()
     }
 
     /// The path with `%2F` and `%3A` decoded. `confman_api::target` decodes the rest of a key.
@@ -133,7 +136,7 @@ impl RequestContext {
     }
 
     /// Defaults to `false`.
-    pub fn flag(&self, name: &'static str) -> Result<bool, Problem> {
+    pub fn bool_parameter(&self, name: &'static str) -> Result<bool, Problem> {
         match self.parameter(name) {
             None | Some("false") => Ok(false),
             Some("true") => Ok(true),
@@ -152,21 +155,23 @@ impl RequestContext {
 
     /// Parses the `maxAge` parameter: the maximum staleness that the client accepts.
     pub fn max_age(&self) -> Result<Option<Duration>, Problem> {
-        self.duration("maxAge")
+        self.duration_parameter("maxAge")
     }
 
     /// Parses the `wait` parameter: how long a long poll may wait for a change.
-    pub fn wait(&self) -> Result<Option<Duration>, Problem> {
-        let wait = self.duration("wait")?;
-        let longest = limits::LONG_POLL.duration();
+    pub fn long_poll_timeout(&self) -> Result<Option<Duration>, Problem> {
+        let wait = self.duration_parameter("wait")?;
+        let longest = limits::LONG_POLL_WAIT.duration();
         if wait.is_some_and(|wait| wait > longest || wait.is_zero()) {
-            return Err(bad_parameter("wait", "must be from 1ms to the limit").limit(limits::LONG_POLL.text()));
+            return Err(
+                bad_parameter("wait", "must be from 1ms to the limit").limit(limits::LONG_POLL_WAIT.format_value())
+            );
         }
         Ok(wait)
     }
 
     /// Parses a duration parameter such as `500ms` or `5s`.
-    fn duration(&self, name: &'static str) -> Result<Option<Duration>, Problem> {
+    fn duration_parameter(&self, name: &'static str) -> Result<Option<Duration>, Problem> {
         let Some(text) = self.parameter(name) else {
             return Ok(None);
         };
@@ -194,16 +199,19 @@ impl RequestContext {
 
     pub fn page_limit(&self) -> Result<usize, Problem> {
         let Some(text) = self.parameter("limit") else {
-            return Ok(limits::PAGE_DEFAULT.value);
+            return Ok(limits::DEFAULT_PAGE_SIZE.value);
         };
         match text.parse() {
-            Ok(limit) if (1..=limits::PAGE.value).contains(&limit) => Ok(limit),
-            _ => Err(bad_parameter("limit", "must be a number from 1 to the limit").limit(limits::PAGE.text())),
+            Ok(limit) if (1..=limits::PAGE_SIZE.value).contains(&limit) => Ok(limit),
+            _ => {
+                Err(bad_parameter("limit", "must be a number from 1 to the limit")
+                    .limit(limits::PAGE_SIZE.format_value()))
+            }
         }
     }
 
     /// Returns the caller for authorization checks, or 401 for the operator and on unauthenticated routes.
-    pub fn actor(&self) -> Result<&AuthenticatedCaller, Problem> {
+    pub fn authenticated(&self) -> Result<&AuthenticatedCaller, Problem> {
         match &self.caller {
             Caller::Known(caller, _) | Caller::Anonymous(caller) => Ok(caller),
             Caller::Anyone | Caller::Courier => Err(missing_credential()),
@@ -213,7 +221,7 @@ impl RequestContext {
     /// Returns the actor to put in a command: the caller's login and IP address.
     pub fn actor_with_address(&self) -> Result<Actor, Problem> {
         let ip = self.head.extensions.get::<remote::RemoteAddress>();
-        let actor = self.actor()?;
+        let actor = self.authenticated()?;
         Ok(Actor {
             ip: ip.map(|address| address.0.to_string()),
             ..actor.login.clone()
@@ -221,7 +229,7 @@ impl RequestContext {
     }
 
     /// Returns the credential and trace ID that accompany a write, or 401 without a credential.
-    pub fn origin(&self) -> Result<WriteOrigin, Problem> {
+    pub fn write_origin(&self) -> Result<WriteOrigin, Problem> {
         let credential = match &self.caller {
             Caller::Known(_, credential) => credential.clone(),
             Caller::Courier => Credential::Courier,
@@ -246,8 +254,8 @@ fn decode_separators(uri: &Uri) -> Option<Uri> {
         return None;
     }
     let separators = [("%2F", "/"), ("%2f", "/"), ("%3A", ":"), ("%3a", ":")];
-    let plain = |path: String, (encoded, separator)| path.replace(encoded, separator);
-    let path = separators.into_iter().fold(encoded.to_owned(), plain);
+    let decode = |path: String, (encoded, separator)| path.replace(encoded, separator);
+    let path = separators.into_iter().fold(encoded.to_owned(), decode);
     if path == encoded {
         return None;
     }
@@ -319,7 +327,7 @@ pub fn read_problem(error: &ReadError) -> Problem {
         ReadError::NoLeader => Problem::new(ProblemType::NoLeader, error.to_string()),
         ReadError::Lagging { .. } => Problem::new(ProblemType::TooStale, error.to_string())
             .field("consistency")
-            .limit(limits::INDEX_WAIT.text()),
+            .limit(limits::INDEX_WAIT_TIMEOUT.format_value()),
         ReadError::Lost { .. } => Problem::new(ProblemType::TooStale, error.to_string()).field("consistency"),
         ReadError::TooStale { max_age, .. } => Problem::new(ProblemType::TooStale, error.to_string())
             .field("maxAge")

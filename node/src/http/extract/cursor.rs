@@ -11,7 +11,7 @@ use super::context::{RequestContext, bad_parameter};
 pub use crate::compat::http_extract_cursor::*;
 
 pub fn encode(ctx: &RequestContext, position: &str) -> String {
-    cursor::encode(&fingerprint(ctx), position)
+    cursor::encode(&query_fingerprint(ctx), position)
 }
 
 pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
@@ -19,9 +19,9 @@ pub fn decode(ctx: &RequestContext) -> Result<Option<String>, Problem> {
         return Ok(None);
     };
     if text.len() > limits::CURSOR.value {
-        return Err(bad_parameter("cursor", "is too long").limit(limits::CURSOR.text()));
+        return Err(bad_parameter("cursor", "is too long").limit(limits::CURSOR.format_value()));
     }
-    cursor::decode(text, &fingerprint(ctx))
+    cursor::decode(text, &query_fingerprint(ctx))
         .map(Some)
         .ok_or_else(invalid_cursor)
 }
@@ -37,7 +37,7 @@ pub fn invalid_cursor() -> Problem {
 }
 
 /// Hashes the path and query, except for parameters that may change between pages.
-pub(crate) fn fingerprint(ctx: &RequestContext) -> String {
+pub(crate) fn query_fingerprint(ctx: &RequestContext) -> String {
     let may_change = |name: &str| matches!(name, "cursor" | "limit" | "consistency" | "maxAge" | "wait" | "index");
     let mut query: Vec<_> = ctx.query().iter().filter(|(name, _)| !may_change(name)).collect();
     query.sort_unstable();
@@ -55,7 +55,7 @@ pub(crate) fn fingerprint(ctx: &RequestContext) -> String {
 
 /// Returns the cursor suffix that records the first page's log index. Empty at cluster version 1, whose nodes cannot
 /// parse it.
-pub fn state_suffix(state: &confman_store::StateReader, index: u64) -> String {
+pub fn index_suffix(state: &confman_store::StateReader, index: u64) -> String {
     if state.cluster_version() > 1 {
         format!(" {index}")
     } else {
@@ -63,8 +63,8 @@ pub fn state_suffix(state: &confman_store::StateReader, index: u64) -> String {
     }
 }
 
-/// Splits a cursor position from the log index in its [`state_suffix`].
-pub(crate) fn split_state(text: &str) -> Result<(&str, Option<u64>), Problem> {
+/// Splits a cursor position from the log index in its [`index_suffix`].
+pub(crate) fn split_index_suffix(text: &str) -> Result<(&str, Option<u64>), Problem> {
     match text.rsplit_once(' ') {
         Some((position, index)) => Ok((position, Some(index.parse().map_err(|_| invalid_cursor())?))),
         None => Ok((text, None)),

@@ -25,8 +25,12 @@ pub enum ResolvedTarget<'t> {
 impl PathTarget {
     /// Parses the part of the path after a route's prefix.
     pub fn parse(path: &str) -> Result<Self, Problem> {
-        let namespace = target::namespace(path);
-        let key = if path == "/" { None } else { Some(target::key(path)) };
+        let namespace = target::parse_namespace(path);
+        let key = if path == "/" {
+            None
+        } else {
+            Some(target::parse_key(path))
+        };
         match (namespace, key) {
             (Err(_), Some(Err(problem))) | (Err(problem), None) => Err(problem),
             (namespace, key) => Ok(Self {

@@ -5,11 +5,12 @@ use confman_core::login::{LoginToken, LoginTokenError, PROBLEM_FIELD, RequestHea
 use http::request::Parts;
 
 use super::context::Caller;
+pub use crate::compat::http_extract_proof::*;
 use crate::time::now;
 
 /// Checks the proof's time, method, target and headers. Call it once, on arrival: watches and long polls outlast it.
 pub fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
-    check(caller, |token| {
+    check_login_token(caller, |token| {
         token.check_fresh(now())?;
         let target = head.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
         let header = |name: &str| Some(String::from_utf8_lossy(head.headers.get(name)?.as_bytes()).into_owned());
@@ -18,19 +19,22 @@ pub fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
 }
 
 pub fn check_body(caller: &Caller, body: &[u8]) -> Result<(), Problem> {
-    check(caller, |token| token.check_body(body))
+    check_login_token(caller, |token| token.check_body(body))
 }
 
-fn check(caller: &Caller, check: impl FnOnce(LoginToken) -> Result<(), LoginTokenError>) -> Result<(), Problem> {
+fn check_login_token(
+    caller: &Caller,
+    check: impl FnOnce(LoginToken) -> Result<(), LoginTokenError>,
+) -> Result<(), Problem> {
     let Caller::Known(_, credential) = caller else {
         return Ok(());
     };
     let Some(text) = credential.login_token() else {
         return Ok(());
     };
-    LoginToken::parse(text).and_then(check).map_err(problem)
+    LoginToken::parse(text).and_then(check).map_err(login_token_problem)
 }
 
-pub fn problem(error: LoginTokenError) -> Problem {
+pub fn login_token_problem(error: LoginTokenError) -> Problem {
     Problem::new(ProblemType::Unauthorized, error.to_string()).field(PROBLEM_FIELD)
 }

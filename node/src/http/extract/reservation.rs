@@ -33,16 +33,16 @@ impl BodyReservation {
     }
 
     /// Reserves `bytes` if they are available now, and returns whether they were.
-    pub(super) fn try_take(&self, bytes: usize) -> bool {
+    pub(super) fn try_reserve(&self, bytes: usize) -> bool {
         let share = self.budget.take_when_free(self.principal.clone(), bytes).now_or_never();
         share.map(|share| *self.share.lock() = Some(share)).is_some()
     }
 
     /// Reserves `bytes`, or rejects the request after [`RESERVE_TIMEOUT`].
-    pub(super) async fn take(&self, bytes: usize) -> Result<(), Problem> {
+    pub(super) async fn reserve(&self, bytes: usize) -> Result<(), Problem> {
         let reserving = self.budget.take_when_free(self.principal.clone(), bytes);
         let share = timeout(RESERVE_TIMEOUT, reserving).await;
-        *self.share.lock() = Some(share.map_err(|_| self.exhausted())?);
+        *self.share.lock() = Some(share.map_err(|_| self.exhausted_problem())?);
         Ok(())
     }
 
@@ -53,12 +53,12 @@ impl BodyReservation {
         }
     }
 
-    fn exhausted(&self) -> Problem {
+    fn exhausted_problem(&self) -> Problem {
         let detail = "the node's memory budget for request bodies is used up, or your share of it; nothing was written";
         let limit = Limit {
             value: self.budget.total(),
-            ..limits::BODIES
+            ..limits::BODY_BYTES_IN_FLIGHT
         };
-        Problem::new(ProblemType::RateLimited, detail).limit(limit.text())
+        Problem::new(ProblemType::RateLimited, detail).limit(limit.format_value())
     }
 }

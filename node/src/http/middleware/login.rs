@@ -20,7 +20,7 @@ use crate::http::extract::context::Caller;
 use crate::http::extract::proof;
 use crate::net::remote::{PeerCertificates, RemoteAddress};
 
-const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
+const API_KEY_HEADER: HeaderName = HeaderName::from_static("x-api-key");
 const API_KEY_FIELD: &str = "X-API-Key";
 const BEARER_FIELD: &str = "Authorization";
 const CERTIFICATE_FIELD: &str = "client certificate";
@@ -29,12 +29,12 @@ pub async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) 
     let Some(credential) = extract_credential(head, route.is_spring())? else {
         // Anonymous access is limited to GET, and to clusters that allow anonymous reads.
         let anonymous = match route.method {
-            Method::Get => authenticator.anonymous(),
+            Method::Get => authenticator.anonymous_caller(),
             Method::Put | Method::Post | Method::Patch | Method::Delete => Err(LoginError::Missing),
         };
         return anonymous.map(Caller::Anonymous).map_err(|error| login_problem(&error));
     };
-    match authenticator.log_in(&credential, RemoteAddress::of(head)).await {
+    match authenticator.log_in(&credential, RemoteAddress::from_head(head)).await {
         Ok(caller) => Ok(Caller::Known(caller, credential)),
         Err(error @ LoginError::Key(_)) if head.headers.contains_key(AUTHORIZATION) => {
             Err(login_problem(&error).field(BEARER_FIELD))
@@ -45,7 +45,7 @@ pub async fn log_in(authenticator: &Authenticator, route: &Route, head: &Parts) 
 
 /// Returns the request's credential. More than one is rejected, because they could belong to different callers.
 fn extract_credential(head: &Parts, accepts_basic: bool) -> Result<Option<Credential>, Problem> {
-    let key = single_header(&head.headers, &API_KEY, API_KEY_FIELD)?
+    let key = single_header(&head.headers, &API_KEY_HEADER, API_KEY_FIELD)?
         .map(|value| Credential::ApiKey(header_text(value).into()));
     let bearer = match single_header(&head.headers, &AUTHORIZATION, BEARER_FIELD)? {
         Some(value) => Some(match strip_scheme(value, "basic").filter(|_| accepts_basic) {
@@ -117,13 +117,15 @@ fn login_problem(error: &LoginError) -> Problem {
         LoginError::Token(TokenError::KeysUnavailable { .. }) => {
             Problem::new(ProblemType::IssuerUnavailable, error.to_string()).retry_after(1)
         }
-        LoginError::Token(TokenError::Jws(JwsError::TooLong)) => unauthorized(BEARER_FIELD).limit(limits::TOKEN.text()),
+        LoginError::Token(TokenError::Jws(JwsError::TooLong)) => {
+            unauthorized(BEARER_FIELD).limit(limits::TOKEN.format_value())
+        }
         LoginError::Token(_) => unauthorized(BEARER_FIELD),
-        LoginError::Kubernetes(error) => proof::problem(*error),
+        LoginError::Kubernetes(error) => proof::login_token_problem(*error),
         LoginError::Certificate(_) | LoginError::Courier => unauthorized(CERTIFICATE_FIELD),
         LoginError::Overloaded(_) => Problem::new(ProblemType::Overloaded, error.to_string()).retry_after(1),
         LoginError::Throttled(throttled) => Problem::new(ProblemType::RateLimited, error.to_string())
-            .limit(limits::LOGIN_FAILURES.text())
+            .limit(limits::LOGIN_FAILURES.format_value())
             .retry_after(throttled.retry_after.as_secs().max(1)),
     }
 }

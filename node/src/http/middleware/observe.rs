@@ -37,9 +37,9 @@ impl RequestObserver {
         let (status, route) = (problem.status, self.route);
         tracing::debug!(status, kind = problem.type_uri, route, "request refused");
         if let Some(kind) = problem.kind() {
-            metrics.problem(kind);
+            metrics.record_problem(kind);
             if problem.status >= 500 {
-                self.trace.span().fail(kind.name());
+                self.trace.span().set_error(kind.name());
             }
         }
     }
@@ -49,9 +49,11 @@ impl RequestObserver {
         let elapsed = self.started.elapsed().saturating_sub(waited);
         let status = response.status().as_u16();
         self.trace.add_response_headers(response.headers_mut());
-        self.trace.span().set("http.response.status_code", i64::from(status));
+        self.trace
+            .span()
+            .set_attribute("http.response.status_code", i64::from(status));
         let (method, route) = (self.method, self.route);
-        metrics.request(method, route, status, elapsed);
+        metrics.record_request(method, route, status, elapsed);
         if elapsed >= SLOW_REQUEST_THRESHOLD {
             let took_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
             tracing::warn!(method, route, status, took_ms, "slow request");

@@ -17,20 +17,20 @@ pub(crate) async fn respond(
 ) -> Result<Response<Body>, Problem> {
     let json = reply::to_json(&listing)?;
     drop(listing);
-    let mut response = from_json(headers, json).await?;
+    let mut response = respond_with_json(headers, json).await?;
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
 /// Responds 200 with a listing that is already serialized as JSON, converting it if the client prefers YAML.
-pub(crate) async fn from_json(headers: &HeaderMap, json: Vec<u8>) -> Result<Response<Body>, Problem> {
+pub(crate) async fn respond_with_json(headers: &HeaderMap, json: Vec<u8>) -> Result<Response<Body>, Problem> {
     let mut response = if negotiate::prefers_yaml(headers) {
         // A page can be several megabytes, so convert it on a blocking thread.
         let yaml = run_blocking(move || reply::to_yaml(&json)).await??;
         let content_type = HeaderValue::from_static(Representation::Yaml.media_type());
         reply::with_body(StatusCode::OK, content_type, yaml)
     } else {
-        reply::with_body(StatusCode::OK, reply::JSON, json)
+        reply::with_body(StatusCode::OK, reply::JSON_CONTENT_TYPE, json)
     };
     reply::set_vary_accept(&mut response);
     Ok(response)

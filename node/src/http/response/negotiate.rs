@@ -10,11 +10,11 @@ use http::HeaderMap;
 use http::HeaderName;
 use http::header::{ACCEPT, IF_MATCH, IF_NONE_MATCH};
 
-pub fn representation(headers: &HeaderMap) -> Result<Representation, Problem> {
+pub fn select_representation(headers: &HeaderMap) -> Result<Representation, Problem> {
     select_media_type(headers, Representation::ALL, Representation::media_type)
 }
 
-pub fn view_representation(headers: &HeaderMap) -> Result<ViewRepresentation, Problem> {
+pub fn select_view_representation(headers: &HeaderMap) -> Result<ViewRepresentation, Problem> {
     select_media_type(headers, ViewRepresentation::ALL, ViewRepresentation::media_type)
 }
 
@@ -58,15 +58,15 @@ fn select_media_type<T: Copy, const N: usize>(
         return Ok(candidates[0]);
     }
     // Fast path: most clients name exactly one media type.
-    let is_named = |candidate: &T| essence(media_type(*candidate)) == accept;
+    let is_named = |candidate: &T| strip_parameters(media_type(*candidate)) == accept;
     if let Some(named) = candidates.into_iter().find(is_named) {
         return Ok(named);
     }
-    let ranked = candidates.map(|candidate| (quality(&accept, media_type(candidate)), candidate));
+    let ranked = candidates.map(|candidate| (accept_quality(&accept, media_type(candidate)), candidate));
     let acceptable = ranked.into_iter().rev().filter(|(quality, _)| *quality > 0);
     let best = acceptable.max_by_key(|(quality, _)| *quality);
     best.map(|(_, candidate)| candidate).ok_or_else(|| {
-        let offered = candidates.map(|candidate| essence(media_type(candidate)));
+        let offered = candidates.map(|candidate| strip_parameters(media_type(candidate)));
         Problem::new(ProblemType::NotAcceptable, "no accepted media type can be produced")
             .field("Accept")
             .limit(offered.join(", "))
@@ -74,7 +74,7 @@ fn select_media_type<T: Copy, const N: usize>(
 }
 
 /// A media type without its parameters.
-fn essence(media_type: &str) -> &str {
+fn strip_parameters(media_type: &str) -> &str {
     media_type.split(';').next().unwrap_or(media_type).trim()
 }
 
@@ -87,8 +87,8 @@ pub fn require_accepted(headers: &HeaderMap, media_type: &'static str) -> Result
 }
 
 /// Quality of `media_type` in thousandths (RFC 9110 section 12.5.1): the most specific range decides.
-fn quality(accept: &str, media_type: &str) -> u32 {
-    let bare = essence(media_type);
+fn accept_quality(accept: &str, media_type: &str) -> u32 {
+    let bare = strip_parameters(media_type);
     let group = bare.split('/').next().unwrap_or(bare);
     let is_yaml = |name: &str| YAML_MEDIA_TYPES.iter().any(|known| known.eq_ignore_ascii_case(name));
     let mut best = (0, 0);
@@ -137,7 +137,7 @@ pub fn is_not_modified(headers: &HeaderMap, digest: &Digest) -> bool {
     let Some(first) = headers.get(IF_NONE_MATCH) else {
         return false;
     };
-    let tag = etag(digest);
+    let tag = format_etag(digest);
     if first.as_bytes() == tag.as_bytes() {
         return true;
     }
@@ -150,7 +150,7 @@ pub fn is_not_modified(headers: &HeaderMap, digest: &Digest) -> bool {
 }
 
 /// Parses a write's precondition from `If-Match` or `If-None-Match` (RFC 9110, section 13.1).
-pub fn precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
+pub fn parse_precondition(headers: &HeaderMap) -> Result<Precondition, Problem> {
     let invalid = |name: &'static str, limit: &'static str| {
         let detail = format!("{name} of a write must be {limit}");
         Problem::new(ProblemType::InvalidParameter, detail)
@@ -191,7 +191,7 @@ pub fn expected_revision(headers: &HeaderMap) -> Result<Option<u64>, Problem> {
     }
 }
 
-pub fn etag(digest: &Digest) -> String {
+pub fn format_etag(digest: &Digest) -> String {
     format!("\"{digest}\"")
 }
 
@@ -225,17 +225,17 @@ mod tests {
             ("application/json;q=0, text/plain;q=0, application/*;q=0", None),
             ("", None),
         ] {
-            assert_eq!(representation(&accepting(accept)).ok(), expected, "{accept}");
+            assert_eq!(select_representation(&accepting(accept)).ok(), expected, "{accept}");
         }
     }
 
     #[test]
     fn not_acceptable_lists_available_media_types() {
         let headers = accepting("image/png");
-        let problem = representation(&headers).expect_err("no such representation");
+        let problem = select_representation(&headers).expect_err("no such representation");
         let offered = "application/json, application/yaml, text/plain, application/octet-stream";
         assert_eq!((problem.status, problem.limit.as_deref()), (406, Some(offered)));
-        let problem = view_representation(&headers).expect_err("no such representation");
+        let problem = select_view_representation(&headers).expect_err("no such representation");
         let offered = "application/json, application/yaml, text/x-dotenv, text/x-java-properties";
         assert_eq!(problem.field.as_deref(), Some("Accept"));
         assert_eq!(problem.limit.as_deref(), Some(offered));
@@ -245,13 +245,16 @@ mod tests {
     fn multiple_accept_headers_are_combined() {
         let mut headers = accepting("text/x-dotenv;q=0.5");
         headers.append(ACCEPT, HeaderValue::from_static("text/x-java-properties"));
-        assert_eq!(view_representation(&headers), Ok(ViewRepresentation::Properties));
+        assert_eq!(select_view_representation(&headers), Ok(ViewRepresentation::Properties));
     }
 
     #[test]
     fn view_format_defaults_to_json() {
-        let accepted = |accept| view_representation(&accepting(accept)).ok();
-        assert_eq!(view_representation(&HeaderMap::new()), Ok(ViewRepresentation::Json));
+        let accepted = |accept| select_view_representation(&accepting(accept)).ok();
+        assert_eq!(
+            select_view_representation(&HeaderMap::new()),
+            Ok(ViewRepresentation::Json)
+        );
         assert_eq!(accepted("*/*"), Some(ViewRepresentation::Json));
         assert_eq!(accepted("text/x-dotenv"), Some(ViewRepresentation::Dotenv));
         assert_eq!(accepted("text/*"), Some(ViewRepresentation::Dotenv));
@@ -265,8 +268,8 @@ mod tests {
             let headers = HeaderMap::from_iter([(IF_NONE_MATCH, HeaderValue::try_from(text).expect("a header"))]);
             is_not_modified(&headers, &digest)
         };
-        assert!(is_match(&etag(&digest)));
-        assert!(is_match(&format!("\"other\", W/{}", etag(&digest))));
+        assert!(is_match(&format_etag(&digest)));
+        assert!(is_match(&format!("\"other\", W/{}", format_etag(&digest))));
         assert!(is_match("*"));
         assert!(!is_match("\"other\""));
         assert!(!is_match(&digest.to_string()), "without quotes it is no tag");

@@ -16,24 +16,24 @@ use super::negotiate;
 pub use crate::compat::http_response_reply::*;
 use crate::raft::read::ReadPoint;
 
-pub const VERSION: HeaderName = HeaderName::from_static("confman-version");
+pub const VERSION_HEADER: HeaderName = HeaderName::from_static("confman-version");
 /// The log index that a read reflects, or at which a write was applied.
-pub const INDEX: HeaderName = HeaderName::from_static("confman-index");
+pub const INDEX_HEADER: HeaderName = HeaderName::from_static("confman-index");
 /// When the value became due for rotation under its schemas, in RFC 3339 format.
-pub const ROTATION_DUE: HeaderName = HeaderName::from_static("confman-rotation-due");
+pub const ROTATION_DUE_HEADER: HeaderName = HeaderName::from_static("confman-rotation-due");
 /// The deprecation advice for the returned key, with everything but printable ASCII percent-encoded as in gRPC. The
 /// `Deprecation` header of RFC 9745 does not fit, because it needs a date and schemas have none.
-pub const DEPRECATED: HeaderName = HeaderName::from_static("confman-deprecated");
+pub const DEPRECATED_HEADER: HeaderName = HeaderName::from_static("confman-deprecated");
 /// Milliseconds since the state was last known to be current.
-pub const AGE: HeaderName = HeaderName::from_static("confman-age-ms");
+pub const AGE_HEADER: HeaderName = HeaderName::from_static("confman-age-ms");
 
 /// Preallocated header count; enough for a response with a value.
 const HEADER_CAPACITY: usize = 11;
 
 /// `Cache-Control` for reads, which are specific to the caller and may change at any time.
-const PRIVATE: HeaderValue = HeaderValue::from_static("private, no-cache");
+const PRIVATE_NO_CACHE: HeaderValue = HeaderValue::from_static("private, no-cache");
 
-pub const JSON: HeaderValue = HeaderValue::from_static("application/json");
+pub const JSON_CONTENT_TYPE: HeaderValue = HeaderValue::from_static("application/json");
 
 pub fn with_body(status: StatusCode, content_type: HeaderValue, body: Vec<u8>) -> Response<Body> {
     with_shared_body(status, content_type, body.into())
@@ -55,7 +55,7 @@ pub fn not_modified() -> Response<Body> {
 }
 
 pub fn json(value: &impl Serialize) -> Result<Response<Body>, Problem> {
-    Ok(with_body(StatusCode::OK, JSON, to_json(value)?))
+    Ok(with_body(StatusCode::OK, JSON_CONTENT_TYPE, to_json(value)?))
 }
 
 pub(crate) fn to_json(value: &impl Serialize) -> Result<Vec<u8>, Problem> {
@@ -84,9 +84,11 @@ pub fn set_etag(response: &mut Response<Body>, tag: String) {
 }
 
 /// Sets the `ETag`, version and `Vary` headers of a published value.
-pub fn set_value_headers(response: &mut Response<Body>, number: u64, digest: &Digest) {
-    set_etag(response, negotiate::etag(digest));
-    response.headers_mut().insert(VERSION, HeaderValue::from(number));
+pub fn set_value_headers(response: &mut Response<Body>, version: u64, digest: &Digest) {
+    set_etag(response, negotiate::format_etag(digest));
+    response
+        .headers_mut()
+        .insert(VERSION_HEADER, HeaderValue::from(version));
     set_vary_accept(response);
 }
 
@@ -104,17 +106,17 @@ pub fn set_no_store(response: &mut Response<Body>) {
 /// on their own, but not responses to an API key.
 pub fn set_freshness_headers(response: &mut Response<Body>, read_point: ReadPoint) {
     let headers = response.headers_mut();
-    headers.entry(CACHE_CONTROL).or_insert(PRIVATE);
-    headers.insert(INDEX, HeaderValue::from(read_point.index));
+    headers.entry(CACHE_CONTROL).or_insert(PRIVATE_NO_CACHE);
+    headers.insert(INDEX_HEADER, HeaderValue::from(read_point.index));
     if let Some(age) = read_point.age {
         let millis = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
-        headers.insert(AGE, HeaderValue::from(millis));
+        headers.insert(AGE_HEADER, HeaderValue::from(millis));
     }
 }
 
 pub fn set_rotation_due(response: &mut Response<Body>, since: Timestamp) {
     if let Ok(since) = HeaderValue::try_from(since.to_string()) {
-        response.headers_mut().insert(ROTATION_DUE, since);
+        response.headers_mut().insert(ROTATION_DUE_HEADER, since);
     }
 }
 
@@ -130,7 +132,7 @@ pub fn set_deprecated(response: &mut Response<Body>, advice: &str) {
         }
     }
     if let Ok(advice) = HeaderValue::try_from(text) {
-        response.headers_mut().insert(DEPRECATED, advice);
+        response.headers_mut().insert(DEPRECATED_HEADER, advice);
     }
 }
 
@@ -171,7 +173,10 @@ mod tests {
         let marked = |advice| {
             let mut response = not_modified();
             set_deprecated(&mut response, advice);
-            response.headers()[DEPRECATED].to_str().expect("ASCII").to_owned()
+            response.headers()[DEPRECATED_HEADER]
+                .to_str()
+                .expect("ASCII")
+                .to_owned()
         };
         assert_eq!(marked("use timeout"), "use timeout");
         assert_eq!(marked("100 %\r\nx: für"), "100 %25%0D%0Ax: f%C3%BCr");

@@ -20,17 +20,17 @@ use tokio::sync::Semaphore;
 /// Estimated memory of an entry, excluding its body.
 const ENTRY_OVERHEAD_BYTES: usize = 512;
 /// A smaller body fits one packet anyway.
-const MIN_COMPRESSED_BYTES: usize = 1024;
+const MIN_BYTES_TO_COMPRESS: usize = 1024;
 
 /// Everything that a rendered view depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct ViewKey {
     /// The entity tag: cluster, revision, namespace, format and page.
-    pub(crate) tag: Digest,
+    pub(crate) etag: Digest,
     /// The remaining inputs of the next page's cursor: the query's fingerprint and the cluster version.
-    pub(crate) cursor: Option<(String, u16)>,
+    pub(crate) cursor_inputs: Option<(String, u16)>,
     /// A digest of the encryption keys.
-    pub(crate) keys: Option<Digest>,
+    pub(crate) sealing_keys_digest: Option<Digest>,
     pub(crate) accepts_gzip: bool,
 }
 
@@ -46,8 +46,8 @@ pub(crate) struct RenderedView {
 impl RenderedView {
     /// Gzips the body, unless it is small or contains secrets: the compressed size would leak them to anyone who can
     /// add values to the same view.
-    pub(crate) fn compressed(self) -> Self {
-        if self.has_secrets || self.body.len() < MIN_COMPRESSED_BYTES {
+    pub(crate) fn compress(self) -> Self {
+        if self.has_secrets || self.body.len() < MIN_BYTES_TO_COMPRESS {
             return self;
         }
         let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
@@ -80,7 +80,7 @@ pub struct ViewCache {
     /// For each namespace, an applied log index and the revision of its view at that index.
     revisions: Cache<NamespacePath, (u64, u64)>,
     /// Limits concurrent rendering, to bound its memory.
-    renderers: Semaphore,
+    render_permits: Semaphore,
 }
 
 impl ViewCache {
@@ -102,12 +102,12 @@ impl ViewCache {
         Self {
             views,
             revisions: Cache::new(items),
-            renderers: Semaphore::new(cpus.clamp(2, 8)),
+            render_permits: Semaphore::new(cpus.clamp(2, 8)),
         }
     }
 
     /// Returns the revision of the namespace's view at log index `applied`, calling `read` only once per index.
-    pub(crate) fn revision<E>(
+    pub(crate) fn cached_revision<E>(
         &self,
         namespace: &NamespacePath,
         applied: u64,
@@ -133,7 +133,7 @@ impl ViewCache {
         render: impl Future<Output = Result<RenderedView, Problem>>,
     ) -> Result<CachedView, Problem> {
         let rendering = async {
-            let _permit = self.renderers.acquire().await;
+            let _permit = self.render_permits.acquire().await;
             match render.await {
                 Err(problem) if problem.kind() != Some(ProblemType::NotAcceptable) => Err(problem),
                 rendered => Ok(Arc::new(rendered)),
@@ -151,9 +151,9 @@ mod tests {
 
     fn key(number: u32) -> ViewKey {
         ViewKey {
-            tag: Digest::of(&number.to_be_bytes()),
-            cursor: None,
-            keys: None,
+            etag: Digest::of(&number.to_be_bytes()),
+            cursor_inputs: None,
+            sealing_keys_digest: None,
             accepts_gzip: false,
         }
     }

@@ -16,11 +16,11 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::audit::AuditEvent;
-use confman_store::{AuditPosition, AuditRange, FilterAction, Order};
+use confman_store::{AuditPosition, AuditRange, FilterAction, ScanOrder};
 use http::Response;
 
 use self::filter::AuditFilter;
-use crate::auth::access::{Namespaces, is_allowed, layers};
+use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
@@ -28,18 +28,18 @@ use crate::http::response::{listing, reply};
 
 /// Returns a page of the matching events that the caller may read, or an export if `Accept` asks for one.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let namespace = target::namespace(target::strip_route_prefix(ctx.path(), ctx.route.prefix()))?;
+    let namespace = target::parse_namespace(target::strip_route_prefix(ctx.path(), ctx.route.prefix()))?;
     let filter = AuditFilter::from_query(ctx)?;
     let order = match ctx.parameter("order") {
-        None | Some("newest") => Order::NewestFirst,
-        Some("oldest") => Order::OldestFirst,
+        None | Some("newest") => ScanOrder::NewestFirst,
+        Some("oldest") => ScanOrder::OldestFirst,
         Some(_) => return Err(bad_parameter("order", "must be newest or oldest")),
     };
     let limit = ctx.page_limit()?;
     let range = page_range(ctx, order, limit)?;
     let is_export = export::is_requested(ctx)?;
-    let with_values = ctx.flag("values")?;
-    let actor = ctx.actor()?.clone();
+    let with_values = ctx.bool_parameter("values")?;
+    let actor = ctx.authenticated()?.clone();
     let may_read = |namespaces: &Namespaces| {
         namespaces.contains_key(&namespace) && is_allowed(namespaces, &actor, Action::ReadPublished, &namespace)
     };
@@ -54,7 +54,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let mut response = if is_export {
         let scope = export::ExportScope {
             namespace,
-            filtered: !filter.is_empty(),
+            is_filtered: !filter.is_empty(),
             is_visible: Box::new(move |event| filter.matches(event) && is_readable(event)),
         };
         export::export(app, scope).await?
@@ -63,12 +63,15 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             // An ancestor's event is listed only if it changed this view. A caller who cannot read the ancestor still
             // sees it, unless the namespace has since been recreated or has stopped inheriting.
             let created_at = view.namespaces().get(&namespace).map(|it| it.created_at);
-            let ancestors = layers(view.namespaces(), &namespace);
+            let ancestors = inheritance_layers(view.namespaces(), &namespace);
             let is_inherited =
                 |event: &AuditEvent| Some(event.time) >= created_at && ancestors.contains(&event.resource.namespace);
-            view.audit_with_inherited(&namespace, range, |event| {
+            view.audit_events_with_inherited(&namespace, range, |event| {
                 let is_visible = is_inherited(event) || is_readable(event);
-                match (filter.is_past(event, order), filter.matches(event) && is_visible) {
+                match (
+                    filter.is_past_time_range(event, order),
+                    filter.matches(event) && is_visible,
+                ) {
                     (true, _) => FilterAction::End,
                     (false, true) => FilterAction::Keep,
                     (false, false) => FilterAction::PassOver,
@@ -77,36 +80,36 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         });
         let page = page.await?;
         let json = if with_values {
-            let page = values::add(app, page).await?;
-            reply::to_json(&page_view(ctx, limit, page.items, page.next))?
+            let page = values::add_to_page(app, page).await?;
+            reply::to_json(&build_page(ctx, limit, page.items, page.next))?
         } else {
             let items = page.items.into_iter().map(AuditEventView).collect();
-            reply::to_json(&page_view(ctx, limit, items, page.next))?
+            reply::to_json(&build_page(ctx, limit, items, page.next))?
         };
-        listing::from_json(ctx.headers(), json).await?
+        listing::respond_with_json(ctx.headers(), json).await?
     };
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
 
-fn page_view<T>(ctx: &RequestContext, limit: usize, items: Vec<T>, next: Option<AuditPosition>) -> Page<T> {
+fn build_page<T>(ctx: &RequestContext, limit: usize, items: Vec<T>, next: Option<AuditPosition>) -> Page<T> {
     let next_cursor = next.map(|AuditPosition { index, seq }| cursor::encode(ctx, &format!("{index}.{seq}")));
     Page::new(items, limit, next_cursor)
 }
 
-fn page_range(ctx: &RequestContext, order: Order, limit: usize) -> Result<AuditRange, Problem> {
+fn page_range(ctx: &RequestContext, order: ScanOrder, limit: usize) -> Result<AuditRange, Problem> {
     let last = cursor::decode(ctx)?.map(|text| parse_position(&text)).transpose()?;
     let (from, to) = match (last, order) {
         (None, _) => (Bound::Unbounded, Bound::Unbounded),
-        (Some(last), Order::OldestFirst) => (Bound::Excluded(last), Bound::Unbounded),
-        (Some(last), Order::NewestFirst) => (Bound::Unbounded, Bound::Excluded(last)),
+        (Some(last), ScanOrder::OldestFirst) => (Bound::Excluded(last), Bound::Unbounded),
+        (Some(last), ScanOrder::NewestFirst) => (Bound::Unbounded, Bound::Excluded(last)),
     };
     Ok(AuditRange {
         from,
         to,
         order,
         limit,
-        walk: limits::AUDIT_WALK.value,
+        walk: limits::AUDIT_EVENTS_SCANNED.value,
     })
 }
 

@@ -16,8 +16,8 @@ use crate::tasks::backup::TakeBackupError;
 
 /// Takes a backup and responds when it is complete. The backup finishes even if the client disconnects.
 pub async fn take(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    admin::sync_roles(app, ctx).await?;
-    let incoming = admin::begin(app, ctx, body).await?;
+    admin::catch_up_on_roles(app, ctx).await?;
+    let incoming = admin::begin_admin_write(app, ctx, body).await?;
     tracing::info!(by = %incoming.actor.principal, "taking a backup");
     let backups = app.backups.clone();
     let result = tokio::spawn(async move { backups.take().await }).await;
@@ -28,13 +28,18 @@ pub async fn take(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
 /// Lists the complete backups. The list is empty if no destination is configured.
 pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespaces = app.reader.state().namespaces();
-    write::authorize(&namespaces, ctx.actor()?, Action::Govern, &NamespacePath::root())?;
+    write::authorize(
+        &namespaces,
+        ctx.authenticated()?,
+        Action::Govern,
+        &NamespacePath::root(),
+    )?;
     let items = match app.backups.list().await {
         Ok(items) => items,
         Err(TakeBackupError::NoDestination) => Vec::new(),
         Err(error) => return Err(backup_problem(&error)),
     };
-    listing::from_json(ctx.headers(), reply::to_json(&BackupsView { items })?).await
+    listing::respond_with_json(ctx.headers(), reply::to_json(&BackupsView { items })?).await
 }
 
 fn backup_problem(error: &TakeBackupError) -> Problem {

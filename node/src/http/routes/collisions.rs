@@ -11,7 +11,7 @@ use confman_store::{ReadError, SnapshotView};
 
 /// Sorts each key after the older keys that it collides with, because renderers give a name to the first. Keys of the
 /// same age, and those without a collision, keep their order.
-pub(super) fn oldest_first(
+pub(super) fn sort_oldest_first(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],
     layout: Layout,
@@ -19,25 +19,25 @@ pub(super) fn oldest_first(
 ) -> Result<(), ReadError> {
     let mut by_name = BTreeMap::<String, Vec<ConfigKey>>::new();
     for version in &*versions {
-        if let Ok(name) = layout.name(&version.key) {
+        if let Ok(name) = layout.name_for_key(&version.key) {
             by_name.entry(name).or_default().push(version.key.clone());
         }
     }
     let mut ranks = BTreeMap::<ConfigKey, usize>::new();
     for keys in by_name.into_values().filter(|keys| keys.len() > 1) {
-        let mut aged = Vec::new();
+        let mut by_age = Vec::new();
         for key in keys {
-            aged.push((live_since(view, layers, &key)?, key));
+            by_age.push((live_since_index(view, layers, &key)?, key));
         }
-        aged.sort();
-        ranks.extend(aged.into_iter().enumerate().map(|(rank, (_, key))| (key, rank)));
+        by_age.sort();
+        ranks.extend(by_age.into_iter().enumerate().map(|(rank, (_, key))| (key, rank)));
     }
     versions.sort_by_key(|version| ranks.get(&version.key).copied().unwrap_or(0));
     Ok(())
 }
 
 /// Returns the log index since which `key` has been continuously live in one of `layers`, within retained history.
-fn live_since(view: &SnapshotView<'_>, layers: &[NamespacePath], key: &ConfigKey) -> Result<u64, ReadError> {
+fn live_since_index(view: &SnapshotView<'_>, layers: &[NamespacePath], key: &ConfigKey) -> Result<u64, ReadError> {
     let mut since = u64::MAX;
     for layer in layers {
         let live = view.live_head(layer, key)?.map_or(0, |head| head.number);

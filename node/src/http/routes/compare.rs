@@ -2,7 +2,7 @@
 
 use axum::body::Body;
 use confman_api::problem::Problem;
-use confman_api::projection::{CompareResponse, CompareValues};
+use confman_api::projection::{CompareRequest, CompareResponse};
 use http::Response;
 
 use crate::http::App;
@@ -12,12 +12,12 @@ use crate::http::response::reply;
 
 /// Compares the expected digests with the live ones, in a linearizable read.
 pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let CompareValues { namespace, expected } = body::read_json(ctx, body).await?;
+    let CompareRequest { namespace, expected } = body::read_json(ctx, body).await?;
     app.read_barrier().await?;
     let compared = app.read_blocking(move |view| {
         let mut differing = Vec::new();
         for (key, digest) in expected {
-            if view.live(&namespace, &key)?.and_then(|live| live.digest) != digest {
+            if view.get_live_version(&namespace, &key)?.and_then(|live| live.digest) != digest {
                 differing.push(key);
             }
         }

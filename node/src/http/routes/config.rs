@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use confman_api::config;
-use confman_api::history::is_hidden;
+use confman_api::history::is_value_hidden;
 use confman_api::problem::Problem;
 use confman_api::reading::Representation;
 use confman_api::target::{self, KeyTarget};
@@ -40,10 +40,10 @@ pub(super) struct PollTarget {
 }
 
 /// Resolves the request's path against the current state. Returns `None` if it names nothing that the caller may read.
-pub(super) fn poll_target(app: &App, ctx: &RequestContext) -> Result<Option<PollTarget>, Problem> {
+pub(super) fn resolve_poll_target(app: &App, ctx: &RequestContext) -> Result<Option<PollTarget>, Problem> {
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let namespaces = app.reader.state().namespaces();
-    let resolved = target.resolve(&namespaces, ctx.actor()?, Action::ReadPublished);
+    let resolved = target.resolve(&namespaces, ctx.authenticated()?, Action::ReadPublished);
     Ok(resolved.map(|resolved| PollTarget {
         namespace: resolved.namespace().clone(),
         key: match resolved {
@@ -57,14 +57,14 @@ pub(super) fn poll_target(app: &App, ctx: &RequestContext) -> Result<Option<Poll
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     // Reject malformed paths before waiting for consistency.
     let path = target::strip_route_prefix(ctx.path(), PREFIX);
-    let (target, wants_meta) = match target::suffixed_key(path, meta::SUFFIX) {
+    let (target, wants_meta) = match target::parse_suffixed_key(path, meta::SUFFIX) {
         Ok(Some(key)) => (PathTarget::from_key(key), true),
         // Namespaces have no metadata, and neither does the root.
         Err(_) if path == "/:meta" => return Err(not_found()),
         Ok(None) => (PathTarget::parse(path)?, false),
         Err(problem) => return Err(problem),
     };
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let may_read = |namespaces: &Namespaces| target.resolve(namespaces, actor, Action::ReadPublished).is_some();
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     let namespaces = app.reader.state().namespaces();
@@ -85,12 +85,12 @@ fn read_value(
 ) -> Result<Response<Body>, Problem> {
     reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "limit", "cursor"])?;
     let number = version_parameter(ctx)?;
-    let representation = negotiate::representation(ctx.headers())?;
+    let representation = negotiate::select_representation(ctx.headers())?;
     let state = app.reader.state();
     let found = match number {
-        None => state.live(&target.namespace, &target.key),
+        None => state.get_live_version(&target.namespace, &target.key),
         Some(number) => {
-            let version = state.version(&target.namespace, &target.key, number);
+            let version = state.get_version(&target.namespace, &target.key, number);
             version.map(|version| version.map(Arc::new))
         }
     };
@@ -98,7 +98,7 @@ fn read_value(
     let Some((digest, version)) = found.and_then(|version| Some((version.digest?, version))) else {
         return Ok(missing_key_response(ctx, read_point));
     };
-    let is_secret = is_hidden(&version);
+    let is_secret = is_value_hidden(&version);
     let version = app.decrypt(version)?;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()
@@ -147,7 +147,7 @@ pub(super) fn value_response(
 
 fn json_document(version: &Version) -> Vec<u8> {
     let mut body = Vec::new();
-    config::render(version, &mut body);
+    config::write_value_view(version, &mut body);
     body
 }
 
@@ -163,11 +163,11 @@ fn missing_key_response(ctx: &RequestContext, read_point: ReadPoint) -> Response
 
 /// Publishes a value without review. Only the caller's role is checked here; the state machine checks the other rules.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
-    let expected = negotiate::precondition(ctx.headers())?;
+    let target = target::parse_key(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let expected = negotiate::parse_precondition(ctx.headers())?;
     let incoming = write::begin(app, ctx, body, Action::Publish, &target.namespace).await?;
     let value = body::parse_value(ctx, &incoming.bytes)?;
-    let warnings = write::warnings(app, ctx, &target, || Ok(Some(value.clone()))).await?;
+    let warnings = write::compute_warnings(app, ctx, &target, || Ok(Some(value.clone()))).await?;
     let command = Command::PutEntry(PutEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),

@@ -13,10 +13,10 @@ pub(in crate::http) const PATTERNS: [&str; 3] = ["/ui", "/ui/", "/ui/{*path}"];
 /// Issues tokens for the sample users of dev mode.
 pub type SampleUsers = Box<dyn Fn() -> Vec<SampleUser> + Send + Sync>;
 
-pub(in crate::http) fn read(app: &App, request: &Request<Body>) -> Response<Body> {
+pub(in crate::http) fn serve_file(app: &App, request: &Request<Body>) -> Response<Body> {
     let cluster = app.reader.state().cluster();
     let issuers = cluster.iter().flat_map(|cluster| &cluster.identity.issuers);
-    let providers = issuers.filter_map(provider).collect();
+    let providers = issuers.filter_map(login_provider).collect();
     let is_local = confman_console::loopback_host(request.headers()).is_some();
     let login = match app.sample_users.get().filter(|_| is_local) {
         Some(users) => Login::Dev {
@@ -28,7 +28,7 @@ pub(in crate::http) fn read(app: &App, request: &Request<Body>) -> Response<Body
     confman_console::respond(request.uri().path(), request.headers(), &login).map(Body::from)
 }
 
-fn provider(issuer: &Issuer) -> Option<Provider> {
+fn login_provider(issuer: &Issuer) -> Option<Provider> {
     let client = issuer.console.as_ref()?;
     Some(Provider {
         name: issuer.realm.clone(),

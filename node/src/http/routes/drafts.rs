@@ -30,7 +30,7 @@ const PREFIX: &str = "/api/v1/drafts";
 /// Returns a key's draft or lists a namespace's drafts, depending on the path.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let may_read = |namespaces: &Namespaces| target.resolve(namespaces, actor, Action::ReadDrafts).is_some();
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     match target.resolve(&app.reader.state().namespaces(), actor, Action::ReadDrafts) {
@@ -56,7 +56,7 @@ async fn read_draft(
         ..draft_view(app, draft)?
     };
     let mut response = reply::json(&view_with_violations)?;
-    reply::set_etag(&mut response, negotiate::etag(&digest));
+    reply::set_etag(&mut response, negotiate::format_etag(&digest));
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
 }
@@ -64,7 +64,7 @@ async fn read_draft(
 /// Converts a draft to its API form, masking it if the key is secret.
 fn draft_view(app: &App, draft: Draft) -> Result<DraftView, Problem> {
     let rules = app.key_rules(&draft.namespace, &draft.key)?;
-    Ok(DraftView::of(draft, rules.is_hidden()))
+    Ok(DraftView::from_draft(draft, rules.is_masked()))
 }
 
 /// Returns the schema violations that publishing `value` would cause now, or `None` if checking is too expensive.
@@ -77,8 +77,8 @@ async fn find_violations(
     let KeyTarget { namespace, key } = target.clone();
     let validate = move || {
         // Compile the schemas first, because inline validation only uses those that are already compiled.
-        validator.schemas(&namespace)?;
-        validator.inline().would_violate(&namespace, &key, &value)
+        validator.schema_set(&namespace)?;
+        validator.inline().preview_violations(&namespace, &key, &value)
     };
     match crate::http::run_blocking(validate).await? {
         Ok(violations) => Ok(Some(violations)),
@@ -89,8 +89,8 @@ async fn find_violations(
 
 /// Writes a key's draft. It may violate the schema: the response lists the violations, and submitting it is rejected.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
-    let expected = negotiate::precondition(ctx.headers())?;
+    let target = target::parse_key(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let expected = negotiate::parse_precondition(ctx.headers())?;
     let incoming = write::begin(app, ctx, body, Action::EditDraft, &target.namespace).await?;
     let value = body::parse_value(ctx, &incoming.bytes)?;
     let violations = find_violations(app, &target, &value).await?;
@@ -115,13 +115,13 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         violations,
     };
     let mut response = write::json_response(StatusCode::OK, &view, result.index)?;
-    reply::set_etag(&mut response, negotiate::etag(&digest));
+    reply::set_etag(&mut response, negotiate::format_etag(&digest));
     Ok(response)
 }
 
 pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let KeyTarget { namespace, key } = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
-    let expected = negotiate::precondition(ctx.headers())?;
+    let KeyTarget { namespace, key } = target::parse_key(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let expected = negotiate::parse_precondition(ctx.headers())?;
     let incoming = write::begin(app, ctx, body, Action::EditDraft, &namespace).await?;
     let command = Command::DeleteDraft(DeleteDraft {
         actor: incoming.actor.clone(),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use confman_api::effective::EffectiveValueView;
-use confman_api::history::is_hidden;
+use confman_api::history::is_value_hidden;
 use confman_api::limits;
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
@@ -24,7 +24,7 @@ use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::header::{CONTENT_ENCODING, VARY};
 use http::{HeaderValue, Response, StatusCode};
 
-use super::collisions::oldest_first;
+use super::collisions::sort_oldest_first;
 use super::config::value_response;
 use crate::auth::access::{self, Namespaces, lineage};
 use crate::auth::caller::AuthenticatedCaller;
@@ -44,7 +44,7 @@ const PREFIX: &str = "/api/v1/effective";
 /// Returns one effective value or the whole view, depending on the path.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let resolve = |namespaces: &Namespaces| resolve_existing(&target, namespaces, actor);
     let read_point = app
         .wait_for_consistency(ctx, |namespaces| resolve(namespaces).is_some())
@@ -69,32 +69,33 @@ fn resolve_existing<'t>(
 /// Returns the namespace that the request's path currently refers to, or `None` if the caller may not read it.
 pub(super) fn target_namespace(app: &App, ctx: &RequestContext) -> Result<Option<NamespacePath>, Problem> {
     let target = PathTarget::parse(target::strip_route_prefix(ctx.path(), PREFIX))?;
-    let resolved = resolve_existing(&target, &app.reader.state().namespaces(), ctx.actor()?);
+    let resolved = resolve_existing(&target, &app.reader.state().namespaces(), ctx.authenticated()?);
     Ok(resolved.map(|resolved| resolved.namespace().clone()))
 }
 
 /// Returns the last log index at which the namespace's effective values or its inheritance may have changed.
-pub(super) fn revision(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<u64, ReadError> {
+pub(super) fn view_revision(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Result<u64, ReadError> {
     let lineage = lineage(view.namespaces(), namespace);
     let last = inheritance_chain(iter_lineage(&lineage)).try_fold(0, |last: u64, layer| {
         Ok::<_, ReadError>(last.max(layer.revision).max(view.content_revision(&layer.path)?))
     })?;
     // Cap at the applied index: rows may be newer than the in-memory namespaces, and inheritance may have changed.
-    Ok(last.min(view.applied().map_or(0, |applied| applied.index)))
+    Ok(last.min(view.applied_position().map_or(0, |applied| applied.index)))
 }
 
 /// Returns the [`revision`] for the currently applied state, through the cache.
 pub(super) fn current_revision(app: &App, namespace: &NamespacePath) -> Result<u64, Problem> {
     let found = app.reader.state().read(|view| {
-        let applied = view.applied().map_or(0, |applied| applied.index);
-        app.views.revision(namespace, applied, || revision(view, namespace))
+        let applied = view.applied_position().map_or(0, |applied| applied.index);
+        app.views
+            .cached_revision(namespace, applied, || view_revision(view, namespace))
     });
     found.map_err(|error| storage_problem(&error))
 }
 
 /// Returns the namespaces that contribute to the effective view of `namespace`, nearest first.
-pub(super) fn layers(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Vec<NamespacePath> {
-    access::layers(view.namespaces(), namespace)
+pub(super) fn view_layers(view: &SnapshotView<'_>, namespace: &NamespacePath) -> Vec<NamespacePath> {
+    access::inheritance_layers(view.namespaces(), namespace)
 }
 
 async fn read_value(
@@ -104,15 +105,15 @@ async fn read_value(
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     reject_namespace_parameters(ctx, &["limit", "cursor", "dialect", "partial"])?;
-    let representation = negotiate::representation(ctx.headers())?;
+    let representation = negotiate::select_representation(ctx.headers())?;
     let target = key.clone();
     let version = app
-        .read_blocking(move |view| view.effective_version(&layers(view, &target.namespace), &target.key))
+        .read_blocking(move |view| view.effective_version(&view_layers(view, &target.namespace), &target.key))
         .await?
         .ok_or_else(not_found)?;
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;
-    let is_secret = is_hidden(&version);
+    let is_secret = is_value_hidden(&version);
     let schemas = app.deprecation_schemas(&key.namespace);
     let deprecated = schemas.key_rules(key.key.as_str()).deprecated;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
@@ -120,7 +121,8 @@ async fn read_value(
     } else {
         let version = app.decrypt(Arc::new(version))?;
         let value = version.value.as_ref().ok_or_else(not_found)?;
-        let value_view = EffectiveValueView::of(&version, deprecated.clone()).ok_or_else(corrupt_value)?;
+        let value_view =
+            EffectiveValueView::from_version(&version, deprecated.clone()).ok_or_else(corrupt_value_problem)?;
         let document = serde_json::to_vec(&value_view).map_err(|error| storage_problem(&error))?;
         value_response(value, representation, || document)?
     };
@@ -153,7 +155,7 @@ impl ViewFormat {
         Ok(Self {
             representation,
             dialect: dialect.unwrap_or_default(),
-            is_partial: ctx.flag("partial")?,
+            is_partial: ctx.bool_parameter("partial")?,
         })
     }
 
@@ -174,13 +176,13 @@ async fn read_view(
     namespace: &NamespacePath,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    let representation = negotiate::view_representation(ctx.headers())?;
+    let representation = negotiate::select_view_representation(ctx.headers())?;
     let (limit, bytes) = match representation {
-        ViewRepresentation::Json => (ctx.page_limit()?, PageBudget::BYTES),
+        ViewRepresentation::Json => (ctx.page_limit()?, PageBudget::DEFAULT_BYTES),
         ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => {
             let reason = "is for JSON; other formats are not paginated";
             reject_parameters(ctx, &["limit", "cursor"], reason)?;
-            (limits::VIEW.value, limits::VIEW_BYTES.value)
+            (limits::VIEW_KEYS.value, limits::VIEW_BYTES.value)
         }
     };
     let (after, first_page_revision) = parse_cursor(ctx)?;
@@ -194,13 +196,13 @@ async fn read_view(
     // Compute the tag before reading the values. A tag older than its values only causes an extra fetch; a newer one
     // would hide a change.
     let key = ViewKey {
-        tag: view_etag(app, &query)?,
-        cursor: (representation == ViewRepresentation::Json)
-            .then(|| (cursor::fingerprint(ctx), state.cluster_version())),
-        keys: app.validator().secrets().fingerprint(),
+        etag: view_etag(app, &query)?,
+        cursor_inputs: (representation == ViewRepresentation::Json)
+            .then(|| (cursor::query_fingerprint(ctx), state.cluster_version())),
+        sealing_keys_digest: app.validator().secrets().fingerprint(),
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
     };
-    let is_not_modified = negotiate::is_not_modified(ctx.headers(), &key.tag);
+    let is_not_modified = negotiate::is_not_modified(ctx.headers(), &key.etag);
     // For later pages, first check below that the view still matches the first page.
     if first_page_revision.is_none() && is_not_modified {
         return Ok(with_view_headers(reply::not_modified(), &key, read_point));
@@ -209,7 +211,9 @@ async fn read_view(
         cached
     } else {
         // A publish wakes all watchers at once. Those waiting for the shared render must not hold concurrency slots.
-        let rendering = app.views.get_or_render(&key, load(app, ctx, query, key.accepts_gzip));
+        let rendering = app
+            .views
+            .get_or_render(&key, load_and_render(app, ctx, query, key.accepts_gzip));
         Box::pin(ctx.without_slot(rendering)).await?
     };
     let rendered = cached.as_ref().as_ref().map_err(Problem::clone)?;
@@ -242,30 +246,35 @@ struct ViewQuery {
 }
 
 /// Reads and renders a view after a cache miss.
-async fn load(app: &App, ctx: &RequestContext, query: ViewQuery, compress: bool) -> Result<RenderedView, Problem> {
-    let (form, limit) = (query.format, query.budget.items);
-    let deprecating = app.deprecation_schemas(&query.namespace);
+async fn load_and_render(
+    app: &App,
+    ctx: &RequestContext,
+    query: ViewQuery,
+    compress: bool,
+) -> Result<RenderedView, Problem> {
+    let (view_format, limit) = (query.format, query.budget.items);
+    let deprecation_schemas = app.deprecation_schemas(&query.namespace);
     let ((versions, next), revision) = app
-        .read_blocking(move |view| Ok((collect(view, &query)?, revision(view, &query.namespace)?)))
+        .read_blocking(move |view| Ok((read_versions(view, &query)?, view_revision(view, &query.namespace)?)))
         .await?;
-    let suffix = cursor::state_suffix(app.reader.state(), revision);
+    let suffix = cursor::index_suffix(app.reader.state(), revision);
     let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));
-    if next_cursor.is_some() && form.representation != ViewRepresentation::Json {
+    if next_cursor.is_some() && view_format.representation != ViewRepresentation::Json {
         return Err(view_too_large());
     }
     let secrets = app.validator().secrets().clone();
     let rendered = run_blocking(move || {
-        let has_secrets = versions.iter().any(is_hidden);
+        let has_secrets = versions.iter().any(is_value_hidden);
         let decrypted = versions.into_iter().map(|version| decrypt_version(&secrets, version));
         let versions = decrypted.collect::<Result<Vec<_>, _>>()?;
-        let body = render(&versions, &deprecating, limit, next_cursor, form)?;
+        let body = render_view(&versions, &deprecation_schemas, limit, next_cursor, view_format)?;
         let rendered = RenderedView {
             body: body.into_boxed_slice().into(),
             is_gzip: false,
             has_secrets,
             revision,
         };
-        Ok(if compress { rendered.compressed() } else { rendered })
+        Ok(if compress { rendered.compress() } else { rendered })
     });
     rendered.await?
 }
@@ -275,7 +284,7 @@ fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>)
     let Some(text) = cursor::decode(ctx)? else {
         return Ok((None, None));
     };
-    let (key, revision) = cursor::split_state(&text)?;
+    let (key, revision) = cursor::split_index_suffix(&text)?;
     let key = ConfigKey::parse(key).map_err(|_| cursor::invalid_cursor())?;
     Ok((Some(key), revision))
 }
@@ -286,15 +295,15 @@ fn view_etag(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
     let state = app.reader.state();
     let revision = current_revision(app, namespace)?;
     let cluster = state.cluster().map(|cluster| cluster.cluster_id.to_string());
-    let (cluster, form) = (cluster.unwrap_or_default(), query.format.etag_component());
+    let (cluster, format_tag) = (cluster.unwrap_or_default(), query.format.etag_component());
     let after = query.after.as_ref().map_or("", ConfigKey::as_str);
-    let text = format!("{cluster} {revision} {namespace} {form} {limit} {after}");
+    let text = format!("{cluster} {revision} {namespace} {format_tag} {limit} {after}");
     Ok(Digest::of(text.as_bytes()))
 }
 
 fn with_view_headers(mut response: Response<Body>, key: &ViewKey, read_point: ReadPoint) -> Response<Body> {
     // Only one encoding may use the strong tag. `If-None-Match` accepts either.
-    let tag = negotiate::etag(&key.tag);
+    let tag = negotiate::format_etag(&key.etag);
     reply::set_etag(&mut response, if key.accepts_gzip { format!("W/{tag}") } else { tag });
     response
         .headers_mut()
@@ -304,43 +313,47 @@ fn with_view_headers(mut response: Response<Body>, key: &ViewKey, read_point: Re
 }
 
 /// Reads the versions of one page, and returns the last key if more remain.
-fn collect(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Version>, Option<ConfigKey>), ReadError> {
+fn read_versions(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Version>, Option<ConfigKey>), ReadError> {
     let (mut versions, mut budget) = (Vec::new(), query.budget);
-    let layers = layers(view, &query.namespace);
-    let next = view.effective_versions(&layers, query.after.as_ref(), &mut budget, |version| {
+    let layers = view_layers(view, &query.namespace);
+    let next = view.visit_effective_versions(&layers, query.after.as_ref(), &mut budget, |version| {
         versions.push(version);
     })?;
     if query.format.is_partial {
-        oldest_first(view, &layers, Layout::Dotenv(query.format.dialect), &mut versions)?;
+        sort_oldest_first(view, &layers, Layout::Dotenv(query.format.dialect), &mut versions)?;
     }
     Ok((versions, next))
 }
 
-fn render(
+fn render_view(
     versions: &[Version],
-    deprecating: &SchemaSet,
+    deprecation_schemas: &SchemaSet,
     limit: usize,
     next_cursor: Option<String>,
-    form: ViewFormat,
+    view_format: ViewFormat,
 ) -> Result<Vec<u8>, Problem> {
     let document = || {
-        let advice = |version: &Version| deprecating.key_rules(version.key.as_str()).deprecated;
+        let advice = |version: &Version| deprecation_schemas.key_rules(version.key.as_str()).deprecated;
         let items = versions
             .iter()
-            .map(|version| EffectiveValueView::of(version, advice(version)));
+            .map(|version| EffectiveValueView::from_version(version, advice(version)));
         let items: Option<Vec<_>> = items.collect();
-        let page = Page::new(items.ok_or_else(corrupt_value)?, limit, next_cursor);
+        let page = Page::new(items.ok_or_else(corrupt_value_problem)?, limit, next_cursor);
         serde_json::to_vec(&page).map_err(|error| storage_problem(&error))
     };
-    let values = || versions.iter().filter_map(|it| Some((&it.key, it.value.as_ref()?)));
-    match form.representation {
+    let values = || {
+        versions
+            .iter()
+            .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
+    };
+    match view_format.representation {
         ViewRepresentation::Json => document(),
         ViewRepresentation::Yaml => reply::to_yaml(&document()?),
         ViewRepresentation::Dotenv => {
-            let file = dotenv::render(values(), form.dialect);
+            let file = dotenv::render(values(), view_format.dialect);
             match file.omitted.first() {
                 // Unless the client asked for a partial file, it must not start with a variable missing.
-                Some(error) if !form.is_partial => Err(error.problem()),
+                Some(error) if !view_format.is_partial => Err(error.to_problem()),
                 Some(_) | None => Ok(file.output.into_bytes()),
             }
         }
@@ -350,12 +363,16 @@ fn render(
 
 fn view_too_large() -> Problem {
     let detail = "the effective view is too large for one file; JSON is paginated";
-    let limit = format!("{} and {}", limits::VIEW.text(), limits::VIEW_BYTES.text());
+    let limit = format!(
+        "{} and {}",
+        limits::VIEW_KEYS.format_value(),
+        limits::VIEW_BYTES.format_value()
+    );
     Problem::new(ProblemType::NotAcceptable, detail)
         .field("Accept")
         .limit(limit)
 }
 
-fn corrupt_value() -> Problem {
+fn corrupt_value_problem() -> Problem {
     Problem::new(ProblemType::Internal, "a stored value cannot be shown")
 }

@@ -20,12 +20,12 @@ const LINEARIZABLE_TIMEOUT: Duration = Duration::from_secs(2);
 
 const OPENAPI_JSON: &str = include_str!("../../../api/openapi.json");
 
-pub fn alive() -> Result<Response<Body>, Problem> {
+pub fn liveness_probe() -> Result<Response<Body>, Problem> {
     health_response(StatusCode::OK, "ok", None)
 }
 
 /// The readiness probe: whether this node should receive requests.
-pub async fn ready(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub async fn readiness_probe(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let with_quorum = match ctx.parameter("level") {
         None | Some("local") => false,
         Some("linearizable") => true,
@@ -33,7 +33,7 @@ pub async fn ready(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pr
     };
     let initialised = app.reader.state().cluster().is_some();
     let mut reason = not_ready_reason(&app.raft, initialised, app.started.elapsed());
-    if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed()) {
+    if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed_index()) {
         reason = Some("the disk of this node is stalled, and the other nodes continue without it");
     }
     if app.stopping.is_cancelled() {
@@ -51,9 +51,9 @@ pub async fn ready(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pr
     }
 }
 
-fn health_response(status: StatusCode, word: &str, reason: Option<&str>) -> Result<Response<Body>, Problem> {
+fn health_response(status: StatusCode, status_text: &str, reason: Option<&str>) -> Result<Response<Body>, Problem> {
     let mut response = reply::json(&HealthView {
-        status: word.to_owned(),
+        status: status_text.to_owned(),
         reason: reason.map(str::to_owned),
     })?;
     *response.status_mut() = status;
@@ -61,8 +61,8 @@ fn health_response(status: StatusCode, word: &str, reason: Option<&str>) -> Resu
     Ok(response)
 }
 
-pub fn metrics(app: &App) -> Result<Response<Body>, Problem> {
-    let text = app.metrics.expose(app).map_err(|error| {
+pub fn serve_metrics(app: &App) -> Result<Response<Body>, Problem> {
+    let text = app.metrics.render_for_scrape(app).map_err(|error| {
         tracing::error!(%error, "metrics cannot be written");
         Problem::new(ProblemType::Internal, "metrics cannot be written")
     })?;
@@ -71,8 +71,10 @@ pub fn metrics(app: &App) -> Result<Response<Body>, Problem> {
 }
 
 /// Serves the checked-in `OpenAPI` document.
-pub fn openapi() -> Response<Body> {
+pub fn serve_openapi() -> Response<Body> {
     let mut response = Response::new(Body::from(OPENAPI_JSON));
-    response.headers_mut().insert(http::header::CONTENT_TYPE, reply::JSON);
+    response
+        .headers_mut()
+        .insert(http::header::CONTENT_TYPE, reply::JSON_CONTENT_TYPE);
     response
 }

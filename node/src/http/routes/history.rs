@@ -2,7 +2,7 @@
 
 use axum::body::Body;
 use confman_api::diff::DiffView;
-use confman_api::history::{VersionDiffView, VersionView, is_hidden};
+use confman_api::history::{VersionDiffView, VersionView, is_value_hidden};
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::target::{self, KeyTarget};
@@ -25,11 +25,11 @@ const PREFIX: &str = "/api/v1/history";
 /// Lists a key's versions or, for `KEY:diff`, compares two of them.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = target::strip_route_prefix(ctx.path(), PREFIX);
-    let (key, is_diff) = match target::suffixed_key(path, target::DIFF)? {
+    let (key, is_diff) = match target::parse_suffixed_key(path, target::DIFF_SUFFIX)? {
         Some(key) => (key, true),
-        None => (target::key(path)?, false),
+        None => (target::parse_key(path)?, false),
     };
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let may_read = |namespaces: &Namespaces| is_allowed(namespaces, actor, Action::ReadPublished, &key.namespace);
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     if !may_read(&app.reader.state().namespaces()) {
@@ -52,26 +52,26 @@ async fn list(
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     reject_parameters(ctx, &["from", "to"], "is for KEY:diff")?;
-    let values = ctx.flag("values")?;
+    let with_values = ctx.bool_parameter("values")?;
     let limit = ctx.page_limit()?;
     let before = cursor::decode(ctx)?
         .map(|text| parse_version("cursor", &text))
         .transpose()?;
     let (entry, page) = app
-        .read_blocking(move |view| versions(view, &key, before, limit))
+        .read_blocking(move |view| read_versions(view, &key, before, limit))
         .await?
         .ok_or_else(not_found)?;
     let next_cursor = page.next.map(|number| cursor::encode(ctx, &number.to_string()));
     let to_view = |version: Version| VersionView {
         live: entry.live == Some(version.number),
         pinned: entry.meta.pins.contains(&version.number),
-        ..VersionView::of(version, values)
+        ..VersionView::from_version(version, with_values)
     };
     let items = page.items.into_iter().map(to_view).collect();
     listing::respond(ctx.headers(), read_point, Page::new(items, limit, next_cursor)).await
 }
 
-fn versions(
+fn read_versions(
     view: &SnapshotView<'_>,
     KeyTarget { namespace, key }: &KeyTarget,
     before: Option<u64>,
@@ -80,20 +80,20 @@ fn versions(
     let Some(entry) = view.entry(namespace, key)? else {
         return Ok(None);
     };
-    let page = view.versions(namespace, key, before, limit)?;
+    let page = view.list_versions(namespace, key, before, limit)?;
     Ok(Some((entry, page)))
 }
 
 /// One side of a comparison; `None` stands for version 0, before the key existed.
-type Side = Option<Version>;
+type DiffSide = Option<Version>;
 
-enum SidesLookup {
+enum VersionLookup {
     /// The versions before and after.
-    Sides(Box<(Side, Side)>),
+    Found(Box<(DiffSide, DiffSide)>),
     /// The key has never existed.
-    NoKey,
+    UnknownKey,
     /// The version number in the named parameter does not exist.
-    NoVersion(&'static str, u64),
+    UnknownVersion(&'static str, u64),
 }
 
 async fn compare(
@@ -108,17 +108,17 @@ async fn compare(
     let (from, to) = (version_parameter("from")?, version_parameter("to")?);
     let target = key.clone();
     let lookup = app
-        .read_blocking(move |view| load_sides(view, &target, from, to))
+        .read_blocking(move |view| load_version_pair(view, &target, from, to))
         .await?;
     let (before, after) = match lookup {
-        SidesLookup::Sides(sides) => *sides,
-        SidesLookup::NoKey => return Err(not_found()),
-        SidesLookup::NoVersion(name, number) => {
+        VersionLookup::Found(sides) => *sides,
+        VersionLookup::UnknownKey => return Err(not_found()),
+        VersionLookup::UnknownVersion(name, number) => {
             let detail = format!("version {number} is not there, or not retained any more");
             return Err(Problem::new(ProblemType::NotFound, detail).field(name));
         }
     };
-    let number_of = |side: &Side| side.as_ref().map_or(0, |version| version.number);
+    let number_of = |side: &DiffSide| side.as_ref().map_or(0, |version| version.number);
     let (from, to) = (number_of(&before), number_of(&after));
     let diff = crate::http::run_blocking(move || diff_versions(before.as_ref(), after.as_ref())).await?;
     let view = VersionDiffView {
@@ -133,21 +133,21 @@ async fn compare(
 
 /// Diffs two versions. If either is sensitive, shows only whether the value changed.
 fn diff_versions(before: Option<&Version>, after: Option<&Version>) -> DiffView {
-    let masked = before.is_some_and(is_hidden) || after.is_some_and(is_hidden);
+    let masked = before.is_some_and(is_value_hidden) || after.is_some_and(is_value_hidden);
     let before = before.and_then(|version| version.value.as_ref());
     let after = after.and_then(|version| version.value.as_ref());
-    DiffView::of(diff(before, after, masked), masked)
+    DiffView::from_diff(diff(before, after, masked), masked)
 }
 
 /// Loads both sides. `to` defaults to the live version, or the last one of a deleted key; `from` to its predecessor.
-fn load_sides(
+fn load_version_pair(
     view: &SnapshotView<'_>,
     KeyTarget { namespace, key }: &KeyTarget,
     from: Option<u64>,
     to: Option<u64>,
-) -> Result<SidesLookup, ReadError> {
+) -> Result<VersionLookup, ReadError> {
     let Some(entry) = view.entry(namespace, key)? else {
-        return Ok(SidesLookup::NoKey);
+        return Ok(VersionLookup::UnknownKey);
     };
     let version = |number| match number {
         0 => Ok(None),
@@ -156,15 +156,15 @@ fn load_sides(
     let to = to.unwrap_or(entry.live.unwrap_or(entry.last_version));
     let after = version(to)?;
     if after.is_none() && to != 0 {
-        return Ok(SidesLookup::NoVersion("to", to));
+        return Ok(VersionLookup::UnknownVersion("to", to));
     }
     let before = match from {
         Some(number) => version(number)?,
-        None => view.versions(namespace, key, Some(to), 1)?.items.pop(),
+        None => view.list_versions(namespace, key, Some(to), 1)?.items.pop(),
     };
     match from {
-        Some(number) if number != 0 && before.is_none() => Ok(SidesLookup::NoVersion("from", number)),
-        Some(_) | None => Ok(SidesLookup::Sides(Box::new((before, after)))),
+        Some(number) if number != 0 && before.is_none() => Ok(VersionLookup::UnknownVersion("from", number)),
+        Some(_) | None => Ok(VersionLookup::Found(Box::new((before, after)))),
     }
 }
 

@@ -37,18 +37,18 @@ use crate::tasks::backup::TakeBackupError;
 const REQUESTS_PREFIX: &str = "/internal/v1/publish-requests/";
 
 /// Returns this node's view of the cluster.
-pub async fn status(app: &App) -> Result<Response<Body>, Problem> {
+pub async fn read_status(app: &App) -> Result<Response<Body>, Problem> {
     let cluster = app.reader.state().cluster();
     let id = cluster.map(|cluster| cluster.cluster_id.clone());
     reply::json(&NodeStatus {
         backup: app.backups.status(),
-        sealing_key: app.validator().secrets().current_name(),
+        sealing_key: app.validator().secrets().current_key_name(),
         ..node_status(&app.raft, id).await
     })
 }
 
 pub async fn initialise(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = ctx.origin()?;
+    let origin = ctx.write_origin()?;
     let command: InitialiseRequest = body::read_request(ctx, body).await?;
     outcome_response(app.bootstrap.create_cluster(command, origin).await?)
 }
@@ -56,7 +56,7 @@ pub async fn initialise(app: &App, ctx: &RequestContext, body: Body) -> Result<R
 /// Adds or removes one member to match the `ConfmanCluster`.
 pub async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let change: MembershipBody = body::read_request(ctx, body).await?;
-    admin::change_members(app, change, &Principal::operator()).await
+    admin::request_membership_change(app, change, &Principal::operator()).await
 }
 
 /// Transfers leadership before the leader's pod is replaced.
@@ -74,35 +74,35 @@ pub async fn begin_backup(app: &App) -> Result<Response<Body>, Problem> {
             Err(error) => tracing::error!(error = with_causes(&error), "no backup can be taken"),
         }
     });
-    status(app).await
+    read_status(app).await
 }
 
 pub async fn register_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = ctx.origin()?;
+    let origin = ctx.write_origin()?;
     let command: RegisterStampKey = body::read_json(ctx, body).await?;
     propose(app, Command::RegisterStampKey(command), origin).await
 }
 
 pub async fn retire_stamp_key(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = ctx.origin()?;
+    let origin = ctx.write_origin()?;
     let command: RetireStampKey = body::read_json(ctx, body).await?;
     propose(app, Command::RetireStampKey(command), origin).await
 }
 
-pub async fn stamp_keys(app: &App) -> Result<Response<Body>, Problem> {
+pub async fn list_stamp_keys(app: &App) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
-    let keys = app.reader.state().read(|view| view.stamp_keys());
+    let keys = app.reader.state().read(|view| view.list_stamp_keys());
     items_response(keys.map_err(|error| storage_problem(&error))?)
 }
 
 pub async fn govern_cluster(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = ctx.origin()?;
+    let origin = ctx.write_origin()?;
     let command: GovernCluster = body::read_json(ctx, body).await?;
     propose(app, Command::GovernCluster(command), origin).await
 }
 
 /// Returns the cluster-wide governance and any pending change to it.
-pub async fn cluster_status(app: &App) -> Result<Response<Body>, Problem> {
+pub async fn read_cluster_status(app: &App) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
     let state = app.reader.state();
     let (Some(cluster), Some(root)) = (state.cluster(), state.namespace(&NamespacePath::root())) else {
@@ -118,21 +118,21 @@ pub async fn cluster_status(app: &App) -> Result<Response<Body>, Problem> {
 }
 
 pub async fn declare_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = ctx.origin()?;
+    let origin = ctx.write_origin()?;
     let command: DeclareNamespace = body::read_json(ctx, body).await?;
     propose(app, Command::DeclareNamespace(command), origin).await
 }
 
 /// Lists all namespaces or, if filtered, the one at path `namespace` plus those claimed by `object`.
-pub async fn namespaces(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub async fn list_namespaces(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (path, object) = (ctx.parameter("namespace"), ctx.parameter("object"));
     let is_claimant = |claim: &Claim| {
         let claimant = (claim.kubernetes_namespace.as_str(), claim.name.as_str());
         object.and_then(|object| object.split_once('/')) == Some(claimant)
     };
     let is_selected = |namespace: &&ConfigNamespace| {
-        let is_any = path.is_none() && object.is_none();
-        is_any || path == Some(namespace.path.as_str()) || namespace.claim.as_ref().is_some_and(is_claimant)
+        let is_unfiltered = path.is_none() && object.is_none();
+        is_unfiltered || path == Some(namespace.path.as_str()) || namespace.claim.as_ref().is_some_and(is_claimant)
     };
     app.read_barrier().await?;
     let namespaces = app.reader.state().namespaces();
@@ -141,19 +141,19 @@ pub async fn namespaces(app: &App, ctx: &RequestContext) -> Result<Response<Body
 }
 
 pub async fn release_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = ctx.origin()?;
+    let origin = ctx.write_origin()?;
     let command: ReleaseNamespace = body::read_json(ctx, body).await?;
     propose(app, Command::ReleaseNamespace(command), origin).await
 }
 
 pub async fn submit(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = ctx.origin()?;
+    let origin = ctx.write_origin()?;
     let command: SubmitRequest = body::read_json(ctx, body).await?;
     propose(app, Command::SubmitRequest(command), origin).await
 }
 
 /// Lists one page of the publish requests in a given state, ordered by ID.
-pub async fn publish_requests(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub async fn list_publish_requests(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let names = RequestState::ALL.map(|state| state.to_string()).join(", ");
     let invalid_state = || bad_parameter("state", "must name a state").limit(format!("one of: {names}"));
     let text = ctx.parameter("state").ok_or_else(invalid_state)?;
@@ -163,7 +163,7 @@ pub async fn publish_requests(app: &App, ctx: &RequestContext) -> Result<Respons
     let after = after.map_err(|_| bad_parameter("after", "must be the id of a publish request"))?;
     let limit = ctx.page_limit()?;
     app.read_barrier().await?;
-    let page = app.read_blocking(move |view| view.requests_by_state(state, after.as_ref(), limit));
+    let page = app.read_blocking(move |view| view.list_requests_by_state(state, after.as_ref(), limit));
     let page = page.await?;
     reply::json(&RequestPage {
         items: page.items.into_iter().filter_map(object_reference).collect(),
@@ -182,10 +182,10 @@ fn object_reference(request: PublishRequest) -> Option<RequestReference> {
 }
 
 /// Returns one publish request with its review details, but without values.
-pub async fn publish_request(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let id = target::request_id(ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or(""))?;
+pub async fn read_publish_request(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let id = target::parse_request_id(ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or(""))?;
     app.read_barrier().await?;
-    let request = app.reader.state().request(&id);
+    let request = app.reader.state().get_request(&id);
     let request = request.map_err(|error| storage_problem(&error))?;
     let request =
         request.ok_or_else(|| Problem::new(ProblemType::NotFound, format!("there is no publish request {id}")))?;
@@ -199,10 +199,10 @@ pub async fn publish_request(app: &App, ctx: &RequestContext) -> Result<Response
 
 /// Handles `{id}:review`, `{id}:withdraw` and `{id}:undo`.
 pub async fn act_on_request(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let origin = ctx.origin()?;
+    let origin = ctx.write_origin()?;
     let target = ctx.path().strip_prefix(REQUESTS_PREFIX).unwrap_or("").to_owned();
     let (id, action) = target.split_once(':').unwrap_or((target.as_str(), ""));
-    let id = target::request_id(id)?;
+    let id = target::parse_request_id(id)?;
     match action {
         "review" => {
             let review: ReviewRequest = body::read_json(ctx, body).await?;

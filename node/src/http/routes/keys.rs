@@ -15,7 +15,7 @@ use http::{HeaderValue, Response, StatusCode};
 
 use super::write;
 use crate::auth::access::{Namespaces, is_allowed};
-use crate::auth::api_keys::{digest_of, generate};
+use crate::auth::api_keys::{api_key_digest, generate};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::extract::{body, cursor};
@@ -33,7 +33,7 @@ fn scope_namespace(record: &ApiKeyRecord) -> NamespacePath {
 /// cannot be replayed and finds the name taken.
 pub async fn issue(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
-    let request_body: IssueKeyBody = body::peek_request(ctx, &bytes)?;
+    let request_body: IssueKeyBody = body::decode_request(ctx, &bytes)?;
     let (text, record) = generate_key(ctx, request_body)?;
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Govern, &scope_namespace(&record)).await?;
     if app.authenticator.has_file_key(&record.name) {
@@ -76,11 +76,11 @@ fn generate_key(ctx: &RequestContext, request_body: IssueKeyBody) -> Result<(Str
         Problem::new(ProblemType::Internal, "the node has no randomness; its log says why")
     })?;
     let record = ApiKeyRecord {
-        hash: digest_of(&text),
+        hash: api_key_digest(&text),
         name,
         environment,
         scope,
-        created_by: ctx.actor()?.person.principal.clone(),
+        created_by: ctx.authenticated()?.person.principal.clone(),
         created_at: now(),
         expires_at,
         revoked_at: None,
@@ -92,7 +92,7 @@ fn generate_key(ctx: &RequestContext, request_body: IssueKeyBody) -> Result<(Str
 pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
     let after = cursor::decode(ctx)?;
-    let caller = ctx.actor()?;
+    let caller = ctx.authenticated()?;
     let governs_any = |namespaces: &Namespaces| {
         let mut paths = namespaces.keys();
         paths.any(|path| is_allowed(namespaces, caller, Action::Govern, path))
@@ -106,12 +106,12 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let governs =
         move |record: &ApiKeyRecord| is_allowed(&namespaces, &caller, Action::Govern, &scope_namespace(record));
     let page = app
-        .read_blocking(move |view| view.api_keys(after.as_deref(), limit, governs))
+        .read_blocking(move |view| view.list_api_keys(after.as_deref(), limit, governs))
         .await?;
     let items = page
         .items
         .iter()
-        .map(|record| ApiKeyView::of(record, app.authenticator.last_used(&record.name)));
+        .map(|record| ApiKeyView::from_record(record, app.authenticator.last_used(&record.name)));
     let next = page.next.map(|last| cursor::encode(ctx, &last));
     listing::respond(ctx.headers(), read_point, Page::new(items.collect(), limit, next)).await
 }

@@ -38,14 +38,14 @@ fn parse_path(ctx: &RequestContext) -> Result<(NamespacePath, Subresource), Prob
         Some((path, subresource)) => (path, Subresource::parse(subresource)?),
         None => (rest, Subresource::Whole),
     };
-    Ok((target::namespace(path)?, subresource))
+    Ok((target::parse_namespace(path)?, subresource))
 }
 
 /// Lists the namespaces that the caller may read, ordered by path.
 pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
     let after = cursor::decode(ctx)?;
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let read_point = app.wait_for_consistency(ctx, |_| true).await?;
     let namespaces = app.reader.state().namespaces();
     let is_later = |path: &&NamespacePath| after.as_deref().is_none_or(|after| path.as_str() > after);
@@ -63,14 +63,14 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .map(|namespace| {
             NamespaceView::with_effective_settings(namespace, &lineage(&namespaces, &namespace.path), now())
         })
-        .map(|view| view.in_cluster(cluster.as_deref()))
+        .map(|view| view.with_cluster_defaults(cluster.as_deref()))
         .collect();
     listing::respond(ctx.headers(), read_point, Page::new(items, limit, next)).await
 }
 
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let check = |namespaces: &Namespaces| write::authorize(namespaces, actor, subresource.read_action(), &path);
     let read_point = app
         .wait_for_consistency(ctx, |namespaces| check(namespaces).is_ok())
@@ -78,7 +78,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let namespaces = app.reader.state().namespaces();
     check(&namespaces)?;
     let namespace = namespaces.get(&path).ok_or_else(not_found)?;
-    let mut response = subresource::show(app, subresource, namespace)?;
+    let mut response = subresource::read(app, subresource, namespace)?;
     schemas::set_revision_etag(&mut response, namespace.revision);
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
@@ -86,11 +86,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 
 pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
-    let CreateNamespaceBody { path, settings } = body::peek_request(ctx, &bytes)?;
+    let CreateNamespaceBody { path, settings } = body::decode_request(ctx, &bytes)?;
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Govern, &path).await?;
-    let result = put(app, incoming, &path, settings, Some(0)).await?;
+    let result = propose_put_namespace(app, incoming, &path, settings, Some(0)).await?;
     let location = HeaderValue::try_from(format!("{PREFIX}{path}"));
-    let mut response = write_response(app, result, StatusCode::CREATED).await?;
+    let mut response = respond_to_write(app, result, StatusCode::CREATED).await?;
     if let Ok(location) = location {
         response.headers_mut().insert(LOCATION, location);
     }
@@ -101,7 +101,7 @@ pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     let expected = negotiate::expected_revision(ctx.headers())?;
-    let dry_run = ctx.flag("dryRun")?;
+    let dry_run = ctx.bool_parameter("dryRun")?;
     let incoming = write::begin(app, ctx, body, Action::Govern, &path).await?;
     body::expect_json(ctx.headers())?;
     let (settings, expected) = match subresource {
@@ -127,8 +127,8 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         check_may_read_schema(app, ctx, &path, &settings)?;
         return subresource::dry_run_schema(app, &path, &settings).await;
     }
-    let result = put(app, incoming, &path, settings, expected).await?;
-    write_response(app, result, StatusCode::OK).await
+    let result = propose_put_namespace(app, incoming, &path, settings, expected).await?;
+    respond_to_write(app, result, StatusCode::OK).await
 }
 
 /// Reports a referenced schema that the caller may not read as missing, as the state machine does for a real write.
@@ -140,17 +140,17 @@ fn check_may_read_schema(
 ) -> Result<(), Problem> {
     let namespaces = app.reader.state().namespaces();
     let before = namespaces.get(path).map(|present| &present.settings.governance);
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let may_read = |reference: &SchemaReference| is_allowed(&namespaces, actor, Action::ReadPublished, &reference.path);
     let read = |reference: &SchemaReference| -> Result<Option<String>, Problem> {
         let stored = app.reader.state().read(|view| view.schema(reference));
         let stored = stored.map_err(|error| storage_problem(&error))?;
         Ok(stored.filter(|_| may_read(reference)).map(|stored| stored.text))
     };
-    if let Some(text) = settings.governance.newly_inlined(before) {
+    if let Some(text) = settings.governance.new_inline_schema(before) {
         load_referenced(text, read)?.map_err(Problem::from_rejection)?;
     }
-    let Some(reference) = settings.governance.newly_bound(before) else {
+    let Some(reference) = settings.governance.newly_bound_schema(before) else {
         return Ok(());
     };
     let Some(text) = read(reference)? else {
@@ -162,7 +162,7 @@ fn check_may_read_schema(
     load_referenced(&text, read)?.map(drop).map_err(Problem::from_rejection)
 }
 
-async fn put(
+async fn propose_put_namespace(
     app: &App,
     incoming: IncomingWrite,
     path: &NamespacePath,
@@ -179,18 +179,20 @@ async fn put(
 }
 
 /// Responds with `status` and the new revision, or with 202 if the change awaits approval.
-async fn write_response(app: &App, result: AcceptedWrite, status: StatusCode) -> Result<Response<Body>, Problem> {
+async fn respond_to_write(app: &App, result: AcceptedWrite, status: StatusCode) -> Result<Response<Body>, Problem> {
     let Outcome::NamespaceDeclared { path, revision } = result.outcome else {
         return write::pending_response(result);
     };
     // The write succeeded, so if this node cannot catch up, compute the warnings from the state that it has.
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
-    let (validator, written) = (app.validator().clone(), path.clone());
+    let (validator, namespace_path) = (app.validator().clone(), path.clone());
     let warnings = app.read_blocking(move |view| {
-        let namespace = view.namespace(&written)?;
-        let schema = namespace.as_ref().and_then(|it| it.settings.governance.schema.as_ref());
+        let namespace = view.namespace(&namespace_path)?;
+        let schema = namespace
+            .as_ref()
+            .and_then(|stored| stored.settings.governance.schema.as_ref());
         Ok(validator
-            .plain_secret_warnings(view, &written, schema)
+            .plain_secret_warnings(view, &namespace_path, schema)
             .unwrap_or_default())
     });
     let view = NamespaceWrittenView {

@@ -8,7 +8,7 @@ use confman_api::limits;
 use confman_api::parse::{ParseMessageView, ParseOptionView, ParsedView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_formats::options::Options;
-use confman_formats::{ImportResult, Message, Source, import};
+use confman_formats::{ImportResult, Message, SourceFile, import};
 use http::Response;
 use tokio::time::timeout;
 
@@ -17,38 +17,42 @@ use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
 
-const FILE_NAME: &str = "fileName";
+const FILE_NAME_PARAMETER: &str = "fileName";
 
 // The documented limits must match the parsers' limits.
 const _: () = {
-    assert!(limits::IMPORT_FILE.value == confman_formats::limits::FILE_BYTES);
-    assert!(limits::IMPORT_DEPTH.value == confman_formats::limits::DEPTH);
-    assert!(limits::IMPORT_VALUES.value == confman_formats::limits::VALUES);
-    assert!(limits::IMPORT_ALIASES.value == confman_formats::limits::ALIAS_BYTES);
+    assert!(limits::IMPORT_FILE.value == confman_formats::limits::MAX_FILE_BYTES);
+    assert!(limits::IMPORT_DEPTH.value == confman_formats::limits::MAX_DEPTH);
+    assert!(limits::IMPORT_VALUES.value == confman_formats::limits::MAX_VALUES);
+    assert!(limits::IMPORT_ALIASES.value == confman_formats::limits::MAX_ALIAS_BYTES);
 };
 
 /// Returns 200 even if the file does not parse; the messages in the response explain why.
 pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let mut options = Options::default();
-    for (name, value) in ctx.query().iter().filter(|(name, _)| name != FILE_NAME) {
+    for (name, value) in ctx.query().iter().filter(|(name, _)| name != FILE_NAME_PARAMETER) {
         options
             .set(name, value)
             .map_err(|reason| bad_parameter(name, &reason))?;
     }
-    let name = ctx.parameter(FILE_NAME).unwrap_or_default().to_owned();
+    let name = ctx.parameter(FILE_NAME_PARAMETER).unwrap_or_default().to_owned();
     let bytes = body::read(ctx, body).await?;
     let permit = ctx.without_slot(async {
-        let permit = timeout(limits::LEADER_WAIT.duration(), Arc::clone(&app.parses).acquire_owned()).await;
+        let permit = timeout(
+            limits::LEADER_WAIT_TIMEOUT.duration(),
+            Arc::clone(&app.parses).acquire_owned(),
+        )
+        .await;
         permit.ok().and_then(Result::ok).ok_or_else(|| {
             let detail = "the node is at its limit of concurrent file parses";
-            Problem::new(ProblemType::Overloaded, detail).limit(limits::PARSES.text())
+            Problem::new(ProblemType::Overloaded, detail).limit(limits::CONCURRENT_PARSES.format_value())
         })
     });
     let permit = permit.await?;
     let parsed = run_blocking(move || {
         // The task holds the permit, because it keeps running if the client disconnects.
         let _permit = permit;
-        let source = Source {
+        let source = SourceFile {
             name: &name,
             bytes: &bytes,
             key: None,

@@ -18,6 +18,7 @@ use super::config::{self, PollTarget};
 use super::effective;
 use super::watch::{acquire_permit, resolve_start};
 use crate::auth::access::is_allowed;
+pub use crate::compat::http_routes_poll::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, read_problem, reject_parameters};
 use crate::http::response::reply;
@@ -27,10 +28,10 @@ use crate::tasks::watch::{
 };
 
 /// Returns the extra time that the request timeout must allow for a long poll.
-pub fn longest_wait(route: &Route, uri: &Uri) -> Duration {
+pub fn extra_timeout(route: &Route, uri: &Uri) -> Duration {
     let may_wait = route.query.iter().any(|parameter| parameter.name == "wait");
     if may_wait && uri.query().is_some_and(|query| query.contains("wait=")) {
-        limits::LONG_POLL.duration()
+        limits::LONG_POLL_WAIT.duration()
     } else {
         Duration::ZERO
     }
@@ -40,9 +41,13 @@ pub fn longest_wait(route: &Route, uri: &Uri) -> Duration {
 ///
 /// Returns `None` if the handler should run, because something changed or there is nothing to wait for. Returns a 304
 /// if nothing changed in time.
-pub async fn wait(app: &App, ctx: &RequestContext, waited: &mut Duration) -> Result<Option<Response<Body>>, Problem> {
+pub async fn run_long_poll(
+    app: &App,
+    ctx: &RequestContext,
+    waited: &mut Duration,
+) -> Result<Option<Response<Body>>, Problem> {
     let index = ctx.parameter("index");
-    let (wait, index) = match (ctx.wait()?, index) {
+    let (wait, index) = match (ctx.long_poll_timeout()?, index) {
         (None, None) => return Ok(None),
         (Some(wait), Some(index)) => (wait, index),
         (Some(_), None) => {
@@ -56,13 +61,15 @@ pub async fn wait(app: &App, ctx: &RequestContext, waited: &mut Duration) -> Res
     };
     // Boxed to keep other requests' futures small. The wait holds no concurrency slot.
     let began = Instant::now();
-    let changed = ctx.without_slot(Box::pin(wait_after(app, ctx, wait, index))).await;
+    let changed = ctx
+        .without_slot(Box::pin(wait_after_index(app, ctx, wait, index)))
+        .await;
     *waited = began.elapsed();
     changed
 }
 
 /// Waits until something has changed after `index`.
-async fn wait_after(
+async fn wait_after_index(
     app: &App,
     ctx: &RequestContext,
     wait: Duration,
@@ -75,11 +82,11 @@ async fn wait_after(
     if matches!(ctx.route.id, RouteId::EffectiveRoot | RouteId::Effective) {
         return wait_for_view_change(app, ctx, after, deadline).await;
     }
-    let recursive = ctx.flag("recursive")?;
-    let Some(target) = resolve_or_catch_up(app, || config::poll_target(app, ctx)).await? else {
+    let recursive = ctx.bool_parameter("recursive")?;
+    let Some(target) = resolve_or_catch_up(app, || config::resolve_poll_target(app, ctx)).await? else {
         return Ok(None);
     };
-    let permit = acquire_permit(app, &ctx.actor()?.person.principal)?;
+    let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
     let _parked = ctx.park_connection();
     let WatchStart::After(position) = resolve_start(app, Some(after)).await? else {
         return Ok(None);
@@ -89,7 +96,7 @@ async fn wait_after(
     match timeout_at(deadline, wait_for_change(app, ctx, &mut watcher)).await {
         Ok(WaitOutcome::Changed) => Ok(None),
         Ok(WaitOutcome::Closed) | Err(_) => {
-            let mut response = unchanged_response(app, watcher.seen_index()).await?;
+            let mut response = unchanged_response(app, watcher.caught_up_index()).await?;
             reply::set_vary_accept(&mut response);
             Ok(Some(response))
         }
@@ -107,7 +114,7 @@ async fn wait_for_view_change(
     let Some(namespace) = resolve_or_catch_up(app, || effective::target_namespace(app, ctx)).await? else {
         return Ok(None);
     };
-    let permit = acquire_permit(app, &ctx.actor()?.person.principal)?;
+    let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
     let _parked = ctx.park_connection();
     let WatchStart::After(position) = resolve_start(app, Some(after)).await? else {
         return Ok(None);
@@ -115,7 +122,7 @@ async fn wait_for_view_change(
     let mut listener = Listener::new(app.feed.clone(), permit, &namespace);
     loop {
         // Read the index first, because entries applied later may be missing from the revision.
-        let applied = app.reader.state().applied().map_or(0, |applied| applied.index);
+        let applied = app.reader.state().applied_position().map_or(0, |applied| applied.index);
         let revision = effective::current_revision(app, &namespace)?;
         if revision > position.index || effective::target_namespace(app, ctx)?.as_ref() != Some(&namespace) {
             return Ok(None);
@@ -163,14 +170,14 @@ enum WaitOutcome {
 async fn wait_for_change(app: &App, ctx: &RequestContext, watcher: &mut Watcher) -> WaitOutcome {
     let may_read = |path: &NamespacePath| {
         let namespaces = app.reader.state().namespaces();
-        ctx.actor()
+        ctx.authenticated()
             .is_ok_and(|actor| is_allowed(&namespaces, actor, Action::ReadPublished, path))
     };
     loop {
         match watcher.next().await {
             WatcherEvent::Change(change) if may_read(&change.namespace) => return WaitOutcome::Changed,
             WatcherEvent::Change(_) => {}
-            WatcherEvent::Woken if may_read(&watcher.interest().namespace) => {}
+            WatcherEvent::Woken if may_read(&watcher.scope().namespace) => {}
             WatcherEvent::Woken => return WaitOutcome::Changed,
             WatcherEvent::Closed(_) => return WaitOutcome::Closed,
         }

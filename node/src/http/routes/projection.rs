@@ -23,8 +23,8 @@ use confman_schema::SchemaSet;
 use confman_store::{PageBudget, ReadError, StateReader};
 use http::Response;
 
-use super::collisions::oldest_first;
-use super::effective::layers;
+use super::collisions::sort_oldest_first;
+use super::effective::view_layers;
 use crate::auth::access::lineage;
 pub use crate::compat::http_routes_projection::*;
 use crate::http::App;
@@ -32,7 +32,7 @@ use crate::http::extract::context::{RequestContext, bad_parameter, storage_probl
 use crate::http::response::reply;
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
-use crate::validate::{ValidationError, layout};
+use crate::validate::{ValidationError, projection_layout};
 
 /// Returns the published values of a namespace that has a projection, in a linearizable read.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
@@ -42,33 +42,34 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let allowed = ProjectionFormat::ALL.map(ProjectionFormat::name).join(", ");
         bad_parameter("format", "must name a format").limit(format!("one of: {allowed}"))
     })?;
-    let is_effective = ctx.flag("effective")?;
+    let is_effective = ctx.bool_parameter("effective")?;
     let read_point = app.read_barrier().await?;
-    check_projected(app.reader.state(), &namespace)?;
-    let schemas = app.schemas(&namespace)?;
+    check_operator_may_read(app.reader.state(), &namespace)?;
+    let schemas = app.load_schemas(&namespace)?;
     let budget = PageBudget {
-        items: limits::VIEW.value,
+        items: limits::VIEW_KEYS.value,
         bytes: limits::VIEW_BYTES.value,
     };
     let (versions, has_more) = app
         .read_blocking(move |view| {
             let layers = if is_effective {
-                layers(view, &namespace)
+                view_layers(view, &namespace)
             } else {
                 vec![namespace]
             };
             let (mut versions, mut budget) = (Vec::new(), budget);
-            let has_more = view.effective_versions(&layers, None, &mut budget, |version| versions.push(version))?;
-            if let Some(layout) = layout(format) {
-                oldest_first(view, &layers, layout, &mut versions)?;
+            let has_more =
+                view.visit_effective_versions(&layers, None, &mut budget, |version| versions.push(version))?;
+            if let Some(layout) = projection_layout(format) {
+                sort_oldest_first(view, &layers, layout, &mut versions)?;
             }
             Ok((versions, has_more.is_some()))
         })
         .await?;
     if has_more {
-        return Err(too_large());
+        return Err(projection_too_large());
     }
-    let projection = crate::http::run_blocking(move || project(versions, &schemas, format)).await??;
+    let projection = crate::http::run_blocking(move || render_projection(versions, &schemas, format)).await??;
     reply::json(&Projection {
         index: read_point.index,
         ..projection
@@ -84,25 +85,25 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
     let (keys, pending_requests, rotation_due) = app
         .read_blocking(move |view| {
             Ok((
-                view.count_live(&namespace_path, max_count)?,
+                view.count_live_keys(&namespace_path, max_count)?,
                 view.count_open_requests(&namespace_path, max_count)?,
                 rotation.due_keys(&namespace_path)?,
             ))
         })
         .await?;
     let state = app.reader.state();
-    let last = state
+    let last_request = state
         .namespace(&path)
         .and_then(|found| found.governance_request.clone());
-    let governance = pending_governance(state, last.as_ref()).map_err(|error| storage_problem(&error))?;
-    let is_undelegated = is_undelegated(state, &path);
+    let governance = pending_governance(state, last_request.as_ref()).map_err(|error| storage_problem(&error))?;
+    let is_undelegated = is_delegation_revoked(state, &path);
     let failing_webhooks = failing_webhooks(state, &path).map_err(|error| storage_problem(&error))?;
     let (lineage, now) = (lineage(&state.namespaces(), &path), now());
-    let starts = lineage
+    let freeze_starts = lineage
         .iter()
-        .filter_map(|it| it.settings.governance.freeze.as_ref()?.from);
-    let next_freeze = starts.filter(|from| *from > now).min();
-    let violations = crate::http::run_blocking(move || validator.violations(&path)).await?;
+        .filter_map(|ancestor| ancestor.settings.governance.freeze.as_ref()?.from);
+    let next_freeze = freeze_starts.filter(|from| *from > now).min();
+    let violations = crate::http::run_blocking(move || validator.find_violations(&path)).await?;
     reply::json(&NamespaceStatus {
         keys,
         pending_requests,
@@ -110,7 +111,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
         governance,
         is_undelegated,
         failing_webhooks,
-        freeze: FreezeView::at(&lineage, now),
+        freeze: FreezeView::active_at(&lineage, now),
         next_freeze,
         violations: match violations {
             Ok(violations) => violations,
@@ -124,7 +125,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
 }
 
 /// Whether the object that claims `path` is in a Kubernetes namespace that is no longer allowed to declare it.
-fn is_undelegated(state: &StateReader, path: &NamespacePath) -> bool {
+fn is_delegation_revoked(state: &StateReader, path: &NamespacePath) -> bool {
     let (cluster, namespace) = (state.cluster(), state.namespace(path));
     let claim = namespace.as_ref().and_then(|found| found.claim.as_ref());
     cluster
@@ -151,7 +152,7 @@ pub(super) fn pending_governance(
     last: Option<&RequestId>,
 ) -> Result<Option<PendingGovernance>, ReadError> {
     let request = match last {
-        Some(id) => state.request(id)?,
+        Some(id) => state.get_request(id)?,
         None => None,
     };
     Ok(request.filter(|request| !request.state.is_final()).and_then(|request| {
@@ -171,12 +172,12 @@ pub(super) fn pending_governance(
 }
 
 pub(super) fn namespace_parameter(ctx: &RequestContext) -> Result<NamespacePath, Problem> {
-    target::namespace(ctx.parameter("namespace").unwrap_or_default())
+    target::parse_namespace(ctx.parameter("namespace").unwrap_or_default())
 }
 
 /// Requires that the namespace itself lists the operator as a viewer; inherited roles do not count. Its admins grant
 /// that by stamping an object that has projections.
-pub(super) fn check_projected(state: &StateReader, path: &NamespacePath) -> Result<(), Problem> {
+pub(super) fn check_operator_may_read(state: &StateReader, path: &NamespacePath) -> Result<(), Problem> {
     let namespace = state.namespace(path);
     let readers = namespace
         .as_ref()
@@ -189,16 +190,24 @@ pub(super) fn check_projected(state: &StateReader, path: &NamespacePath) -> Resu
 }
 
 /// Renders `versions` as files, withholding values that are secret now or were when they were published.
-fn project(versions: Vec<Version>, schemas: &SchemaSet, format: ProjectionFormat) -> Result<Projection, Problem> {
+fn render_projection(
+    versions: Vec<Version>,
+    schemas: &SchemaSet,
+    format: ProjectionFormat,
+) -> Result<Projection, Problem> {
     let total = versions.len();
     let is_public = |version: &Version| {
         let is_protected = version.value.as_ref().is_none_or(|value| value.protection().is_some());
-        !version.is_sensitive && !is_protected && !schemas.key_rules(version.key.as_str()).is_hidden()
+        !version.is_sensitive && !is_protected && !schemas.key_rules(version.key.as_str()).is_masked()
     };
     let public: Vec<_> = versions.into_iter().filter(is_public).collect();
-    let values = || public.iter().filter_map(|it| Some((&it.key, it.value.as_ref()?)));
+    let values = || {
+        public
+            .iter()
+            .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
+    };
     let (mut data, mut binary_data, mut omitted) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
-    match layout(format) {
+    match projection_layout(format) {
         Some(Layout::Files) => {
             let rendered = files::render(values());
             for (name, value) in rendered.output {
@@ -220,15 +229,15 @@ fn project(versions: Vec<Version>, schemas: &SchemaSet, format: ProjectionFormat
             data.insert("config.properties".to_owned(), properties::render(values()));
         }
         None if format == ProjectionFormat::Yaml => {
-            let text = reply::to_yaml(json_object(values()).as_bytes())?;
+            let text = reply::to_yaml(render_json_object(values()).as_bytes())?;
             data.insert("config.yaml".to_owned(), String::from_utf8_lossy(&text).into_owned());
         }
-        None => drop(data.insert("config.json".to_owned(), json_object(values()))),
+        None => drop(data.insert("config.json".to_owned(), render_json_object(values()))),
     }
     let decoded_len = |text: &String| STANDARD.decode(text).map_or(0, |bytes| bytes.len());
     let bytes = data.values().map(String::len).sum::<usize>() + binary_data.values().map(decoded_len).sum::<usize>();
     if bytes > limits::PROJECTION.value {
-        return Err(too_large());
+        return Err(projection_too_large());
     }
     Ok(Projection {
         index: 0,
@@ -246,7 +255,7 @@ fn omitted_key(error: &RenderError) -> OmittedKey {
     }
 }
 
-fn json_object<'v>(values: impl Iterator<Item = Entry<'v>>) -> String {
+fn render_json_object<'v>(values: impl Iterator<Item = Entry<'v>>) -> String {
     let lines: Vec<_> = values
         .map(|(key, value)| format!("  {}: {}", serde_json::Value::from(key.as_str()), value.to_json_text()))
         .collect();
@@ -256,9 +265,9 @@ fn json_object<'v>(values: impl Iterator<Item = Entry<'v>>) -> String {
     format!("{{\n{}\n}}\n", lines.join(",\n"))
 }
 
-fn too_large() -> Problem {
+fn projection_too_large() -> Problem {
     let detail = "the published values are too many for one ConfigMap";
-    Problem::new(ProblemType::TooLarge, detail).limit(limits::PROJECTION.text())
+    Problem::new(ProblemType::TooLarge, detail).limit(limits::PROJECTION.format_value())
 }
 
 #[cfg(test)]
@@ -274,7 +283,7 @@ mod tests {
     }
 
     fn projected(versions: Vec<Version>, format: ProjectionFormat) -> Result<Projection, Problem> {
-        project(versions, &SchemaSet::default(), format)
+        render_projection(versions, &SchemaSet::default(), format)
     }
 
     #[test]

@@ -18,8 +18,8 @@ use confman_schema::SchemaSet;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
-use super::effective::layers;
-use super::projection::{check_projected, namespace_parameter};
+use super::effective::view_layers;
+use super::projection::{check_operator_may_read, namespace_parameter};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
@@ -29,59 +29,59 @@ const MAX_VERSIONS: usize = 64;
 
 /// Lists the publications in a range of log indexes, oldest first.
 pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let index = |name| {
-        let index = ctx.parameter(name).and_then(|text| text.parse::<u64>().ok());
-        index.ok_or_else(|| bad_parameter(name, "must be a log index"))
+    let index_parameter = |name| {
+        let index_parameter = ctx.parameter(name).and_then(|text| text.parse::<u64>().ok());
+        index_parameter.ok_or_else(|| bad_parameter(name, "must be a log index"))
     };
-    let range = index("after")?.saturating_add(1)..=index("upTo")?;
-    let (namespace, is_effective) = (namespace_parameter(ctx)?, ctx.flag("effective")?);
+    let range = index_parameter("after")?.saturating_add(1)..=index_parameter("upTo")?;
+    let (namespace, is_effective) = (namespace_parameter(ctx)?, ctx.bool_parameter("effective")?);
     let keys_of = ctx.parameter("keysOf").map(RequestId::parse).transpose();
     let keys_of = keys_of.map_err(|_| bad_parameter("keysOf", "must be the ID of a publish request"))?;
     app.read_barrier().await?;
     let state = app.reader.state();
-    let watch = state
+    let safeguard_watch = state
         .namespace(&namespace)
         .and_then(|found| found.settings.safeguards().watch);
-    if watch.is_none() {
-        check_projected(state, &namespace)?;
+    if safeguard_watch.is_none() {
+        check_operator_may_read(state, &namespace)?;
     }
-    let schemas = app.schemas(&namespace)?;
+    let schemas = app.load_schemas(&namespace)?;
     let items = app.read_blocking(move |view| {
         let layers = if is_effective {
-            layers(view, &namespace)
+            view_layers(view, &namespace)
         } else {
             vec![namespace]
         };
         let request = keys_of.map(|id| view.request(&id)).transpose()?.flatten();
-        publications(view, &layers, &range, request.as_ref(), &schemas)
+        find_publications(view, &layers, &range, request.as_ref(), &schemas)
     });
     reply::json(&Items { items: items.await? })
 }
 
-fn publications(
+fn find_publications(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],
     range: &RangeInclusive<u64>,
-    keys_of: Option<&PublishRequest>,
+    limit_to_request: Option<&PublishRequest>,
     schemas: &SchemaSet,
 ) -> Result<Vec<Publication>, ReadError> {
-    let mut found = BTreeMap::new();
+    let mut by_index = BTreeMap::new();
     for (layer, namespace) in layers.iter().enumerate() {
         if view.content_revision(namespace)? < *range.start() {
             continue;
         }
-        let keys = match keys_of {
+        let keys = match limit_to_request {
             Some(request) => request.changes().map(|change| change.key.clone()).collect(),
             None => [
-                view.live_keys(namespace, "", limits::VIEW.value)?,
-                view.deleted_keys(namespace, limits::VIEW.value)?,
+                view.live_keys(namespace, "", limits::VIEW_KEYS.value)?,
+                view.deleted_keys(namespace, limits::VIEW_KEYS.value)?,
             ]
             .concat(),
         };
         for key in keys {
             let mut before = None;
             for age in 0..MAX_VERSIONS {
-                let version = view.versions(namespace, &key, before, 1)?.items.pop();
+                let version = view.list_versions(namespace, &key, before, 1)?.items.pop();
                 let Some(version) = version.filter(|version| version.position.index >= *range.start()) else {
                     break;
                 };
@@ -91,10 +91,10 @@ fn publications(
                 before = Some(version.number);
                 let index = version.position.index;
                 if range.contains(&index) {
-                    let is_withheld = version.is_secret() || schemas.key_rules(key.as_str()).is_hidden();
-                    let publication = match found.entry(index) {
+                    let is_withheld = version.is_secret() || schemas.key_rules(key.as_str()).is_masked();
+                    let publication = match by_index.entry(index) {
                         Entry::Occupied(occupied) => occupied.into_mut(),
-                        Entry::Vacant(vacant) => vacant.insert(publication(view, version)?),
+                        Entry::Vacant(vacant) => vacant.insert(build_publication(view, version)?),
                     };
                     publication.is_replaced |= age > 0;
                     publication.withheld_keys += usize::from(is_withheld);
@@ -103,7 +103,7 @@ fn publications(
             }
         }
     }
-    Ok(found.into_values().collect())
+    Ok(by_index.into_values().collect())
 }
 
 /// Returns `true` if another namespace's value of `key` takes precedence over any value at index `layer`.
@@ -123,7 +123,7 @@ fn is_overridden(
     Ok(effective_layer.is_some_and(|effective_layer| effective_layer < layer || (effective_layer > layer && is_final)))
 }
 
-fn publication(view: &SnapshotView<'_>, version: Version) -> Result<Publication, ReadError> {
+fn build_publication(view: &SnapshotView<'_>, version: Version) -> Result<Publication, ReadError> {
     let request = version.request_id.as_ref().map(|id| view.request(id));
     let request = request.transpose()?.flatten();
     let index = version.position.index;

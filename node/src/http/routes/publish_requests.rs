@@ -14,7 +14,7 @@ use confman_api::publish_request::PublishRequestView;
 use confman_api::reading::Consistency;
 use confman_api::target;
 use confman_core::access::Action;
-use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{effective_workflow, iter_lineage};
 use confman_core::publish_request::PublishRequest;
@@ -31,26 +31,26 @@ use crate::http::response::reply;
 const PREFIX: &str = "/api/v1/publish-requests/";
 
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let id = target::request_id(ctx.path().strip_prefix(PREFIX).unwrap_or(""))?;
-    let (state, actor) = (app.reader.state(), ctx.actor()?);
+    let id = target::parse_request_id(ctx.path().strip_prefix(PREFIX).unwrap_or(""))?;
+    let (state, actor) = (app.reader.state(), ctx.authenticated()?);
     let may_read = |namespaces: &Namespaces, request: &PublishRequest| {
         is_allowed(namespaces, actor, Action::ReadPublished, &request.namespace)
     };
     let is_visible = |namespaces: &Namespaces| {
-        let request = state.request(&id).ok().flatten();
+        let request = state.get_request(&id).ok().flatten();
         request.is_some_and(|request| may_read(namespaces, &request))
     };
     let read_point = app.wait_for_consistency(ctx, is_visible).await?;
-    let request = state.request(&id).map_err(|error| storage_problem(&error))?;
+    let request = state.get_request(&id).map_err(|error| storage_problem(&error))?;
     let request = request.filter(|request| may_read(&state.namespaces(), request));
     let request = request.ok_or_else(not_found)?;
     let is_kubernetes_login = matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some());
-    let (caller, at) = (actor.clone(), app.validator().applied());
+    let (caller, position) = (actor.clone(), app.validator().applied_position());
     let (request, refusals) = if request.state.is_final() && request.terms.undo_window.is_none() {
         (request, None)
     } else {
         app.read_blocking(move |view| {
-            let refusals = denials::for_caller(view, at, &request, &caller, is_kubernetes_login)?;
+            let refusals = denials::compute_for_caller(view, position, &request, &caller, is_kubernetes_login)?;
             Ok((request, Some(refusals)))
         })
         .await?
@@ -68,22 +68,24 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 /// Builds a request's view with its review details. Other namespaces appear only if `caller` may read them.
 pub(super) async fn view_with_review(
     app: &App,
-    found: PublishRequest,
+    loaded: PublishRequest,
     caller: Option<&AuthenticatedCaller>,
 ) -> Result<PublishRequestView, Problem> {
     let (caller, validator) = (caller.cloned(), app.validator().clone());
     let (review, warnings, request) = app
         .read_blocking(move |view| {
             // Reload the request, so that it comes from the same snapshot as the rest of the view.
-            let request = view.request(&found.id)?.unwrap_or(found);
+            let request = view.request(&loaded.id)?.unwrap_or(loaded);
             let may_read = |path: &NamespacePath| may_read(view, caller.as_ref(), path);
             if request.state.is_final() {
                 let review = review::review_view(view, &request, None, &may_read)?;
                 return Ok((review, Vec::new(), request));
             }
             let mut current = request.clone();
-            let effect = request.effect(view, &lineage(view.namespaces(), &request.namespace))?;
-            let cluster = view.cluster()?.filter(|cluster| cluster.version >= EFFECTIVE_VIEWS);
+            let effect = request.compute_effect(view, &lineage(view.namespaces(), &request.namespace))?;
+            let cluster = view
+                .cluster()?
+                .filter(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);
             if let Some((effect, cluster)) = effect.as_ref().zip(cluster) {
                 current.raise_requirements(effect, &cluster);
             }
@@ -98,8 +100,10 @@ pub(super) async fn view_with_review(
         })
         .await?;
     let lineage = lineage(&app.reader.state().namespaces(), &request.namespace);
-    let is_recreated = lineage.first().is_some_and(|namespace| request.predates(namespace));
-    let undo_until = request.undo_until(effective_workflow(iter_lineage(&lineage)).longest_undo_window());
+    let is_recreated = lineage
+        .first()
+        .is_some_and(|namespace| request.predates_namespace(namespace));
+    let undo_until = request.undo_deadline(effective_workflow(iter_lineage(&lineage)).effective_max_undo_window());
     Ok(PublishRequestView {
         undo_until: undo_until.filter(|_| !is_recreated),
         review: Some(review),
@@ -120,7 +124,7 @@ pub(super) async fn view_after_write(
     }
     // The write succeeded, so if this node cannot catch up, compute the warnings from the state that it has.
     let _ = app.reader.wait_for(Consistency::AtLeast(index)).await;
-    let (caller, validator) = (ctx.actor()?.clone(), app.validator().clone());
+    let (caller, validator) = (ctx.authenticated()?.clone(), app.validator().clone());
     let found = app.read_blocking(move |view| {
         let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
         Ok((validator.request_warnings(view, &request, &may_read)?, request))
@@ -140,5 +144,5 @@ fn may_read(view: &SnapshotView<'_>, caller: Option<&AuthenticatedCaller>, path:
 /// Leaves out the review details.
 fn request_view(request: PublishRequest) -> Result<PublishRequestView, Problem> {
     let corrupt = || Problem::new(ProblemType::Internal, "the stored request cannot be shown");
-    PublishRequestView::of(request).ok_or_else(corrupt)
+    PublishRequestView::from_request(request).ok_or_else(corrupt)
 }

@@ -12,6 +12,7 @@ use http::{Response, StatusCode};
 
 use super::publish_requests::view_after_write;
 use super::write::{self, IncomingWrite};
+pub use crate::compat::http_routes_rollback::*;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
@@ -20,7 +21,7 @@ const PREFIX: &str = "/api/v1/rollback";
 
 /// Rolls back the key named in the path.
 pub async fn roll_back(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let target = target::key(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let target = target::parse_key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let incoming = write::begin(app, ctx, body, Action::Rollback, &target.namespace).await?;
     body::expect_json(ctx.headers())?;
     let rollback: RollbackBody = body::parse_request(&incoming.bytes)?;
@@ -28,14 +29,14 @@ pub async fn roll_back(app: &App, ctx: &RequestContext, body: Body) -> Result<Re
 }
 
 /// Rolls back the key named in the body.
-pub async fn roll_back_named(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub async fn roll_back_from_body(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
     let NamedRollbackBody {
         namespace,
         key,
         to_version,
         comment,
-    } = body::peek_request(ctx, &bytes)?;
+    } = body::decode_request(ctx, &bytes)?;
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Rollback, &namespace).await?;
     let rollback = RollbackBody { to_version, comment };
     propose(app, ctx, incoming, KeyTarget { namespace, key }, rollback).await
@@ -49,12 +50,12 @@ async fn propose(
     target: KeyTarget,
     rollback: RollbackBody,
 ) -> Result<Response<Body>, Problem> {
-    let earlier = || {
+    let load_target_value = || {
         let state = app.reader.state();
-        let version = state.version(&target.namespace, &target.key, rollback.to_version)?;
+        let version = state.get_version(&target.namespace, &target.key, rollback.to_version)?;
         Ok(version.and_then(|version| version.value))
     };
-    let warnings = write::warnings(app, ctx, &target, earlier).await?;
+    let warnings = write::compute_warnings(app, ctx, &target, load_target_value).await?;
     let command = Command::RollBackEntry(RollBackEntry {
         actor: incoming.actor.clone(),
         namespace: target.namespace.clone(),

@@ -24,13 +24,13 @@ const PREFIX: &str = "/api/v1/schemas";
 
 /// Defaults to the latest revision.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let path = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let revision = match ctx.parameter("revision").map(str::parse::<u64>) {
         None => None,
         Some(Ok(revision)) => Some(revision),
         Some(Err(_)) => return Err(bad_parameter("revision", "must be a number")),
     };
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let may_read = |namespaces: &Namespaces| is_allowed(namespaces, actor, Action::ReadPublished, &path);
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     if !may_read(&app.reader.state().namespaces()) {
@@ -46,7 +46,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let stored = stored.map_err(|error| storage_problem(&error))?.ok_or_else(not_found)?;
     let revision = stored.reference.revision;
     let corrupt = || Problem::new(ProblemType::Internal, "the stored schema cannot be shown");
-    let mut response = reply::json(&SchemaView::of(stored).ok_or_else(corrupt)?)?;
+    let mut response = reply::json(&SchemaView::from_stored(stored).ok_or_else(corrupt)?)?;
     set_revision_etag(&mut response, revision);
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
@@ -54,13 +54,13 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 
 /// Stores a new revision. Storing the same text again returns the same revision.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let path = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected_revision = negotiate::expected_revision(ctx.headers())?;
     let incoming = write::begin(app, ctx, body, Action::Govern, &path).await?;
     body::expect_json(ctx.headers())?;
     let text = std::str::from_utf8(&incoming.bytes)
         .map_err(|_| Problem::new(ProblemType::InvalidBody, "the body is not UTF-8").field("body"))?;
-    let text = canonical_text(text).map_err(|error| body::invalid_value(&error).field("schema"))?;
+    let text = canonical_text(text).map_err(|error| body::invalid_value_problem(&error).field("schema"))?;
     let command = Command::PutSchema(PutSchema {
         actor: incoming.actor.clone(),
         path,

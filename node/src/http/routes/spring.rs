@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::body::Body;
-use confman_api::history::is_hidden;
+use confman_api::history::is_value_hidden;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::RouteId;
@@ -12,12 +12,12 @@ use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
-use confman_formats::spring::{Key, Layer, SpringError, property_sources};
+use confman_formats::spring::{Layer, LayerKey, SpringError, build_property_sources};
 use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::Response;
 
-use super::effective::revision;
-use crate::auth::access::{Namespaces, is_allowed, layers};
+use super::effective::view_revision;
+use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::extract::context::{RequestContext, not_found};
 use crate::http::response::reply;
@@ -33,7 +33,7 @@ struct SourceNamespace {
 }
 
 /// A live key, with its value still encrypted.
-struct StoredKey {
+struct SourceKey {
     version: Version,
     is_final: bool,
     is_visible: bool,
@@ -41,7 +41,7 @@ struct StoredKey {
 
 /// The keys of each source namespace, and the highest revision among them.
 struct SourceContents {
-    sources: Vec<(SourceNamespace, Vec<StoredKey>)>,
+    sources: Vec<(SourceNamespace, Vec<SourceKey>)>,
     revision: u64,
 }
 
@@ -49,13 +49,13 @@ struct SourceContents {
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = ctx.path().strip_prefix("/spring/").ok_or_else(not_found)?;
     let target = SpringTarget::parse(path, ctx.route.id == RouteId::SpringLabelled)?;
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let may_read = |namespaces: &Namespaces| source_namespaces(namespaces, actor, &target).is_ok();
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     let (actor, requested) = (actor.clone(), target.clone());
     let contents = app.read_blocking(
         move |view| match source_namespaces(view.namespaces(), &actor, &requested) {
-            Ok(sources) => Ok(read_sources(view, sources)?.ok_or_else(|| SpringError::TooLarge.problem())),
+            Ok(sources) => Ok(read_sources(view, sources)?.ok_or_else(|| SpringError::TooLarge.to_problem())),
             Err(problem) => Ok(Err(problem)),
         },
     );
@@ -97,7 +97,7 @@ fn source_namespaces(
         if views.is_empty() {
             views.push(application);
         }
-        inherited.extend(views.into_iter().flat_map(|view| layers(namespaces, view)));
+        inherited.extend(views.into_iter().flat_map(|view| inheritance_layers(namespaces, view)));
     }
     let profiles = profiles.into_iter().map(|(path, name)| (path, Some(name.to_owned())));
     let applications = target.applications.iter().map(|path| (path.clone(), None));
@@ -119,11 +119,17 @@ fn source_namespaces(
 fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Result<Option<SourceContents>, ReadError> {
     // The effective views through which the caller inherits keys from sources that they may not read directly.
     let readable = sources.iter().filter(|source| source.is_readable);
-    let mut views: Vec<_> = readable.map(|it| layers(view.namespaces(), &it.namespace)).collect();
-    let is_unreadable = |path: &NamespacePath| sources.iter().any(|it| !it.is_readable && it.namespace == *path);
+    let mut views: Vec<_> = readable
+        .map(|candidate| inheritance_layers(view.namespaces(), &candidate.namespace))
+        .collect();
+    let is_unreadable = |path: &NamespacePath| {
+        sources
+            .iter()
+            .any(|candidate| !candidate.is_readable && candidate.namespace == *path)
+    };
     views.retain(|layers| layers.get(1).is_some_and(is_unreadable));
     let mut budget = PageBudget {
-        items: limits::VIEW.value,
+        items: limits::VIEW_KEYS.value,
         bytes: limits::VIEW_BYTES.value,
     };
     let mut contents = SourceContents {
@@ -133,21 +139,21 @@ fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Resul
     for source in sources {
         let (mut versions, own) = (Vec::new(), std::slice::from_ref(&source.namespace));
         let is_full = budget.is_used_up();
-        let rest = view.effective_versions(own, None, &mut budget, |version| versions.push(version))?;
-        if is_full || rest.is_some() {
+        let next_key = view.visit_effective_versions(own, None, &mut budget, |version| versions.push(version))?;
+        if is_full || next_key.is_some() {
             return Ok(None);
         }
-        let rows = versions.into_iter().map(|version| {
+        let keys = versions.into_iter().map(|version| {
             let entry = view.entry(&source.namespace, &version.key)?;
-            Ok(StoredKey {
+            Ok(SourceKey {
                 is_final: entry.is_some_and(|entry| entry.meta.is_final),
                 is_visible: source.is_readable || is_effective_in_any(view, &views, &version)?,
                 version,
             })
         });
-        let rows = rows.collect::<Result<_, ReadError>>()?;
-        contents.revision = contents.revision.max(revision(view, &source.namespace)?);
-        contents.sources.push((source, rows));
+        let keys = keys.collect::<Result<_, ReadError>>()?;
+        contents.revision = contents.revision.max(view_revision(view, &source.namespace)?);
+        contents.sources.push((source, keys));
     }
     Ok(Some(contents))
 }
@@ -178,9 +184,9 @@ fn respond(target: SpringTarget, contents: SourceContents, secrets: &Secrets) ->
         }
         let mut keys = Vec::new();
         for row in rows {
-            has_secrets |= is_hidden(&row.version);
+            has_secrets |= is_value_hidden(&row.version);
             let version = decrypt_version(secrets, row.version)?;
-            keys.extend(version.value.map(|value| Key {
+            keys.extend(version.value.map(|value| LayerKey {
                 name: version.key,
                 value,
                 is_final: row.is_final,
@@ -194,7 +200,7 @@ fn respond(target: SpringTarget, contents: SourceContents, secrets: &Secrets) ->
         });
     }
     let mut response = reply::json(&SpringEnvironment {
-        property_sources: property_sources(&target, &layers).map_err(|error| error.problem())?,
+        property_sources: build_property_sources(&target, &layers).map_err(|error| error.to_problem())?,
         name: target.name,
         profiles: target.profiles,
         label: target.label,

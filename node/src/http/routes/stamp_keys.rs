@@ -19,7 +19,7 @@ use crate::http::response::listing;
 
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let read_point = write::authorize_read(app, ctx, Action::Govern, &NamespacePath::root()).await?;
-    let keys = app.reader.state().read(|view| view.stamp_keys());
+    let keys = app.reader.state().read(|view| view.list_stamp_keys());
     let keys = keys.map_err(|error| storage_problem(&error))?;
     listing::respond(ctx.headers(), read_point, StampKeysView { items: keys }).await
 }

@@ -14,8 +14,9 @@ use http::header::{CACHE_CONTROL, CONNECTION, CONTENT_TYPE};
 use http::{HeaderName, HeaderValue, Response};
 use http_body_util::BodyExt as _;
 
-use self::stream::{EventStream, Viewer};
+use self::stream::{EventStream, StreamRecipient};
 use crate::auth::access::is_allowed;
+pub use crate::compat::http_routes_watch::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::response::negotiate;
@@ -29,28 +30,28 @@ const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 
 pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let namespace = target::namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let namespace = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     negotiate::require_accepted(ctx.headers(), EVENT_STREAM)?;
     let scope = WatchScope {
         namespace,
-        recursive: ctx.flag("recursive")?,
+        recursive: ctx.bool_parameter("recursive")?,
     };
     let filter = Filter {
         kinds: parse_kinds(ctx)?,
         keys: KeySelector::All,
     };
-    let values = ctx.flag("values")?;
+    let values = ctx.bool_parameter("values")?;
     let resume_after = resume_position(ctx)?;
     check_readable(app, ctx, &scope.namespace).await?;
-    let permit = acquire_permit(app, &ctx.actor()?.person.principal)?;
+    let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
     let start = resolve_start(app, resume_after).await?;
     let watcher = app.feed.watch(permit, scope, filter, start.position());
-    let stream = EventStream::new(watcher, Viewer::for_request(app, ctx)?, values, start);
+    let stream = EventStream::new(watcher, StreamRecipient::for_request(app, ctx)?, values, start);
     Ok(stream_response(ctx, stream))
 }
 
 /// Opens the operator's stream of all events, so that it can update statuses without polling. Carries no values.
-pub async fn follow(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+pub async fn open_for_operator(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let scope = WatchScope {
         namespace: NamespacePath::root(),
         recursive: true,
@@ -62,7 +63,7 @@ pub async fn follow(app: &App, ctx: &RequestContext) -> Result<Response<Body>, P
     let permit = acquire_permit(app, &Principal::operator())?;
     let start = resolve_start(app, resume_position(ctx)?).await?;
     let watcher = app.feed.watch(permit, scope, filter, start.position());
-    let stream = EventStream::new(watcher, Viewer::Operator, false, start);
+    let stream = EventStream::new(watcher, StreamRecipient::Operator, false, start);
     Ok(stream_response(ctx, stream))
 }
 
@@ -113,7 +114,7 @@ fn resume_position(ctx: &RequestContext) -> Result<Option<AuditPosition>, Proble
 
 /// Returns 404 unless the caller may read `namespace`. Catches up before failing, in case the role is new.
 async fn check_readable(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<(), Problem> {
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let readable = || {
         let namespaces = app.reader.state().namespaces();
         namespaces.contains_key(namespace) && is_allowed(&namespaces, actor, Action::ReadPublished, namespace)
@@ -135,11 +136,11 @@ pub(super) fn acquire_permit(app: &App, principal: &Principal) -> Result<WatchPe
     permit.map_err(|exceeded| match exceeded {
         WatchLimitExceeded::Node => {
             let detail = "the node is at its watch limit; try another node";
-            Problem::new(ProblemType::Overloaded, detail).limit(limits.limit_for(exceeded).text())
+            Problem::new(ProblemType::Overloaded, detail).limit(limits.limit_for(exceeded).format_value())
         }
         WatchLimitExceeded::Principal => {
             let detail = "the caller is at the per-principal watch limit of this node";
-            Problem::new(ProblemType::RateLimited, detail).limit(limits.limit_for(exceeded).text())
+            Problem::new(ProblemType::RateLimited, detail).limit(limits.limit_for(exceeded).format_value())
         }
     })
 }
@@ -147,10 +148,14 @@ pub(super) fn acquire_permit(app: &App, principal: &Principal) -> Result<WatchPe
 /// Determines where a watch starts. A position ahead of this node may come from a more up-to-date one, so catch up
 /// before concluding that it belongs to a different log.
 pub(super) async fn resolve_start(app: &App, resume_after: Option<AuditPosition>) -> Result<WatchStart, Problem> {
-    let applied = app.reader.state().applied().map_or(0, |position| position.index);
+    let applied = app
+        .reader
+        .state()
+        .applied_position()
+        .map_or(0, |position| position.index);
     if resume_after.is_some_and(|resume_after| resume_after.index > applied) {
         app.read_barrier().await?;
     }
-    let start = app.feed.start(resume_after).await;
+    let start = app.feed.resolve_start(resume_after).await;
     start.map_err(|error| storage_problem(&error))
 }

@@ -16,7 +16,7 @@ use crate::http::response::reply;
 
 /// Returns the caller's identity, credential, expiry and strongest role in each namespace.
 pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let caller = ctx.actor()?;
+    let caller = ctx.authenticated()?;
     let namespaces = app.reader.state().namespaces();
     let roles = namespaces.keys().filter_map(|path| {
         Some(RoleView {
@@ -24,16 +24,16 @@ pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> 
             role: strongest_role(&namespaces, caller, path)?,
         })
     });
-    let session = &caller.login.principal;
-    let realm = match session.kind {
-        PrincipalKind::User | PrincipalKind::Group => Some(session.realm.clone()),
+    let login = &caller.login.principal;
+    let realm = match login.kind {
+        PrincipalKind::User | PrincipalKind::Group => Some(login.realm.clone()),
         PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => None,
     };
     let cluster = app.reader.state().cluster();
-    let person_check = cluster.map(|cluster| cluster.identity.check_person(session, &caller.login.groups));
+    let person_check = cluster.map(|cluster| cluster.identity.check_person(login, &caller.login.groups));
     reply::json(&WhoamiView {
         principal: caller.person.principal.clone(),
-        login: session.clone(),
+        login: login.clone(),
         realm,
         credential: credential_kind(&ctx.caller),
         expires_at: caller.expires_at,
@@ -42,7 +42,7 @@ pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> 
         groups_overage: has_groups_overage(&ctx.caller),
         person: person_check.as_ref().map(Result::is_ok),
         not_a_person_because: person_check.and_then(Result::err).map(|reason| reason.to_string()),
-        roles: roles.take(limits::PAGE.value).collect(),
+        roles: roles.take(limits::PAGE_SIZE.value).collect(),
     })
 }
 
@@ -53,9 +53,9 @@ fn has_groups_overage(caller: &Caller) -> bool {
     };
     Token::parse(text).is_ok_and(|token| {
         let has_link = token
-            .unverified("_claim_names")
+            .unverified_claim("_claim_names")
             .is_some_and(|names| names.get("groups").is_some());
-        has_link || token.unverified("hasgroups").is_some()
+        has_link || token.unverified_claim("hasgroups").is_some()
     })
 }
 

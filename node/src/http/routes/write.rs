@@ -91,20 +91,20 @@ pub(super) async fn begin_with_bytes(
 
 /// An unauthorized request with the idempotency key of an accepted write, which may itself have removed the caller's
 /// role. It is let through if it repeats that write; the state machine then only replays the stored result.
-struct Replay {
+struct PossibleRetry {
     record: IdempotencyRecord,
     /// The response if the request turns out to be a different one.
     rejection: Problem,
 }
 
-/// Runs the checks that need no body. Returns a `Replay` if the caller is not authorized but may be repeating a write.
+/// Runs the checks that need no body. Returns a `PossibleRetry` if the caller is not authorized but may be repeating a write.
 async fn check_access(
     app: &App,
     ctx: &RequestContext,
     action: Action,
     namespace: &NamespacePath,
-) -> Result<Option<Replay>, Problem> {
-    let caller = ctx.actor()?;
+) -> Result<Option<PossibleRetry>, Problem> {
+    let caller = ctx.authenticated()?;
     let check = || authorize(&app.reader.state().namespaces(), caller, action, namespace);
     if check().is_err() {
         // The role may have been granted by an entry that this node has not applied yet.
@@ -115,7 +115,7 @@ async fn check_access(
             };
             let record = app.reader.state().read(|view| view.idempotency(provisional.key));
             return match record.map_err(|error| storage_problem(&error))? {
-                Some(record) => Ok(Some(Replay { record, rejection })),
+                Some(record) => Ok(Some(PossibleRetry { record, rejection })),
                 None => Err(rejection),
             };
         }
@@ -128,14 +128,14 @@ async fn check_access(
 }
 
 /// Fingerprints and decodes the body, and rejects a `replay` that differs from the stored write or has expired.
-fn accept_body(ctx: &RequestContext, bytes: Bytes, replay: Option<Replay>) -> Result<IncomingWrite, Problem> {
-    let (actor, mut origin) = (ctx.actor_with_address()?, ctx.origin()?);
+fn accept_body(ctx: &RequestContext, bytes: Bytes, replay: Option<PossibleRetry>) -> Result<IncomingWrite, Problem> {
+    let (actor, mut origin) = (ctx.actor_with_address()?, ctx.write_origin()?);
     origin.idempotency = parse_idempotency(ctx, &actor, &bytes)?;
     let bytes = body::to_utf8(ctx.headers(), bytes)?;
-    if let Some(Replay { record, rejection }) = replay {
+    if let Some(PossibleRetry { record, rejection }) = replay {
         let is_same = origin
             .idempotency
-            .is_some_and(|it| it.fingerprint == record.fingerprint);
+            .is_some_and(|idempotency| idempotency.fingerprint == record.fingerprint);
         if !is_same || now() > record.ends_at {
             return Err(rejection);
         }
@@ -150,7 +150,7 @@ pub async fn authorize_read(
     action: Action,
     namespace: &NamespacePath,
 ) -> Result<ReadPoint, Problem> {
-    let caller = ctx.actor()?;
+    let caller = ctx.authenticated()?;
     let check = |namespaces: &Namespaces| authorize(namespaces, caller, action, namespace);
     let read_point = app
         .wait_for_consistency(ctx, |namespaces| check(namespaces).is_ok())
@@ -230,7 +230,7 @@ pub fn pending_response(result: AcceptedWrite) -> Result<Response<Body>, Problem
 
 /// Computes warnings about how a direct write of `target` affects descendant namespaces. Call it before the write.
 /// `value` is only loaded if a warning is possible.
-pub(super) async fn warnings(
+pub(super) async fn compute_warnings(
     app: &App,
     ctx: &RequestContext,
     target: &KeyTarget,
@@ -241,10 +241,10 @@ pub(super) async fn warnings(
         return Ok(Vec::new());
     }
     let value = value().map_err(|error| storage_problem(&error))?;
-    let (validator, target, caller) = (app.validator().clone(), target.clone(), ctx.actor()?.clone());
+    let (validator, target, caller) = (app.validator().clone(), target.clone(), ctx.authenticated()?.clone());
     app.read_blocking(move |view| {
         let may_read = |path: &NamespacePath| is_allowed(view.namespaces(), &caller, Action::ReadPublished, path);
-        let edit = Edit::value(&target.key, value.as_ref());
+        let edit = Edit::single_value(&target.key, value.as_ref());
         // Ignore validation errors here; the write itself reports them.
         Ok(validator
             .write_warnings(view, &target.namespace, &edit, &may_read)
@@ -277,7 +277,9 @@ pub fn written_view(target: KeyTarget, outcome: &Outcome) -> Result<WrittenView,
 pub fn json_response(status: StatusCode, body: &impl Serialize, index: u64) -> Result<Response<Body>, Problem> {
     let mut response = reply::json(body)?;
     *response.status_mut() = status;
-    response.headers_mut().insert(reply::INDEX, HeaderValue::from(index));
+    response
+        .headers_mut()
+        .insert(reply::INDEX_HEADER, HeaderValue::from(index));
     Ok(response)
 }
 
@@ -285,6 +287,8 @@ pub fn json_response(status: StatusCode, body: &impl Serialize, index: u64) -> R
 pub fn empty_response(index: u64) -> Response<Body> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::NO_CONTENT;
-    response.headers_mut().insert(reply::INDEX, HeaderValue::from(index));
+    response
+        .headers_mut()
+        .insert(reply::INDEX_HEADER, HeaderValue::from(index));
     response
 }

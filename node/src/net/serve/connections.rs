@@ -56,7 +56,7 @@ impl ConnectionPool {
         }
     }
 
-    fn take(&self, peer: Peer) -> Option<Share<IpAddr>> {
+    fn try_acquire(&self, peer: Peer) -> Option<Share<IpAddr>> {
         let quota = if peer.is_proxy {
             Quota::Unlimited
         } else {
@@ -66,15 +66,15 @@ impl ConnectionPool {
     }
 
     /// Returns `true` once more than three quarters of the slots are taken.
-    fn is_crowded(&self) -> bool {
-        self.slots.taken() > self.limits.total - self.limits.total / 4
+    fn is_nearly_full(&self) -> bool {
+        self.slots.in_use() > self.limits.total - self.limits.total / 4
     }
 
     /// Reacquires a slot after a watch. One change can wake all long polls at once, so they get at most half of the
     /// slots, leaving the rest for new connections.
     fn reacquire(&self, peer: Peer) -> Option<Share<IpAddr>> {
-        let has_capacity = self.slots.taken() < self.limits.total.div_ceil(2);
-        has_capacity.then(|| self.take(peer)).flatten()
+        let has_capacity = self.slots.in_use() < self.limits.total.div_ceil(2);
+        has_capacity.then(|| self.try_acquire(peer)).flatten()
     }
 }
 
@@ -110,9 +110,9 @@ struct Inner {
     is_over_limit: bool,
     /// Cancelled when the last watch has ended and no slot was free.
     evicted: CancellationToken,
-    started: AtomicUsize,
+    requests_started: AtomicUsize,
     /// Number of requests whose responses have been sent.
-    finished: AtomicUsize,
+    requests_finished: AtomicUsize,
 }
 
 #[derive(Debug)]
@@ -124,15 +124,15 @@ struct ConnectionSlot {
 impl Connection {
     /// Takes a slot from `pool`. If none is free, the connection is marked as over the limit.
     pub(super) fn new(pool: &ConnectionPool, peer: Peer) -> Self {
-        let share = pool.take(peer);
+        let share = pool.try_acquire(peer);
         Self(Arc::new(Inner {
             pool: pool.clone(),
             peer,
             is_over_limit: share.is_none(),
             slot: Mutex::new(ConnectionSlot { share, watches: 0 }),
             evicted: CancellationToken::new(),
-            started: AtomicUsize::new(0),
-            finished: AtomicUsize::new(0),
+            requests_started: AtomicUsize::new(0),
+            requests_finished: AtomicUsize::new(0),
         }))
     }
 
@@ -155,7 +155,7 @@ impl Connection {
     }
 
     /// Cancelled when the connection must close after its in-flight requests.
-    pub(super) fn evicted(&self) -> &CancellationToken {
+    pub(super) fn eviction_token(&self) -> &CancellationToken {
         &self.0.evicted
     }
 
@@ -164,7 +164,7 @@ impl Connection {
         self.0.peer.is_proxy && self.0.peer.address == address
     }
 
-    pub fn limit(&self) -> Limit {
+    pub fn connection_limit(&self) -> Limit {
         Limit {
             value: self.0.pool.limits.total,
             ..limits::CONNECTIONS
@@ -173,7 +173,7 @@ impl Connection {
 
     /// Counts a request as in flight until the guard is dropped.
     pub(super) fn begin_request(&self) -> InFlightRequest {
-        self.0.started.fetch_add(1, Ordering::Relaxed);
+        self.0.requests_started.fetch_add(1, Ordering::Relaxed);
         InFlightRequest(self.clone())
     }
 
@@ -185,8 +185,8 @@ impl Connection {
         }
         let mut before = None;
         loop {
-            let started = self.0.started.load(Ordering::Relaxed);
-            let is_idle = self.0.finished.load(Ordering::Relaxed) == started;
+            let started = self.0.requests_started.load(Ordering::Relaxed);
+            let is_idle = self.0.requests_finished.load(Ordering::Relaxed) == started;
             if is_idle && before == Some(started) {
                 return;
             }
@@ -219,17 +219,18 @@ pub(super) struct InFlightRequest(Connection);
 
 impl InFlightRequest {
     /// Whether the connection should close after this request.
-    pub(super) fn is_last(&self) -> bool {
+    pub(super) fn should_close_connection(&self) -> bool {
         // Pods that read once and keep their connection must not lock out those that start after them.
         let connection = &self.0.0;
-        let is_first = || connection.started.load(Ordering::Relaxed) == 1 && connection.slot.lock().share.is_some();
-        self.0.evicted().is_cancelled() || (is_first() && connection.pool.is_crowded())
+        let is_first =
+            || connection.requests_started.load(Ordering::Relaxed) == 1 && connection.slot.lock().share.is_some();
+        self.0.eviction_token().is_cancelled() || (is_first() && connection.pool.is_nearly_full())
     }
 }
 
 impl Drop for InFlightRequest {
     fn drop(&mut self) {
-        self.0.0.finished.fetch_add(1, Ordering::Relaxed);
+        self.0.0.requests_finished.fetch_add(1, Ordering::Relaxed);
     }
 }
 
@@ -273,14 +274,17 @@ mod tests {
         let connection = Connection::new(&pool, peer(true));
         let (first, second) = (connection.park(), connection.park());
         drop(first);
-        assert_eq!(pool.slots.taken(), 0);
+        assert_eq!(pool.slots.in_use(), 0);
         drop(second);
-        assert_eq!((pool.slots.taken(), connection.evicted().is_cancelled()), (1, false));
+        assert_eq!(
+            (pool.slots.in_use(), connection.eviction_token().is_cancelled()),
+            (1, false)
+        );
         let parked = connection.park();
         let others = fill(&pool, peer(true));
         assert_eq!(others.len(), 4);
         drop(parked);
-        assert!(connection.evicted().is_cancelled());
+        assert!(connection.eviction_token().is_cancelled());
     }
 
     #[tokio::test]

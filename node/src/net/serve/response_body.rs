@@ -28,7 +28,7 @@ thread_local! {
 pub(super) struct ResponseBody {
     body: Body,
     /// The unsent part of the current frame.
-    rest: Bytes,
+    unsent: Bytes,
     chunk_size: usize,
     _in_flight: InFlightRequest,
 }
@@ -37,7 +37,7 @@ impl ResponseBody {
     pub(super) fn new(body: Body, version: Version, in_flight: InFlightRequest) -> Self {
         Self {
             body,
-            rest: Bytes::new(),
+            unsent: Bytes::new(),
             chunk_size: if version >= Version::HTTP_2 {
                 MAX_CHUNK_BYTES
             } else {
@@ -48,16 +48,16 @@ impl ResponseBody {
     }
 
     fn poll_body(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        if self.rest.is_empty() {
+        if self.unsent.is_empty() {
             match ready!(Pin::new(&mut self.body).poll_frame(context)) {
                 Some(Ok(frame)) => match frame.into_data() {
-                    Ok(data) => self.rest = data,
+                    Ok(data) => self.unsent = data,
                     Err(trailers) => return Poll::Ready(Some(Ok(trailers))),
                 },
                 ended => return Poll::Ready(ended),
             }
         }
-        let chunk = self.rest.split_to(self.rest.len().min(self.chunk_size));
+        let chunk = self.unsent.split_to(self.unsent.len().min(self.chunk_size));
         Poll::Ready(Some(Ok(Frame::data(chunk))))
     }
 }
@@ -76,11 +76,11 @@ impl HttpBody for ResponseBody {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.rest.is_empty() && self.body.is_end_stream()
+        self.unsent.is_empty() && self.body.is_end_stream()
     }
 
     fn size_hint(&self) -> SizeHint {
-        if self.rest.is_empty() {
+        if self.unsent.is_empty() {
             self.body.size_hint()
         } else {
             SizeHint::default()

@@ -127,7 +127,7 @@ async fn public_port_verifies_optional_client_certificates() {
     let user = async |identity: &ClientIdentity| port.whoami(Some(identity)).await.ok();
     assert_eq!(user(&ada).await.as_deref(), Some("nobody"), "no CA is trusted yet");
 
-    port.client_ca.set(Some(&trusted.pem()));
+    port.client_ca.set_roots(Some(&trusted.pem()));
     assert_eq!(user(&ada).await.as_deref(), Some("user:mtls/ada"));
     assert_eq!(port.whoami(None).await.ok().as_deref(), Some("nobody"));
 
@@ -136,7 +136,7 @@ async fn public_port_verifies_optional_client_certificates() {
     let expired = user_identity(&trusted, |params| params.not_after = rcgen::date_time_ymd(2002, 1, 1));
     assert_eq!(user(&expired).await, None, "an expired certificate");
 
-    port.client_ca.set(Some(&foreign.pem()));
+    port.client_ca.set_roots(Some(&foreign.pem()));
     assert_eq!(user(&ada).await, None, "the CA has changed");
     assert_eq!(user(&stranger).await.as_deref(), Some("user:mtls/ada"));
 }
@@ -144,7 +144,7 @@ async fn public_port_verifies_optional_client_certificates() {
 #[tokio::test]
 async fn ipv4_client_address_is_canonical_and_unforgeable() {
     let (socket, address) = bind(([0, 0, 0, 0], 0).into()).await.expect("a free port");
-    let client = async |head: http::request::Parts| RemoteAddress::of(&head).to_string();
+    let client = async |head: http::request::Parts| RemoteAddress::from_head(&head).to_string();
     let listener = listener(socket, None, Router::new().route("/", get(client)));
     tokio::spawn(serve(listener, TaskTracker::new(), CancellationToken::new()));
     let mut stream = TcpStream::connect(("127.0.0.1", address.port()))

@@ -12,10 +12,10 @@ use super::*;
 
 const SHORT_TIMEOUT: Duration = Duration::from_millis(100);
 /// The client's flow control window: how much of a response it buffers without reading.
-const WINDOW: u32 = 1000;
+const CLIENT_WINDOW_BYTES: u32 = 1000;
 
 fn connect(router: &Router) -> DuplexStream {
-    let (near, far) = duplex(1 << 16);
+    let (server_side, client_side) = duplex(1 << 16);
     let address = std::net::Ipv4Addr::LOCALHOST.into();
     let is_proxy = false;
     let pool = ConnectionPool::new(ConnectionLimits::default());
@@ -29,16 +29,19 @@ fn connect(router: &Router) -> DuplexStream {
     let router = router.clone();
     tokio::spawn(async move {
         let builder = connection_builder(SHORT_TIMEOUT, FlowControlWindows::WIDE);
-        serve_http(near, &builder, router, client, CancellationToken::new()).await;
+        serve_http(server_side, &builder, router, client, CancellationToken::new()).await;
     });
-    far
+    client_side
 }
 
 /// Returns an HTTP/2 client, and a task that ends when its connection closes.
-async fn http2(router: &Router) -> (SendRequest<Empty<bytes::Bytes>>, JoinHandle<hyper::Result<()>>) {
+async fn connect_http2(router: &Router) -> (SendRequest<Empty<bytes::Bytes>>, JoinHandle<hyper::Result<()>>) {
     let stream = TokioIo::new(connect(router));
     let mut client = http2::Builder::new(TokioExecutor::new());
-    let client = client.initial_stream_window_size(WINDOW).handshake(stream).await;
+    let client = client
+        .initial_stream_window_size(CLIENT_WINDOW_BYTES)
+        .handshake(stream)
+        .await;
     let (sender, connection) = client.expect("the other side speaks HTTP/2");
     (sender, tokio::spawn(connection))
 }
@@ -59,17 +62,17 @@ fn tracked_body(chunks: impl Stream<Item = Vec<u8>> + Send + 'static, dropped: C
 
 #[tokio::test]
 async fn idle_connection_closes_but_busy_one_stays() {
-    let answer = CancellationToken::new();
-    let awaited = answer.clone();
+    let response = CancellationToken::new();
+    let response_ready = response.clone();
     let slow = move || async move {
-        awaited.cancelled().await;
+        response_ready.cancelled().await;
         "at last"
     };
     let router = Router::new().route("/", get(slow));
-    let (mut busy, _connection) = http2(&router).await;
+    let (mut busy, _connection) = connect_http2(&router).await;
     let pending = tokio::spawn(busy.send_request(get_request("/")));
 
-    let (_idle, connection) = http2(&router).await;
+    let (_idle, connection) = connect_http2(&router).await;
     let ended = connection.await.expect("it does not panic");
     assert!(ended.is_ok(), "it closes gracefully: {ended:?}");
     for sent in ["", "PRI * HTT", "GET / HT"] {
@@ -79,9 +82,9 @@ async fn idle_connection_closes_but_busy_one_stays() {
         assert!(closed.is_ok(), "{sent:?}");
     }
 
-    answer.cancel();
-    let answer = pending.await.expect("it does not panic").expect("an answer");
-    let body = answer.into_body().collect().await.expect("a whole answer");
+    response.cancel();
+    let response = pending.await.expect("it does not panic").expect("an answer");
+    let body = response.into_body().collect().await.expect("a whole answer");
     assert_eq!(body.to_bytes(), "at last");
 }
 
@@ -92,12 +95,12 @@ async fn unread_response_is_dropped_but_quiet_stream_stays() {
     let large = move || async move { tracked_body(stream::once(async { vec![0; 1 << 20] }), large) };
     let quiet = move || async move { tracked_body(stream::pending(), quiet) };
     let router = Router::new().route("/large", get(large)).route("/quiet", get(quiet));
-    let (mut client, _connection) = http2(&router).await;
-    let [dropped, kept] = dropped;
+    let (mut client, _connection) = connect_http2(&router).await;
+    let [dropped, quiet_dropped] = dropped;
     let _quiet = client.send_request(get_request("/quiet")).await.expect("an answer");
     let large = client.send_request(get_request("/large")).await.expect("an answer");
     dropped.cancelled().await;
-    assert!(!kept.is_cancelled());
+    assert!(!quiet_dropped.is_cancelled());
     assert!(large.into_body().collect().await.is_err(), "the stream is reset");
 
     // A client that keeps reading gets the whole body.

@@ -63,14 +63,14 @@ fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, TlsError> {
 }
 
 fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let failed = |source| TlsError::Read {
+    let read_error = |source| TlsError::Read {
         path: path.to_owned(),
         source,
     };
     let certificates: Vec<_> = CertificateDer::pem_file_iter(path)
-        .map_err(failed)?
+        .map_err(read_error)?
         .collect::<Result<_, _>>()
-        .map_err(failed)?;
+        .map_err(read_error)?;
     if certificates.is_empty() {
         return Err(TlsError::Empty { path: path.to_owned() });
     }

@@ -12,7 +12,7 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
 use super::files::{TlsDirectory, TlsMaterial};
-use super::{NodeTls, TlsError, public_server};
+use super::{NodeTls, TlsError, public_server_config};
 use crate::auth::certificates::ClientCa;
 use crate::telemetry::metrics::Metrics;
 
@@ -41,9 +41,9 @@ impl NodeCertificate {
         let material = TlsMaterial::read(&dir)?;
         let tls = NodeTls::new(&material, &cluster_id)?;
         Ok(Self {
-            peer_client: reloadable(tls.peer_client()?),
-            peer_server: reloadable(tls.peer_server()?),
-            internal_server: reloadable(tls.internal_server()?),
+            peer_client: make_reloadable(tls.peer_client_config()?),
+            peer_server: make_reloadable(tls.peer_server_config()?),
+            internal_server: make_reloadable(tls.internal_server_config()?),
             dir,
             cluster_id,
             material,
@@ -51,10 +51,14 @@ impl NodeCertificate {
     }
 
     /// Reloads changed files until `stop` is cancelled. On invalid files, logs them and keeps the previous certificate.
-    pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
+    pub async fn reload_periodically(self, metrics: Metrics, stop: CancellationToken) {
         let apply = move |material: &TlsMaterial| {
             let tls = NodeTls::new(material, &self.cluster_id)?;
-            let (client, peer, internal) = (tls.peer_client()?, tls.peer_server()?, tls.internal_server()?);
+            let (client, peer, internal) = (
+                tls.peer_client_config()?,
+                tls.peer_server_config()?,
+                tls.internal_server_config()?,
+            );
             self.peer_client.store(client);
             self.peer_server.store(peer);
             self.internal_server.store(internal);
@@ -79,7 +83,7 @@ impl PublicCertificate {
     /// Fails if a file is missing or not PEM, or if the key does not match the certificate.
     pub fn load(dir: PathBuf, client_ca: Arc<ClientCa>) -> Result<Self, TlsError> {
         let material = TlsMaterial::read_pair(&dir, "tls")?;
-        let server = reloadable(public_server(&material, Arc::clone(&client_ca))?);
+        let server = make_reloadable(public_server_config(&material, Arc::clone(&client_ca))?);
         Ok(Self {
             dir,
             client_ca,
@@ -88,9 +92,10 @@ impl PublicCertificate {
         })
     }
 
-    pub async fn follow(self, metrics: Metrics, stop: CancellationToken) {
+    pub async fn reload_periodically(self, metrics: Metrics, stop: CancellationToken) {
         let apply = move |material: &TlsMaterial| {
-            self.server.store(public_server(material, Arc::clone(&self.client_ca))?);
+            self.server
+                .store(public_server_config(material, Arc::clone(&self.client_ca))?);
             Ok(())
         };
         let read = move || TlsMaterial::read_pair(&self.dir, "tls");
@@ -98,7 +103,7 @@ impl PublicCertificate {
     }
 }
 
-fn reloadable<T>(initial: Arc<T>) -> Reloadable<T> {
+fn make_reloadable<T>(initial: Arc<T>) -> Reloadable<T> {
     Arc::new(ArcSwap::new(initial))
 }
 
@@ -160,7 +165,7 @@ mod tests {
         let public = PublicCertificate::load(dir.path().to_owned(), Arc::default()).expect("it can be used");
         let (metrics, stop) = (Metrics::default(), CancellationToken::new());
         stop.cancel();
-        public.follow(metrics.clone(), stop).await;
+        public.reload_periodically(metrics.clone(), stop).await;
         let text = metrics.render_recorded();
         let expected = "confman_tls_certificate_end_timestamp_seconds{port=\"http\"} 1893456000\n";
         assert!(text.contains(expected), "{text}");

@@ -48,7 +48,7 @@ pub(super) async fn run(client: PeerRpcClient, mut queue: mpsc::Receiver<QueuedW
             // Nothing was sent, so the callers can safely look for the leader again.
             Err(_) => batch
                 .drain(..)
-                .for_each(|job| reply(job.responder, WriteAttempt::NotLeader)),
+                .for_each(|queued| reply(queued.responder, WriteAttempt::NotLeader)),
         }
     }
 }
@@ -100,7 +100,7 @@ impl InFlightWrites {
         let mut items = Vec::with_capacity(count);
         let claimed = batch
             .drain(..count)
-            .filter(|job| !job.is_claimed.swap(true, Ordering::Relaxed));
+            .filter(|queued| !queued.is_claimed.swap(true, Ordering::Relaxed));
         for QueuedWrite { write, responder, .. } in claimed {
             let id = state.next_id;
             state.next_id += 1;
@@ -131,8 +131,8 @@ impl InFlightWrites {
 /// Returns how many writes fit in one frame; at least one, so that an oversized proposal is sent alone.
 fn count_for_frame(batch: &[QueuedWrite]) -> usize {
     let mut bytes = 0;
-    let fits = |job: &&QueuedWrite| {
-        bytes += job.write.proposal.len();
+    let fits = |queued: &&QueuedWrite| {
+        bytes += queued.write.proposal.len();
         bytes <= MAX_BATCH_BYTES
     };
     batch.iter().take_while(fits).count().max(1).min(batch.len())
@@ -169,7 +169,7 @@ async fn send_frames(
 async fn read_responses(mut responses: Streaming<Frame>, in_flight: &InFlightWrites, broken: &CancellationToken) {
     let reason = loop {
         match responses.next().await {
-            Some(Ok(frame)) => match frame.read() {
+            Some(Ok(frame)) => match frame.into_message() {
                 Ok(response) => in_flight.complete(response),
                 Err(status) => break status.message().to_owned(),
             },
@@ -185,7 +185,7 @@ fn decode_result(item: ForwardAnswer) -> WriteAttempt {
     let failure = item.failure();
     match (item.answer, failure) {
         (Some(result), _) => match wire::decode_answer(result) {
-            Ok(result) => WriteAttempt::applied(result.position, result.verdict),
+            Ok(result) => WriteAttempt::from_applied_entry(result.position, result.verdict),
             Err(error) => WriteAttempt::Unknown(error.to_string()),
         },
         (None, ForwardFailure::NotLeader) => WriteAttempt::NotLeader,

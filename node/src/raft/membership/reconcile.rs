@@ -32,58 +32,54 @@ impl MembershipManager {
     }
 
     async fn reconcile(&self) -> Result<(), MembershipError> {
-        let Some(view) = self.view() else {
+        let Some(view) = self.observe_membership() else {
             return Ok(());
         };
         match view.next_action() {
             MembershipAction::Rest => Ok(()),
             MembershipAction::FinishJoint { voters } => {
                 tracing::info!(?voters, "finishing a change of the membership that was left half done");
-                self.submit(&view, ChangeMembers::ReplaceAllVoters(voters)).await
+                self.commit_change(&view, ChangeMembers::ReplaceAllVoters(voters)).await
             }
             MembershipAction::Forget { learner } => {
                 tracing::info!(node = learner, "removing a learner that lost its volume");
-                self.submit(&view, ChangeMembers::RemoveNodes([learner].into())).await
+                self.commit_change(&view, ChangeMembers::RemoveNodes([learner].into()))
+                    .await
             }
             MembershipAction::Promote { learner, voters } => {
                 self.check_quorum(&voters).await?;
                 tracing::info!(node = learner, ?voters, "a member has caught up and votes");
-                self.submit(&view, ChangeMembers::ReplaceAllVoters(voters)).await
+                self.commit_change(&view, ChangeMembers::ReplaceAllVoters(voters)).await
             }
-            MembershipAction::AskSilent { members } => self.replace_lost(&view, members).await,
+            MembershipAction::AskSilent { members } => self.replace_lost_members(&view, members).await,
         }
     }
 
     /// Adds any empty node found at an unresponsive member's address as a learner. If the lost member was itself a
     /// learner, removes it first.
-    async fn replace_lost(
+    async fn replace_lost_members(
         &self,
         view: &MembershipSnapshot,
         unresponsive: BTreeMap<NodeId, String>,
     ) -> Result<(), MembershipError> {
         for (id, address) in unresponsive {
-            let Ok(found) = self.probe_node(view, &address).await else {
+            let Ok(node) = self.probe_node(view, &address).await else {
                 continue;
             };
-            let replacement = view.plan_replacement(id, found.node_id, found.empty);
+            let replacement = view.plan_replacement(id, node.node_id, node.empty);
             match replacement {
                 ReplacementAction::Member => continue,
                 ReplacementAction::NotEmpty => {
-                    self.log_blocked_replacement(&found, &address);
+                    self.log_blocked_replacement(&node, &address);
                     continue;
                 }
                 ReplacementAction::AddLearner | ReplacementAction::RemoveLost => {}
             }
-            tracing::warn!(
-                lost = id,
-                found = found.node_id,
-                address,
-                "a member has lost its volume"
-            );
+            tracing::warn!(lost = id, found = node.node_id, address, "a member has lost its volume");
             return if replacement == ReplacementAction::AddLearner {
-                self.add_learner(view, found.node_id, &address).await.map(drop)
+                self.add_learner(view, node.node_id, &address).await.map(drop)
             } else {
-                self.submit(view, ChangeMembers::RemoveNodes([id].into())).await
+                self.commit_change(view, ChangeMembers::RemoveNodes([id].into())).await
             };
         }
         Ok(())

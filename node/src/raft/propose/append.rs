@@ -37,7 +37,7 @@ impl Proposer {
         span: Span,
     ) -> impl Future<Output = WriteAttempt> + Send + 'static {
         let submitted_at = Instant::now();
-        let limit = limits::WRITE_TIME.duration();
+        let limit = limits::WRITE_TIMEOUT.duration();
         let pending = match self.prepare_proposal(&self.inner.inline_validator, &mut proposal) {
             Ok(()) => Ok(Either::Left(
                 self.inner.group_commit.submit(EncodedProposal::encode(&proposal)),
@@ -48,7 +48,7 @@ impl Proposer {
                 self.clone().append_with_blocking_validation(proposal, limit).boxed(),
             )),
         };
-        let applies = self.inner.applies.clone();
+        let apply_timings = self.inner.apply_timings.clone();
         async move {
             let pending = match pending {
                 Ok(pending) => pending,
@@ -58,7 +58,7 @@ impl Proposer {
                 return WriteAttempt::Unknown(format!("no commit within {} ms", limit.as_millis()));
             };
             if let WriteAttempt::Answered(WriteResult { position, .. }) = &result {
-                applies.record_completion(position.index, submitted_at, &span);
+                apply_timings.record_completion(position.index, submitted_at, &span);
             }
             result
         }
@@ -111,9 +111,10 @@ impl Proposer {
         match validated {
             Ok(()) => Ok(()),
             Err(ValidationError::TakesLong) => Err(PrepareError::TooExpensive),
-            Err(ValidationError::Refused(rejection)) => {
-                fail(WriteAttempt::applied(validator.applied(), Some(Err(rejection))))
-            }
+            Err(ValidationError::Refused(rejection)) => fail(WriteAttempt::from_applied_entry(
+                validator.applied_position(),
+                Some(Err(rejection)),
+            )),
             Err(error @ (ValidationError::State(_) | ValidationError::Secret(_))) => {
                 tracing::error!(error = with_causes(&error), "a command cannot be validated");
                 fail(WriteAttempt::Unknown(error.to_string()))

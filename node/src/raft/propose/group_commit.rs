@@ -39,18 +39,18 @@ impl GroupCommit {
 }
 
 async fn run(raft: Raft, mut pending: mpsc::UnboundedReceiver<PendingWrite>) {
-    let limit = limits::WRITE_TIME.duration();
+    let limit = limits::WRITE_TIMEOUT.duration();
     let mut group = Vec::new();
-    while pending.recv_many(&mut group, limits::WRITES.value).await > 0 {
+    while pending.recv_many(&mut group, limits::PENDING_WRITES.value).await > 0 {
         // Callers that timed out were told that the outcome is unknown, so their writes can be dropped.
         group.retain(|pending| !pending.responder.is_closed());
-        let committed = tokio::spawn(commit(raft.clone(), std::mem::take(&mut group)));
+        let committed = tokio::spawn(commit_group(raft.clone(), std::mem::take(&mut group)));
         // A group that cannot reach a quorum must not block the next one forever.
         let _ = timeout(limit, committed).await;
     }
 }
 
-async fn commit(raft: Raft, group: Vec<PendingWrite>) {
+async fn commit_group(raft: Raft, group: Vec<PendingWrite>) {
     let (proposals, responders): (Vec<_>, Vec<_>) = group
         .into_iter()
         .map(|pending| (pending.proposal, pending.responder))
@@ -69,7 +69,7 @@ async fn commit(raft: Raft, group: Vec<PendingWrite>) {
             return;
         };
         let result = WriteAttempt::from_raft_result(result, |EntryResult { position, verdict }| {
-            WriteAttempt::applied(position, verdict)
+            WriteAttempt::from_applied_entry(position, verdict)
         });
         // The caller may have timed out.
         let _ = responder.send(result);

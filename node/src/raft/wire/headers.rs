@@ -7,7 +7,7 @@ use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic::{Request, Status};
 
 /// Version of the peer protocol. Requests with any other version are rejected.
-pub const PROTOCOL: u32 = 1;
+pub const PROTOCOL_VERSION: u32 = 1;
 
 const PROTOCOL_HEADER: &str = "confman-protocol";
 const CLUSTER_HEADER: &str = "confman-cluster";
@@ -45,7 +45,7 @@ impl CallHeaders {
 impl tonic::service::Interceptor for CallHeaders {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
         let metadata = request.metadata_mut();
-        metadata.insert(PROTOCOL_HEADER, MetadataValue::from(PROTOCOL));
+        metadata.insert(PROTOCOL_HEADER, MetadataValue::from(PROTOCOL_VERSION));
         metadata.insert(CLUSTER_HEADER, self.cluster.clone());
         metadata.insert(FROM_HEADER, self.from.clone());
         metadata.insert(TO_HEADER, self.to.clone());
@@ -82,39 +82,43 @@ impl CheckHeaders {
 impl tonic::service::Interceptor for CheckHeaders {
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
         let metadata = request.metadata();
-        let protocol = header(metadata, PROTOCOL_HEADER)?;
-        if protocol != PROTOCOL.to_string() {
-            return Err(mismatch("protocol version", protocol, &PROTOCOL.to_string()));
+        let protocol = required_header(metadata, PROTOCOL_HEADER)?;
+        if protocol != PROTOCOL_VERSION.to_string() {
+            return Err(mismatch_status(
+                "protocol version",
+                protocol,
+                &PROTOCOL_VERSION.to_string(),
+            ));
         }
-        let cluster = header(metadata, CLUSTER_HEADER)?;
+        let cluster = required_header(metadata, CLUSTER_HEADER)?;
         if cluster != self.local_peer.cluster_id.as_str() {
-            return Err(mismatch("cluster", cluster, self.local_peer.cluster_id.as_str()));
+            return Err(mismatch_status("cluster", cluster, self.local_peer.cluster_id.as_str()));
         }
-        let to = header(metadata, TO_HEADER)?;
+        let to = required_header(metadata, TO_HEADER)?;
         if !self.any_target && to.parse() != Ok(self.local_peer.node_id) {
-            return Err(mismatch("node id", to, &self.local_peer.node_id.to_string()));
+            return Err(mismatch_status("node id", to, &self.local_peer.node_id.to_string()));
         }
-        let from = header(metadata, FROM_HEADER)?;
+        let from = required_header(metadata, FROM_HEADER)?;
         if from.parse::<NodeId>().is_err() {
-            return Err(mismatch("sender", from, "a node id"));
+            return Err(mismatch_status("sender", from, "a node id"));
         }
         Ok(request)
     }
 }
 
 /// Returns the sender's node ID from headers that `CheckHeaders` has accepted.
-pub fn sender(metadata: &MetadataMap) -> Option<NodeId> {
-    header(metadata, FROM_HEADER).ok()?.parse().ok()
+pub fn sender_id(metadata: &MetadataMap) -> Option<NodeId> {
+    required_header(metadata, FROM_HEADER).ok()?.parse().ok()
 }
 
-fn header<'a>(metadata: &'a MetadataMap, name: &'static str) -> Result<&'a str, Status> {
+fn required_header<'a>(metadata: &'a MetadataMap, name: &'static str) -> Result<&'a str, Status> {
     metadata
         .get(name)
         .and_then(|value| value.to_str().ok())
         .ok_or_else(|| Status::failed_precondition(format!("the header {name} is missing")))
 }
 
-fn mismatch(what: &str, given: &str, expected: &str) -> Status {
+fn mismatch_status(what: &str, given: &str, expected: &str) -> Status {
     Status::failed_precondition(format!("{what} {given:?} is not {expected:?}"))
 }
 

@@ -105,10 +105,10 @@ impl Destination {
                 Err(invalid("a directory path must begin with /"))
             };
         }
-        let (connect, rest): (clients::BuildClient, _) = match url.split_once("://") {
-            Some(("s3", rest)) => (clients::s3, rest),
-            Some(("gs", rest)) => (clients::gcs, rest),
-            Some(("az", rest)) => (clients::azure, rest),
+        let (build_client, rest): (clients::BuildClient, _) = match url.split_once("://") {
+            Some(("s3", rest)) => (clients::build_s3, rest),
+            Some(("gs", rest)) => (clients::build_gcs, rest),
+            Some(("az", rest)) => (clients::build_azure, rest),
             Some(_) | None => return Err(invalid("the scheme is not file, s3, gs or az")),
         };
         let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
@@ -119,7 +119,7 @@ impl Destination {
         drop(rustls::crypto::ring::default_provider().install_default());
         let proxy = EgressProxy::from_env().map_err(|error| invalid(&error.to_string()))?;
         Ok(Self::Bucket {
-            store: connect(bucket, proxy.as_ref()).map_err(|error| invalid(&with_causes(&error)))?,
+            store: build_client(bucket, proxy.as_ref()).map_err(|error| invalid(&with_causes(&error)))?,
             prefix: prefix.trim_matches('/').to_owned(),
         })
     }
@@ -193,7 +193,7 @@ impl Destination {
         Ok(StoredFile {
             bytes: hasher.bytes,
             crc32c: hasher.crc32c,
-            sha256: hasher.sha256(),
+            sha256: hasher.into_sha256_hex(),
         })
     }
 
@@ -241,7 +241,7 @@ impl Destination {
             }
         }
         flush_and_sync(output, to).await?;
-        Ok(hasher.sha256())
+        Ok(hasher.into_sha256_hex())
     }
 
     /// Returns the sorted names of the subdirectories of `location`.
@@ -364,7 +364,7 @@ impl FileHasher {
         }
     }
 
-    fn sha256(self) -> String {
+    fn into_sha256_hex(self) -> String {
         confman_core::digest::Digest::from_bytes(self.hash.finalize().into()).hex()
     }
 }

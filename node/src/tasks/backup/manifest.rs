@@ -97,14 +97,17 @@ pub(super) async fn list(
     let mut backups = Vec::new();
     for cluster in clusters {
         for name in destination.list_dirs(&cluster).await? {
-            let place = format!("{cluster}/{name}/{FILE_NAME}");
-            let Some(bytes) = destination.get(&place).await? else {
+            let manifest_path = format!("{cluster}/{name}/{FILE_NAME}");
+            let Some(bytes) = destination.get(&manifest_path).await? else {
                 continue;
             };
             match serde_json::from_slice::<BackupManifest>(&bytes) {
                 Ok(backup) if backup.matches_location(&cluster, &name) => backups.push(backup),
-                Ok(_) => tracing::warn!(place, "skipping a backup whose manifest does not match its location"),
-                Err(error) => tracing::warn!(place, %error, "skipping a damaged backup"),
+                Ok(_) => tracing::warn!(
+                    place = manifest_path,
+                    "skipping a backup whose manifest does not match its location"
+                ),
+                Err(error) => tracing::warn!(place = manifest_path, %error, "skipping a damaged backup"),
             }
         }
     }

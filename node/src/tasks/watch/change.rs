@@ -4,7 +4,7 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use confman_api::limits;
-use confman_api::watch::{CHANGE_SET_END, ChangeKind, ChangeSetEndView, ChangeView};
+use confman_api::watch::{CHANGE_SET_END_EVENT, ChangeKind, ChangeSetEndView, ChangeView};
 use confman_core::audit::AuditEvent;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -40,8 +40,8 @@ impl Change {
     /// # Panics
     /// Never: serializing a change to memory cannot fail.
     pub fn from_event(event: &AuditEvent) -> Self {
-        let (at, view) = (position(event), ChangeView::of(event));
-        let kind = ChangeKind::of(event.action);
+        let (at, view) = (audit_position(event), ChangeView::from_event(event));
+        let kind = ChangeKind::from_action(event.action);
         let mut frame = format!("id: {}.{}\nevent: {kind}\ndata: ", at.index, at.seq).into_bytes();
         serde_json::to_writer(&mut frame, &view).expect("a change serialises to memory");
         frame.extend_from_slice(b"\n\n");
@@ -51,7 +51,11 @@ impl Change {
                 namespace: view.namespace.clone(),
                 request: request.id,
             });
-            format!("id: {}.{}\nevent: {CHANGE_SET_END}\ndata: {data}\n\n", at.index, at.seq).into()
+            format!(
+                "id: {}.{}\nevent: {CHANGE_SET_END_EVENT}\ndata: {data}\n\n",
+                at.index, at.seq
+            )
+            .into()
         });
         Self {
             at,
@@ -86,7 +90,7 @@ impl Change {
         if let Some(bytes) = shared.as_ref().and_then(Weak::upgrade) {
             return Ok(Bytes::from_owner(bytes));
         }
-        let version = state.version(&self.namespace, key, number)?;
+        let version = state.get_version(&self.namespace, key, number)?;
         let Some(frame) = version.and_then(|version| self.encode_with_value(&version)) else {
             return Ok(self.frame());
         };
@@ -97,7 +101,7 @@ impl Change {
 
     fn encode_with_value(&self, version: &Version) -> Option<Vec<u8>> {
         let value = version.value.as_ref()?;
-        if version.is_sensitive || value.is_sealed() || value.canonical_bytes().len() > limits::WATCH_VALUE.value {
+        if version.is_sensitive || value.is_encrypted() || value.canonical_bytes().len() > limits::WATCH_VALUE.value {
             return None;
         }
         let head = self.frame.strip_suffix(FRAME_END)?;
@@ -108,7 +112,7 @@ impl Change {
     }
 }
 
-pub(super) fn position(event: &AuditEvent) -> AuditPosition {
+pub(super) fn audit_position(event: &AuditEvent) -> AuditPosition {
     AuditPosition {
         index: event.position.index,
         seq: event.seq,
@@ -177,7 +181,7 @@ pub struct Filter {
 
 impl Filter {
     /// Whether `change` matches the filter, or ends a change set that may have contained matching changes.
-    pub fn wants(&self, change: &Change) -> bool {
+    pub fn should_deliver(&self, change: &Change) -> bool {
         let ends_set = change.end_of_set.is_some() && self.kinds.values && matches!(self.keys, KeySelector::Prefix(_));
         ends_set || self.matches(change)
     }

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::change::{Change, Filter, position};
+use super::change::{Change, Filter, audit_position};
 use super::history;
 use super::permits::{WatchLimitExceeded, WatchLimits, WatchPermit, WatchPermits};
 use super::start::{WatchStart, end_of_entry};
@@ -24,7 +24,7 @@ const BUFFER_SIZES: BufferSizes = BufferSizes {
     recent: 4_096,
     per_scope: 32,
 };
-const BATCH_SIZE: usize = 256;
+const PUBLISH_BATCH_SIZE: usize = 256;
 const MAX_SCAN_ROWS: usize = 256;
 /// Bounds the memory that a stalled watcher holds.
 const MAX_SCAN_CHANGES: usize = 16;
@@ -42,7 +42,7 @@ struct Inner {
     state: StateReader,
     table: Mutex<SubscriptionTable>,
     permits: WatchPermits,
-    scans: Semaphore,
+    scan_permits: Semaphore,
 }
 
 /// The result of a catch-up scan of the store.
@@ -56,12 +56,12 @@ pub(super) struct ScanResult {
 impl Feed {
     /// Returns a feed and the future that fills it until `stop` is cancelled. The caller must spawn the future.
     pub fn new(state: StateReader, stop: CancellationToken) -> (Self, impl Future<Output = ()> + Send + 'static) {
-        let applied = state.applied().map_or(0, |position| position.index);
+        let applied = state.applied_position().map_or(0, |position| position.index);
         let inner = Inner {
             table: Mutex::new(SubscriptionTable::new(BUFFER_SIZES, end_of_entry(applied))),
             state,
             permits: WatchPermits::default(),
-            scans: Semaphore::new(MAX_CONCURRENT_SCANS),
+            scan_permits: Semaphore::new(MAX_CONCURRENT_SCANS),
         };
         let feed = Self {
             inner: Arc::new(inner),
@@ -84,13 +84,13 @@ impl Feed {
         self.inner.permits.try_acquire(principal, self.limits)
     }
 
-    pub fn watchers(&self) -> usize {
+    pub fn watcher_count(&self) -> usize {
         self.inner.permits.in_use()
     }
 
     /// `None` starts at the current position.
-    pub async fn start(&self, requested: Option<AuditPosition>) -> Result<WatchStart, ReadError> {
-        self.read_blocking(move |state| state.read(|view| WatchStart::find(view, requested)))
+    pub async fn resolve_start(&self, requested: Option<AuditPosition>) -> Result<WatchStart, ReadError> {
+        self.read_blocking(move |state| state.read(|view| WatchStart::resolve(view, requested)))
             .await
     }
 
@@ -124,7 +124,7 @@ impl Feed {
         filter: Filter,
         after: AuditPosition,
     ) -> Result<ScanResult, ReadError> {
-        self.read_blocking(move |state| scan(state, &scope, &filter, after))
+        self.read_blocking(move |state| scan_missed_changes(state, &scope, &filter, after))
             .await
     }
 
@@ -134,7 +134,7 @@ impl Feed {
         read: impl FnOnce(&StateReader) -> Result<T, ReadError> + Send + 'static,
     ) -> Result<T, ReadError> {
         // The semaphore is never closed.
-        let _permit = self.inner.scans.acquire().await;
+        let _permit = self.inner.scan_permits.acquire().await;
         let state = self.inner.state.clone();
         let result = tokio::task::spawn_blocking(move || read(&state)).await;
         match result {
@@ -146,7 +146,7 @@ impl Feed {
     }
 
     async fn run(self, stop: CancellationToken) {
-        let mut applied = self.inner.state.watch_applied();
+        let mut applied = self.inner.state.watch_applied_position();
         let reason = loop {
             let target = applied.borrow_and_update().map_or(0, |position| position.index);
             let result = tokio::select! {
@@ -179,7 +179,7 @@ impl Feed {
             let state = self.inner.state.clone();
             let read = tokio::task::spawn_blocking(move || {
                 let new = (Bound::Excluded(from), Bound::Included(target));
-                state.read(|view| history::events(view, &NamespacePath::root(), new, BATCH_SIZE))
+                state.read(|view| history::read_events(view, &NamespacePath::root(), new, PUBLISH_BATCH_SIZE))
             });
             let page = match read.await {
                 Ok(page) => page?,
@@ -196,13 +196,13 @@ impl Feed {
     }
 }
 
-fn notify_all(watchers: impl IntoIterator<Item = watch::Sender<()>>) {
-    for group in watchers {
-        group.send_replace(());
+fn notify_all(notifiers: impl IntoIterator<Item = watch::Sender<()>>) {
+    for notifier in notifiers {
+        notifier.send_replace(());
     }
 }
 
-fn scan(
+fn scan_missed_changes(
     state: &StateReader,
     scope: &WatchScope,
     filter: &Filter,
@@ -211,7 +211,7 @@ fn scan(
     state.read(|view| {
         let applied = end_of_entry(history::applied_index(view));
         let missed = (Bound::Excluded(after), Bound::Included(applied));
-        let page = history::events(view, &scope.namespace, missed, MAX_SCAN_ROWS)?;
+        let page = history::read_events(view, &scope.namespace, missed, MAX_SCAN_ROWS)?;
         let mut until = page.next.unwrap_or(applied).max(after);
         let mut changes = VecDeque::new();
         for event in &page.items {
@@ -220,12 +220,12 @@ fn scan(
             }
             if scope.covers(&event.resource.namespace) {
                 let change = Change::from_event(event);
-                if filter.wants(&change) {
+                if filter.should_deliver(&change) {
                     changes.push_back(Arc::new(change));
                 }
             }
             if changes.len() == MAX_SCAN_CHANGES {
-                until = position(event);
+                until = audit_position(event);
             }
         }
         Ok(ScanResult { changes, until })

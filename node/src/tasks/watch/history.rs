@@ -4,10 +4,10 @@ use std::ops::Bound;
 
 use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
-use confman_store::{AuditPosition, AuditRange, FilterAction, Order, Page, ReadError, SnapshotView};
+use confman_store::{AuditPosition, AuditRange, FilterAction, Page, ReadError, ScanOrder, SnapshotView};
 
 /// Returns up to `limit` audit events of `namespace` and its descendants, oldest first.
-pub(super) fn events(
+pub(super) fn read_events(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
     (from, to): (Bound<AuditPosition>, Bound<AuditPosition>),
@@ -16,14 +16,14 @@ pub(super) fn events(
     let range = AuditRange {
         from,
         to,
-        order: Order::OldestFirst,
+        order: ScanOrder::OldestFirst,
         limit,
         walk: limit,
     };
-    view.audit_below(namespace, range, |_| FilterAction::Keep)
+    view.audit_in_subtree(namespace, range, |_| FilterAction::Keep)
 }
 
 /// 0 if nothing has been applied.
 pub(super) fn applied_index(view: &SnapshotView<'_>) -> u64 {
-    view.applied().map_or(0, |position| position.index)
+    view.applied_position().map_or(0, |position| position.index)
 }

@@ -6,7 +6,7 @@ use confman_core::ids::NamespacePath;
 use confman_store::AuditPosition;
 use proptest::prelude::*;
 
-use super::change::position;
+use super::change::audit_position;
 use super::start::end_of_entry;
 use super::table::tests::event;
 use super::table::{BufferSizes, NextChange, SubscriptionTable, WatchScope};
@@ -28,14 +28,14 @@ enum Action {
 }
 
 fn actions() -> impl Strategy<Value = Vec<Action>> {
-    let act = prop_oneof![
+    let action = prop_oneof![
         4 => (0..NAMESPACES.len(), 0..4_u32).prop_map(|(namespace, count)| Action::Apply(namespace, count)),
         3 => Just(Action::Publish),
         4 => (0..6_usize, 0..6_usize).prop_map(|(reader, count)| Action::Read(reader, count)),
         1 => (0..6_usize).prop_map(Action::Reconnect),
         1 => (0..6_usize).prop_map(Action::Disconnect),
     ];
-    prop::collection::vec(act, 0..120)
+    prop::collection::vec(action, 0..120)
 }
 
 struct Reader {
@@ -45,14 +45,14 @@ struct Reader {
     received: Vec<AuditPosition>,
 }
 
-struct World {
+struct Simulation {
     table: SubscriptionTable,
     log: Vec<AuditEvent>,
     applied: u64,
     readers: Vec<Reader>,
 }
 
-impl World {
+impl Simulation {
     fn new() -> Self {
         let scopes = [
             ("/", true),
@@ -97,7 +97,7 @@ impl World {
                 let new: Vec<_> = self
                     .log
                     .iter()
-                    .filter(|event| position(event) > head)
+                    .filter(|event| audit_position(event) > head)
                     .cloned()
                     .collect();
                 self.table.publish(&new, end_of_entry(self.applied));
@@ -139,10 +139,10 @@ impl World {
                 }
                 NextChange::Lagged => {
                     // Read one missed change from the log; if there is none, skip to the applied index.
-                    let mut missed = log.iter().filter(|event| position(event) > reader.position);
+                    let mut missed = log.iter().filter(|event| audit_position(event) > reader.position);
                     let next = missed.find(|event| reader.scope.covers(&event.resource.namespace));
-                    reader.position = next.map_or(end_of_entry(applied).max(reader.position), position);
-                    reader.received.extend(next.map(position));
+                    reader.position = next.map_or(end_of_entry(applied).max(reader.position), audit_position);
+                    reader.received.extend(next.map(audit_position));
                 }
                 NextChange::Pending => return,
                 NextChange::Closed(reason) => unreachable!("nobody closed it: {reason:?}"),
@@ -154,7 +154,7 @@ impl World {
 proptest! {
     #[test]
     fn readers_see_each_change_once_in_order(acts in actions()) {
-        let mut world = World::new();
+        let mut world = Simulation::new();
         for act in &acts {
             world.apply(act);
         }
@@ -163,7 +163,7 @@ proptest! {
             world.read(reader, usize::MAX);
             let reader = &world.readers[reader];
             let all = world.log.iter().filter(|event| reader.scope.covers(&event.resource.namespace));
-            let all: Vec<_> = all.map(position).collect();
+            let all: Vec<_> = all.map(audit_position).collect();
             prop_assert_eq!(&reader.received, &all, "{:?}", reader.scope);
         }
     }

@@ -47,29 +47,29 @@ struct PositionInfo {
 
 impl WatchStart {
     /// `None` starts at the current position.
-    pub fn find(view: &SnapshotView<'_>, requested: Option<AuditPosition>) -> Result<Self, ReadError> {
+    pub fn resolve(view: &SnapshotView<'_>, requested: Option<AuditPosition>) -> Result<Self, ReadError> {
         let applied = history::applied_index(view);
         let Some(requested) = requested else {
             return Ok(Self::After(end_of_entry(applied)));
         };
         let root = NamespacePath::root();
         let first = |from, to| {
-            let page = history::events(view, &root, (from, to), 1);
+            let page = history::read_events(view, &root, (from, to), 1);
             page.map(|page| page.items.into_iter().next())
         };
         let cluster = view.cluster()?;
         let info = PositionInfo {
             applied,
-            lost: cluster.is_some_and(|cluster| cluster.has_lost(requested.index)),
+            lost: cluster.is_some_and(|cluster| cluster.has_lost_entry(requested.index)),
             exists: first(Bound::Included(requested), Bound::Included(requested))?.is_some(),
             oldest_kept: first(Bound::Unbounded, Bound::Unbounded)?
                 .filter(|oldest| oldest.previous_hash != Digest::ZERO)
-                .map(|oldest| change::position(&oldest)),
+                .map(|oldest| change::audit_position(&oldest)),
         };
-        Ok(Self::decide(requested, info))
+        Ok(Self::from_position_info(requested, info))
     }
 
-    fn decide(requested: AuditPosition, info: PositionInfo) -> Self {
+    fn from_position_info(requested: AuditPosition, info: PositionInfo) -> Self {
         let reset = |reason| Self::Reset(reason, info.applied);
         let names_a_change = requested.seq != u32::MAX;
         if requested.index > info.applied {
@@ -159,7 +159,7 @@ mod tests {
             (at(5, u32::MAX), pruned, WatchStart::After(at(5, u32::MAX))),
         ];
         for (requested, known, expected) in cases {
-            let start = WatchStart::decide(requested, known);
+            let start = WatchStart::from_position_info(requested, known);
             assert_eq!(start, expected, "{requested:?} {known:?}");
         }
     }

@@ -46,7 +46,7 @@ pub(super) enum NextChange {
 /// The watchers that share one scope.
 #[derive(Debug)]
 struct WatcherGroup {
-    watchers: usize,
+    watcher_count: usize,
     notifier: watch::Sender<()>,
     /// Positions of the most recent changes in the scope, oldest first.
     positions: VecDeque<AuditPosition>,
@@ -92,12 +92,12 @@ impl SubscriptionTable {
     pub(super) fn subscribe(&mut self, scope: &WatchScope) -> watch::Receiver<()> {
         let head = self.head;
         let group = self.groups.entry(scope.clone()).or_insert_with(|| WatcherGroup {
-            watchers: 0,
+            watcher_count: 0,
             notifier: watch::Sender::new(()),
             positions: VecDeque::new(),
             complete_after: head,
         });
-        group.watchers += 1;
+        group.watcher_count += 1;
         group.notifier.subscribe()
     }
 
@@ -105,8 +105,8 @@ impl SubscriptionTable {
         let Some(group) = self.groups.get_mut(scope) else {
             return;
         };
-        group.watchers -= 1;
-        if group.watchers == 0 {
+        group.watcher_count -= 1;
+        if group.watcher_count == 0 {
             self.groups.remove(scope);
         }
         if self.groups.is_empty() {
@@ -119,17 +119,17 @@ impl SubscriptionTable {
     pub(super) fn publish(&mut self, events: &[AuditEvent], head: AuditPosition) -> Vec<watch::Sender<()>> {
         let mut touched = BTreeMap::new();
         for event in events {
-            self.add(event, &mut touched);
+            self.add_event(event, &mut touched);
         }
         self.head = self.head.max(head);
         touched.into_values().collect()
     }
 
-    fn add(&mut self, event: &AuditEvent, touched: &mut BTreeMap<WatchScope, watch::Sender<()>>) {
+    fn add_event(&mut self, event: &AuditEvent, touched: &mut BTreeMap<WatchScope, watch::Sender<()>>) {
         let namespace = &event.resource.namespace;
-        if ChangeKind::of(event.action) == ChangeKind::Governance {
+        if ChangeKind::from_action(event.action) == ChangeKind::Governance {
             // A governance change may revoke the access of watchers at or below this namespace.
-            for (scope, group) in self.groups.range(at_or_after(namespace)) {
+            for (scope, group) in self.groups.range(scopes_from(namespace)) {
                 if !scope.namespace.as_str().starts_with(namespace.as_str()) {
                     break;
                 }
@@ -196,7 +196,7 @@ impl SubscriptionTable {
     }
 }
 
-fn at_or_after(namespace: &NamespacePath) -> std::ops::RangeFrom<WatchScope> {
+fn scopes_from(namespace: &NamespacePath) -> std::ops::RangeFrom<WatchScope> {
     let first = WatchScope {
         namespace: namespace.clone(),
         recursive: false,
@@ -222,7 +222,7 @@ pub(super) mod tests {
             None => AuditAction::NamespaceUpdated,
         };
         AuditEvent {
-            id: AuditEvent::id_of(index, seq),
+            id: AuditEvent::format_id(index, seq),
             position: LogPosition { term: 1, index },
             seq,
             time: Timestamp::default(),
@@ -274,8 +274,8 @@ pub(super) mod tests {
 
     fn publish(table: &mut SubscriptionTable, event: AuditEvent) {
         let head = at(event.position.index, u32::MAX);
-        for wake in table.publish(&[event], head) {
-            wake.send_replace(());
+        for notifier in table.publish(&[event], head) {
+            notifier.send_replace(());
         }
     }
 
@@ -292,7 +292,7 @@ pub(super) mod tests {
     #[test]
     fn change_wakes_only_matching_scopes() {
         let mut table = table();
-        let wanted = [
+        let matching = [
             watch_scope("/a/b", false),
             watch_scope("/a/b", true),
             watch_scope("/a", true),
@@ -304,16 +304,16 @@ pub(super) mod tests {
             watch_scope("/a-b", true),
             watch_scope("/a/bc", false),
         ];
-        let mut woken: Vec<_> = wanted.iter().map(|scope| table.subscribe(scope)).collect();
+        let mut woken: Vec<_> = matching.iter().map(|scope| table.subscribe(scope)).collect();
         let mut asleep: Vec<_> = others.iter().map(|scope| table.subscribe(scope)).collect();
         publish(&mut table, event(11, 0, "/a/b", Some("key")));
-        for (scope, wake) in wanted.iter().zip(&mut woken) {
-            assert!(wake.has_changed().expect("the table lives"), "{scope:?}");
+        for (scope, receiver) in matching.iter().zip(&mut woken) {
+            assert!(receiver.has_changed().expect("the table lives"), "{scope:?}");
             assert_eq!(next_at(&table, scope, at(10, u32::MAX)), Some(at(11, 0)));
             assert_eq!(next_at(&table, scope, at(11, 0)), None);
         }
-        for (scope, wake) in others.iter().zip(&mut asleep) {
-            assert!(!wake.has_changed().expect("the table lives"), "{scope:?}");
+        for (scope, receiver) in others.iter().zip(&mut asleep) {
+            assert!(!receiver.has_changed().expect("the table lives"), "{scope:?}");
         }
     }
 
@@ -328,15 +328,17 @@ pub(super) mod tests {
         ];
         let woken: Vec<_> = scopes.iter().map(|scope| table.subscribe(scope)).collect();
         publish(&mut table, event(11, 0, "/a", None));
-        let woken = woken.iter().map(|wake| wake.has_changed().expect("the table lives"));
+        let woken = woken
+            .iter()
+            .map(|receiver| receiver.has_changed().expect("the table lives"));
         assert_eq!(woken.collect::<Vec<_>>(), [true, true, true, false]);
         let next = next_at(&table, &scopes[1], at(10, u32::MAX));
         assert_eq!(next, None, "descendants are woken but get no change");
-        let mut of_root = SubscriptionTable::new(SIZES, at(10, 0));
-        let wake = of_root.subscribe(&watch_scope("/z", true));
-        publish(&mut of_root, event(11, 0, "/", None));
+        let mut root_table = SubscriptionTable::new(SIZES, at(10, 0));
+        let receiver = root_table.subscribe(&watch_scope("/z", true));
+        publish(&mut root_table, event(11, 0, "/", None));
         assert!(
-            wake.has_changed().expect("the table lives"),
+            receiver.has_changed().expect("the table lives"),
             "everything is below the root"
         );
     }
@@ -344,58 +346,58 @@ pub(super) mod tests {
     #[test]
     fn slow_watcher_is_reported_as_lagged() {
         let mut table = table();
-        let own = watch_scope("/a", false);
-        table.subscribe(&own);
+        let scope = watch_scope("/a", false);
+        table.subscribe(&scope);
         for index in 11..14 {
             publish(&mut table, event(index, 0, "/a", Some("key")));
         }
         assert!(
-            matches!(table.next(&own, at(10, u32::MAX)), NextChange::Lagged),
+            matches!(table.next(&scope, at(10, u32::MAX)), NextChange::Lagged),
             "11 is forgotten"
         );
-        assert_eq!(next_at(&table, &own, at(11, 0)), Some(at(12, 0)));
+        assert_eq!(next_at(&table, &scope, at(11, 0)), Some(at(12, 0)));
         // Changes in another scope evict this scope's changes from the shared buffer.
         table.subscribe(&watch_scope("/b", false));
         for index in 14..18 {
             publish(&mut table, event(index, 0, "/b", Some("key")));
         }
-        assert!(matches!(table.next(&own, at(11, 0)), NextChange::Lagged));
-        assert_eq!(next_at(&table, &own, at(13, 0)), None, "the end never lags");
+        assert!(matches!(table.next(&scope, at(11, 0)), NextChange::Lagged));
+        assert_eq!(next_at(&table, &scope, at(13, 0)), None, "the end never lags");
     }
 
     #[test]
     fn new_scope_has_no_earlier_changes() {
         let mut table = table();
-        let own = watch_scope("/a", false);
-        table.subscribe(&own);
-        assert!(matches!(table.next(&own, at(9, u32::MAX)), NextChange::Lagged));
-        assert_eq!(next_at(&table, &own, at(10, u32::MAX)), None);
-        table.unsubscribe(&own);
+        let scope = watch_scope("/a", false);
+        table.subscribe(&scope);
+        assert!(matches!(table.next(&scope, at(9, u32::MAX)), NextChange::Lagged));
+        assert_eq!(next_at(&table, &scope, at(10, u32::MAX)), None);
+        table.unsubscribe(&scope);
         assert!(table.is_idle());
     }
 
     #[test]
     fn caught_up_position_stops_at_change_or_close() {
         let mut table = table();
-        let own = watch_scope("/a", false);
-        table.subscribe(&own);
+        let scope = watch_scope("/a", false);
+        table.subscribe(&scope);
         publish(&mut table, event(11, 0, "/b", Some("key")));
-        assert_eq!(table.caught_up_position(&own, at(10, u32::MAX)), at(11, u32::MAX));
+        assert_eq!(table.caught_up_position(&scope, at(10, u32::MAX)), at(11, u32::MAX));
         publish(&mut table, event(12, 0, "/a", Some("key")));
-        assert_eq!(table.caught_up_position(&own, at(11, u32::MAX)), at(11, u32::MAX));
+        assert_eq!(table.caught_up_position(&scope, at(11, u32::MAX)), at(11, u32::MAX));
         publish(&mut table, event(13, 0, "/b", Some("key")));
         table.close(ClosedReason::Stopping);
-        assert_eq!(table.caught_up_position(&own, at(12, 0)), at(12, 0));
+        assert_eq!(table.caught_up_position(&scope, at(12, 0)), at(12, 0));
     }
 
     #[test]
     fn close_takes_precedence_over_buffered_changes() {
         let mut table = table();
-        let own = watch_scope("/a", false);
-        table.subscribe(&own);
+        let scope = watch_scope("/a", false);
+        table.subscribe(&scope);
         publish(&mut table, event(11, 0, "/a", Some("key")));
         assert_eq!(table.close(ClosedReason::Stopping).len(), 1);
-        let next = table.next(&own, at(10, u32::MAX));
+        let next = table.next(&scope, at(10, u32::MAX));
         assert!(matches!(next, NextChange::Closed(ClosedReason::Stopping)), "{next:?}");
     }
 }

@@ -65,13 +65,13 @@ impl Watcher {
         &self.filter
     }
 
-    pub fn interest(&self) -> &WatchScope {
+    pub fn scope(&self) -> &WatchScope {
         &self.scope
     }
 
     /// The highest log index up to which every matching change has been yielded. Also advances past entries outside the
     /// watcher's scope.
-    pub fn seen_index(&self) -> u64 {
+    pub fn caught_up_index(&self) -> u64 {
         let AuditPosition { index, seq } = self.feed.caught_up_position(&self.scope, self.position);
         // The entry is complete only if the position is at its end.
         if seq == u32::MAX {
@@ -94,7 +94,7 @@ impl Watcher {
             match self.feed.next(&self.scope, self.position) {
                 NextChange::Change(change) => {
                     self.position = change.at;
-                    if self.filter.wants(&change) {
+                    if self.filter.should_deliver(&change) {
                         return WatcherEvent::Change(change);
                     }
                 }

@@ -4,7 +4,7 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
-use confman_core::webhook::{AddressClass, Network, classify};
+use confman_core::webhook::{AddressClass, Network, classify_address};
 
 #[derive(Clone, Debug, Default)]
 pub struct AddressRules {
@@ -17,8 +17,8 @@ pub struct AddressRules {
 }
 
 impl AddressRules {
-    pub fn permit(&self, address: IpAddr) -> bool {
-        let (address, class) = classify(address);
+    pub fn is_allowed(&self, address: IpAddr) -> bool {
+        let (address, class) = classify_address(address);
         let is_in = |networks: &[Network]| networks.iter().any(|network| network.contains(address));
         match class {
             AddressClass::Public => !is_in(&self.own) || is_in(&self.allowed),
@@ -30,7 +30,7 @@ impl AddressRules {
 
     /// Whether `address` is on the Internet. Only such addresses mean the same host to a proxy in another network.
     pub fn is_external(&self, address: IpAddr) -> bool {
-        let (address, class) = classify(address);
+        let (address, class) = classify_address(address);
         class == AddressClass::Public && !self.own.iter().any(|network| network.contains(address))
     }
 }
@@ -39,14 +39,14 @@ impl AddressRules {
 /// Internet; a /56 is the IPv6 range of an AWS VPC.
 pub fn local_ipv6_networks() -> Vec<Network> {
     // The file is missing without IPv6, and outside Linux.
-    ipv6_networks(&std::fs::read_to_string("/proc/net/if_inet6").unwrap_or_default())
+    parse_ipv6_networks(&std::fs::read_to_string("/proc/net/if_inet6").unwrap_or_default())
 }
 
-fn ipv6_networks(interfaces: &str) -> Vec<Network> {
+fn parse_ipv6_networks(interfaces: &str) -> Vec<Network> {
     let network = |line: &str| {
         let bits = u128::from_str_radix(line.split(' ').next()?, 16).ok()?;
         let prefix = Ipv6Addr::from_bits(bits & !(u128::MAX >> 56));
-        let is_public = classify(Ipv6Addr::from_bits(bits).into()).1 == AddressClass::Public;
+        let is_public = classify_address(Ipv6Addr::from_bits(bits).into()).1 == AddressClass::Public;
         format!("{prefix}/56").parse().ok().filter(|_| is_public)
     };
     interfaces.lines().filter_map(network).collect()
@@ -67,7 +67,7 @@ mod tests {
     #[test]
     fn default_rules_allow_only_public_addresses() {
         let rules = AddressRules::default();
-        assert!(rules.permit(address("8.8.8.8")) && rules.permit(address("2606:4700::1111")));
+        assert!(rules.is_allowed(address("8.8.8.8")) && rules.is_allowed(address("2606:4700::1111")));
         for text in [
             "10.0.0.1",
             "127.0.0.1",
@@ -76,7 +76,7 @@ mod tests {
             "::ffff:10.0.0.1",
             "fd00::1",
         ] {
-            assert!(!rules.permit(address(text)), "{text}");
+            assert!(!rules.is_allowed(address(text)), "{text}");
         }
     }
 
@@ -88,7 +88,7 @@ mod tests {
             allow_loopback: false,
         };
         for text in ["10.0.0.1", "::ffff:10.0.0.1", "64:ff9b::10.0.0.1", "fd00::1", "8.8.8.8"] {
-            assert!(rules.permit(address(text)), "{text}");
+            assert!(rules.is_allowed(address(text)), "{text}");
         }
         for text in [
             "169.254.169.254",
@@ -98,7 +98,7 @@ mod tests {
             "::1",
             "0.0.0.0",
         ] {
-            assert!(!rules.permit(address(text)), "{text}");
+            assert!(!rules.is_allowed(address(text)), "{text}");
         }
     }
 
@@ -117,7 +117,7 @@ mod tests {
             ("10.96.7.9", true),
             ("10.96.8.9", false),
         ] {
-            assert_eq!(rules.permit(address(text)), open, "{text}");
+            assert_eq!(rules.is_allowed(address(text)), open, "{text}");
         }
     }
 
@@ -126,7 +126,7 @@ mod tests {
         let interfaces = "00000000000000000000000000000001 01 80 10 80       lo\n\
                           fe8000000000000000fc00fffe000001 04 40 20 80     eth0\n\
                           26001f1305a4c3027a1b000000000005 04 80 00 82     eth0\n";
-        assert_eq!(ipv6_networks(interfaces), [network("2600:1f13:5a4:c300::/56")]);
+        assert_eq!(parse_ipv6_networks(interfaces), [network("2600:1f13:5a4:c300::/56")]);
     }
 
     #[test]
@@ -135,7 +135,7 @@ mod tests {
             allow_loopback: true,
             ..AddressRules::default()
         };
-        assert!(rules.permit(address("127.0.0.1")) && rules.permit(address("::1")));
-        assert!(!rules.permit(address("0.0.0.0")) && !rules.permit(address("10.0.0.1")));
+        assert!(rules.is_allowed(address("127.0.0.1")) && rules.is_allowed(address("::1")));
+        assert!(!rules.is_allowed(address("0.0.0.0")) && !rules.is_allowed(address("10.0.0.1")));
     }
 }

@@ -10,11 +10,11 @@ use confman_core::ids::{LogPosition, NamespacePath, Timestamp};
 use confman_core::proposal::{Command, RecordDelivery};
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, DeliveryResult, WebhookTarget};
-use confman_store::{AuditPosition, AuditRange, FilterAction, Order, ReadError, SnapshotView, StateReader};
+use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView, StateReader};
 use tokio::sync::watch;
 
-use super::payload::EventFacts;
-use super::scheduler::{Target, target_of};
+use super::payload::EventDetails;
+use super::scheduler::{TargetId, target_id};
 use crate::changes;
 pub use crate::compat::tasks_webhooks_outbox::*;
 use crate::raft::propose::{ProposeError, Proposer};
@@ -43,7 +43,7 @@ pub enum OutboxError {
 #[derive(Default)]
 pub struct PendingDeliveries {
     /// The earliest delivery of each target. Only one is needed, since a target has one attempt in flight at a time.
-    pub first: BTreeMap<Target, Delivery>,
+    pub first: BTreeMap<TargetId, Delivery>,
     pub count: u64,
     /// Time of the latest audit event. Deliveries are scheduled by that clock, which may be ahead of this node's.
     pub latest: Timestamp,
@@ -52,7 +52,7 @@ pub struct PendingDeliveries {
 impl PendingDeliveries {
     fn add(&mut self, delivery: Delivery) {
         self.count += 1;
-        match self.first.entry(target_of(&delivery)) {
+        match self.first.entry(target_id(&delivery)) {
             Entry::Vacant(entry) => {
                 entry.insert(delivery);
             }
@@ -65,7 +65,7 @@ impl PendingDeliveries {
     }
 
     /// Most overdue first.
-    pub fn due(self, now: Timestamp) -> Vec<Delivery> {
+    pub fn into_due(self, now: Timestamp) -> Vec<Delivery> {
         let now = now.max(self.latest);
         let first = self.first.into_values();
         let mut due: Vec<_> = first.filter(|delivery| delivery.next_attempt_at <= now).collect();
@@ -100,20 +100,20 @@ impl Outbox {
 
     /// Any applied entry may add a delivery.
     pub fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
-        self.state.watch_applied()
+        self.state.watch_applied_position()
     }
 
     /// Scans the whole outbox on a blocking thread, in time proportional to its size.
     ///
     /// # Errors
     /// Fails if the state cannot be read.
-    pub async fn pending(&self) -> Result<PendingDeliveries, OutboxError> {
+    pub async fn read_pending(&self) -> Result<PendingDeliveries, OutboxError> {
         let state = self.state.clone();
         let reading = tokio::task::spawn_blocking(move || {
             let mut pending = PendingDeliveries::default();
             state.read(|view| {
                 pending.latest = view.audit_head()?.time;
-                view.deliveries(|delivery| pending.add(delivery))
+                view.visit_deliveries(|delivery| pending.add(delivery))
             })?;
             Ok(pending)
         });
@@ -121,24 +121,24 @@ impl Outbox {
     }
 
     /// The target's current configuration, or `None` if it was removed.
-    pub fn target(&self, delivery: &Delivery) -> Option<WebhookTarget> {
+    pub fn find_target(&self, delivery: &Delivery) -> Option<WebhookTarget> {
         let namespace = self.state.namespace(&delivery.namespace)?;
         let mut targets = namespace.settings.webhooks.iter();
         targets.find(|target| target.name == delivery.target).cloned()
     }
 
-    pub fn facts(&self, delivery: &Delivery) -> Result<EventFacts, OutboxError> {
+    pub fn load_event_details(&self, delivery: &Delivery) -> Result<EventDetails, OutboxError> {
         let cluster = self.state.cluster().ok_or(OutboxError::NoCluster)?;
-        let audit_event = self.event(&delivery.event_id)?;
-        let mut facts = EventFacts::of(delivery.event, &audit_event, &cluster.cluster_id);
-        let target = self.target(delivery);
+        let audit_event = self.read_audit_event(&delivery.event_id)?;
+        let mut details = EventDetails::from_event(delivery.event, &audit_event, &cluster.cluster_id);
+        let target = self.find_target(delivery);
         if target.is_some_and(|target| target.values.unwrap_or_else(|| cluster.has_version_3_defaults())) {
-            facts.changes = self.state.read(|view| change_lines(view, &audit_event))?;
+            details.changes = self.state.read(|view| summarise_changes(view, &audit_event))?;
         }
-        Ok(facts)
+        Ok(details)
     }
 
-    fn event(&self, event_id: &str) -> Result<AuditEvent, OutboxError> {
+    fn read_audit_event(&self, event_id: &str) -> Result<AuditEvent, OutboxError> {
         let missing = || OutboxError::NoEvent {
             event_id: event_id.to_owned(),
         };
@@ -146,13 +146,13 @@ impl Outbox {
         let range = AuditRange {
             from: Bound::Included(at),
             to: Bound::Included(at),
-            order: Order::OldestFirst,
+            order: ScanOrder::OldestFirst,
             limit: 1,
             walk: 1,
         };
         let page = self
             .state
-            .read(|view| view.audit_below(&NamespacePath::root(), range, |_| FilterAction::Keep))?;
+            .read(|view| view.audit_in_subtree(&NamespacePath::root(), range, |_| FilterAction::Keep))?;
         page.items.into_iter().next().ok_or_else(missing)
     }
 
@@ -160,7 +160,7 @@ impl Outbox {
     ///
     /// # Errors
     /// Fails if the result was not committed or its outcome is unknown.
-    pub async fn record(&self, delivery: &Delivery, result: DeliveryResult) -> Result<(), OutboxError> {
+    pub async fn record_result(&self, delivery: &Delivery, result: DeliveryResult) -> Result<(), OutboxError> {
         let command = Command::RecordDelivery(RecordDelivery {
             delivery_id: delivery.id.clone(),
             attempt: delivery.attempts,
@@ -173,7 +173,7 @@ impl Outbox {
 }
 
 /// Summarises the first changes of the event's publish request. Empty if the event has no request.
-fn change_lines(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<Vec<String>, ReadError> {
+fn summarise_changes(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<Vec<String>, ReadError> {
     let request = event.workflow.as_ref().map(|it| view.request(&it.request_id));
     let Some(request) = request.transpose()?.flatten() else {
         return Ok(Vec::new());
@@ -184,7 +184,11 @@ fn change_lines(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<Vec<Strin
         if is_undo {
             std::mem::swap(&mut result.before, &mut result.after);
         }
-        Ok(format!("{}: {}", change.key, result.view(&request.namespace).summary))
+        Ok(format!(
+            "{}: {}",
+            change.key,
+            result.to_view(&request.namespace).summary
+        ))
     });
     lines.collect()
 }

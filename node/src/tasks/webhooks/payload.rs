@@ -5,6 +5,7 @@ mod generic;
 mod slack;
 mod teams;
 
+pub use crate::compat::tasks_webhooks_payload::*;
 use confman_core::audit::AuditEvent;
 use confman_core::ids::ClusterId;
 use confman_core::principal::Principal;
@@ -12,13 +13,13 @@ use confman_core::text::is_invisible;
 use confman_core::webhook::{WebhookEvent, WebhookFormat};
 
 /// Maximum length of one field in a Slack or Teams message.
-const MAX_FACT_CHARS: usize = 256;
+const MAX_FIELD_CHARS: usize = 256;
 const CHANGE_LABEL: &str = "Change";
 const LINK_TEXT: &str = "Open the request";
 
 /// The details of one event, from which each payload format is rendered.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EventFacts {
+pub struct EventDetails {
     pub event: WebhookEvent,
     pub event_id: String,
     /// RFC 3339.
@@ -42,8 +43,8 @@ pub struct EventFacts {
     pub changes: Vec<String>,
 }
 
-impl EventFacts {
-    pub fn of(event: WebhookEvent, audit_event: &AuditEvent, cluster_id: &ClusterId) -> Self {
+impl EventDetails {
+    pub fn from_event(event: WebhookEvent, audit_event: &AuditEvent, cluster_id: &ClusterId) -> Self {
         let workflow = audit_event.workflow.as_ref();
         let keys = workflow.and_then(|workflow| workflow.set_size);
         let change = audit_event.change.as_ref().filter(|_| keys.is_none());
@@ -74,9 +75,9 @@ impl EventFacts {
         let request = console.zip(self.request_id.as_deref());
         let link = request.map(|(console, id)| format!("{console}/ui/requests/{id}"));
         let body = match format {
-            WebhookFormat::Generic => generic::body(self),
-            WebhookFormat::Slack => slack::body(self, link.as_deref()),
-            WebhookFormat::Teams => teams::body(self, link.as_deref()),
+            WebhookFormat::Generic => generic::render_body(self),
+            WebhookFormat::Slack => slack::render_body(self, link.as_deref()),
+            WebhookFormat::Teams => teams::render_body(self, link.as_deref()),
         };
         body.to_string().into_bytes()
     }
@@ -101,7 +102,7 @@ impl EventFacts {
     fn labelled_fields(&self) -> Vec<(&'static str, String)> {
         let version = self.version.map(|version| version.to_string());
         let keys = self.keys.map(|keys| keys.to_string());
-        let facts = [
+        let fields = [
             ("Namespace", Some(self.namespace.as_str())),
             ("Key", self.key.as_deref()),
             ("Keys", keys.as_deref()),
@@ -114,9 +115,9 @@ impl EventFacts {
             ("At", Some(self.time.as_str())),
             ("Cluster", Some(self.cluster_id.as_str())),
         ];
-        let given = facts.into_iter().filter_map(|(name, text)| Some((name, text?)));
+        let present = fields.into_iter().filter_map(|(name, text)| Some((name, text?)));
         let changes = self.changes.iter().map(|change| (CHANGE_LABEL, change.as_str()));
-        given
+        present
             .chain(changes)
             .map(|(name, text)| (name, sanitize(text)))
             .collect()
@@ -124,7 +125,7 @@ impl EventFacts {
 }
 
 /// Parses `--console-url` into an origin. A trailing `/ui/` is allowed.
-pub(crate) fn console_origin(text: &str) -> Result<String, &'static str> {
+pub(crate) fn parse_console_origin(text: &str) -> Result<String, &'static str> {
     let origin = text.trim_end_matches('/');
     let origin = origin
         .strip_suffix("/ui")
@@ -139,7 +140,7 @@ pub(crate) fn console_origin(text: &str) -> Result<String, &'static str> {
         .ok_or("expected a URL without a path, such as https://confman.example.com")
 }
 
-/// Truncates `text` to [`MAX_FACT_CHARS`] and replaces control and bidirectional characters.
+/// Truncates `text` to [`MAX_FIELD_CHARS`] and replaces control and bidirectional characters.
 fn sanitize(text: &str) -> String {
     let replace_hidden = |character: char| {
         let is_hidden = character.is_control() || is_invisible(character);
@@ -149,8 +150,8 @@ fn sanitize(text: &str) -> String {
             character
         }
     };
-    let mut sanitized: String = text.chars().take(MAX_FACT_CHARS).map(replace_hidden).collect();
-    if text.chars().nth(MAX_FACT_CHARS).is_some() {
+    let mut sanitized: String = text.chars().take(MAX_FIELD_CHARS).map(replace_hidden).collect();
+    if text.chars().nth(MAX_FIELD_CHARS).is_some() {
         sanitized.push('…');
     }
     sanitized
@@ -162,8 +163,8 @@ mod tests {
 
     use super::*;
 
-    fn facts(actor: &str) -> EventFacts {
-        EventFacts {
+    fn facts(actor: &str) -> EventDetails {
+        EventDetails {
             keys: None,
             event: WebhookEvent::Published,
             event_id: "evt_12_1".to_owned(),
@@ -202,7 +203,7 @@ mod tests {
 
     #[test]
     fn chat_messages_link_to_request() {
-        let console = console_origin("https://confman.example/ui/").expect("an origin");
+        let console = parse_console_origin("https://confman.example/ui/").expect("an origin");
         let linked = |format| -> Value {
             serde_json::from_slice(&facts("user:ada").body_with_link(format, Some(&console))).expect("JSON")
         };
@@ -215,13 +216,13 @@ mod tests {
             "https://confman.example/ui/requests/r1"
         );
         for bad in ["confman.example", "https://a/b", "https://a|b", "https://"] {
-            assert!(console_origin(bad).is_err(), "{bad}");
+            assert!(parse_console_origin(bad).is_err(), "{bad}");
         }
     }
 
     #[test]
     fn absent_fields_are_omitted() {
-        let sparse = EventFacts {
+        let sparse = EventDetails {
             key: None,
             version: None,
             request_id: None,

@@ -32,11 +32,11 @@ impl DnsResolver {
     }
 
     /// An unknown name yields an error or an empty list.
-    pub async fn addresses(&self, host: WebhookHost<'_>) -> io::Result<Vec<IpAddr>> {
+    pub async fn resolve(&self, host: WebhookHost<'_>) -> io::Result<Vec<IpAddr>> {
         match (host, self) {
             (WebhookHost::Address(address), _) => Ok(vec![address]),
             (WebhookHost::Name("localhost"), _) => Ok(vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()]),
-            (WebhookHost::Name(name), Self::System(resolver)) => resolver.look_up(name).await,
+            (WebhookHost::Name(name), Self::System(resolver)) => resolver.resolve_absolute(name).await,
             (WebhookHost::Name(name), Self::Fixed(table)) => Ok(table.get(name).cloned().unwrap_or_default()),
         }
     }
@@ -45,7 +45,7 @@ impl DnsResolver {
 impl SystemResolver {
     /// Resolves `name` as a fully qualified name. In a pod, search domains would otherwise let the owner of the
     /// Kubernetes namespace `com` answer for `example.com`.
-    async fn look_up(&self, name: &str) -> io::Result<Vec<IpAddr>> {
+    async fn resolve_absolute(&self, name: &str) -> io::Result<Vec<IpAddr>> {
         let permit = Arc::clone(&self.permits)
             .acquire_owned()
             .await

@@ -17,13 +17,13 @@ pub const MAX_PER_NAMESPACE: usize = 8;
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_mins(5);
 
-pub type Target = (NamespacePath, TargetName);
+pub type TargetId = (NamespacePath, TargetName);
 
 #[derive(Debug, Default)]
 pub struct DeliveryScheduler {
     /// Start time of each attempt in flight.
-    pub(crate) in_flight: BTreeMap<Target, Instant>,
-    backoffs: BTreeMap<Target, Backoff>,
+    pub(crate) in_flight: BTreeMap<TargetId, Instant>,
+    backoffs: BTreeMap<TargetId, Backoff>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -35,13 +35,13 @@ struct Backoff {
 
 impl DeliveryScheduler {
     /// Returns the deliveries in `due` that may start at `now`, in order, and marks them as in flight.
-    pub fn start(&mut self, due: impl IntoIterator<Item = Delivery>, now: Instant) -> Vec<Delivery> {
+    pub fn start_eligible(&mut self, due: impl IntoIterator<Item = Delivery>, now: Instant) -> Vec<Delivery> {
         let mut started = Vec::new();
         for delivery in due {
             if self.in_flight.len() >= MAX_CONCURRENT_ATTEMPTS {
                 break;
             }
-            let target = target_of(&delivery);
+            let target = target_id(&delivery);
             if self.can_start(&target, now) {
                 self.in_flight.insert(target, now);
                 started.push(delivery);
@@ -50,7 +50,7 @@ impl DeliveryScheduler {
         started
     }
 
-    fn can_start(&self, target: &Target, now: Instant) -> bool {
+    fn can_start(&self, target: &TargetId, now: Instant) -> bool {
         let busy = || self.in_flight.keys().map(|(namespace, _)| namespace);
         let in_namespace = busy().filter(|namespace| **namespace == target.0).count();
         // A subtree's admin can create any number of namespaces, so a subtree gets only as many slots as remain free.
@@ -64,7 +64,7 @@ impl DeliveryScheduler {
     }
 
     /// Frees the slot of `target` and updates its backoff. Call after the attempt's result has been recorded.
-    pub fn ended(&mut self, target: &Target, succeeded: bool, now: Instant) {
+    pub fn finish_attempt(&mut self, target: &TargetId, succeeded: bool, now: Instant) {
         let started = self.in_flight.remove(target);
         let elapsed = started.map_or(Duration::ZERO, |started| now.saturating_duration_since(started));
         let previous_failures = self
@@ -89,7 +89,7 @@ impl DeliveryScheduler {
     }
 
     /// Number of targets whose last attempt failed.
-    pub fn failing(&self) -> usize {
+    pub fn failing_target_count(&self) -> usize {
         self.backoffs
             .values()
             .filter(|backoff| backoff.consecutive_failures > 0)
@@ -97,13 +97,13 @@ impl DeliveryScheduler {
     }
 
     /// Drops the expired backoffs of targets that have no `pending` delivery.
-    pub fn forget_all_but(&mut self, pending: &BTreeMap<Target, Delivery>, now: Instant) {
+    pub fn prune_backoffs(&mut self, pending: &BTreeMap<TargetId, Delivery>, now: Instant) {
         self.backoffs
             .retain(|target, backoff| backoff.until > now || pending.contains_key(target));
     }
 }
 
-pub fn target_of(delivery: &Delivery) -> Target {
+pub fn target_id(delivery: &Delivery) -> TargetId {
     (delivery.namespace.clone(), delivery.target.clone())
 }
 
@@ -134,11 +134,15 @@ mod tests {
         let (mut scheduler, now) = (DeliveryScheduler::default(), Instant::now());
         let flood: Vec<_> = (0..1000).map(|number| delivery("/a", "slow", number)).collect();
         let due = || flood.iter().cloned().chain([delivery("/b", "quick", 7)]);
-        let started = scheduler.start(due(), now);
+        let started = scheduler.start_eligible(due(), now);
         let targets: Vec<_> = started.iter().map(|one| one.target.as_str()).collect();
         assert_eq!(targets, ["slow", "quick"]);
-        scheduler.ended(&target_of(&started[1]), true, now);
-        let again: Vec<_> = scheduler.start(due(), now).iter().map(|one| one.id.clone()).collect();
+        scheduler.finish_attempt(&target_id(&started[1]), true, now);
+        let again: Vec<_> = scheduler
+            .start_eligible(due(), now)
+            .iter()
+            .map(|one| one.id.clone())
+            .collect();
         assert_eq!(again, ["msg_evt_7_0_1_quick"], "the slow one is still under way");
     }
 
@@ -148,20 +152,24 @@ mod tests {
         let due = || [delivery("/a", "dead", 1)];
         let mut delays = Vec::new();
         for _ in 0..11 {
-            let started = scheduler.start(due(), now);
+            let started = scheduler.start_eligible(due(), now);
             assert_eq!(started.len(), 1);
-            scheduler.ended(&target_of(&started[0]), false, now);
+            scheduler.finish_attempt(&target_id(&started[0]), false, now);
             let failed_at = now;
-            while scheduler.start(due(), now).is_empty() {
+            while scheduler.start_eligible(due(), now).is_empty() {
                 now += Duration::from_secs(1);
             }
             scheduler.in_flight.clear();
             delays.push((now - failed_at).as_secs());
         }
         assert_eq!(delays, [1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300]);
-        let started = scheduler.start(due(), now);
-        scheduler.ended(&target_of(&started[0]), true, now);
-        assert_eq!(scheduler.start(due(), now).len(), 1, "one success ends the backoff");
+        let started = scheduler.start_eligible(due(), now);
+        scheduler.finish_attempt(&target_id(&started[0]), true, now);
+        assert_eq!(
+            scheduler.start_eligible(due(), now).len(),
+            1,
+            "one success ends the backoff"
+        );
     }
 
     #[test]
@@ -169,7 +177,7 @@ mod tests {
         let (mut scheduler, now) = (DeliveryScheduler::default(), Instant::now());
         let many = (0..16).map(|number| delivery("/greedy", &format!("hook-{number}"), number));
         let due: Vec<_> = many.chain([delivery("/modest", "hook", 99)]).collect();
-        let started = scheduler.start(due, now);
+        let started = scheduler.start_eligible(due, now);
         assert_eq!(started.len(), MAX_PER_NAMESPACE + 1);
         assert_eq!(started.last().map(|one| one.namespace.as_str()), Some("/modest"));
     }
@@ -179,9 +187,12 @@ mod tests {
         let (mut scheduler, now) = (DeliveryScheduler::default(), Instant::now());
         let names = (0..64).map(|number| (format!("/greedy/n{}", number / 8), format!("hook-{}", number % 8)));
         let greedy: Vec<_> = names.map(|(path, name)| delivery(&path, &name, 1)).collect();
-        assert_eq!(scheduler.start(greedy.clone(), now).len(), MAX_CONCURRENT_ATTEMPTS / 2);
+        assert_eq!(
+            scheduler.start_eligible(greedy.clone(), now).len(),
+            MAX_CONCURRENT_ATTEMPTS / 2
+        );
         let due = greedy.into_iter().chain([delivery("/modest", "hook", 99)]);
-        let started = scheduler.start(due, now);
+        let started = scheduler.start_eligible(due, now);
         let paths: Vec<_> = started.iter().map(|one| one.namespace.as_str()).collect();
         assert_eq!(paths, ["/modest"]);
     }
@@ -191,10 +202,10 @@ mod tests {
         let (mut scheduler, now) = (DeliveryScheduler::default(), Instant::now());
         let due = || [delivery("/a", "slow", 1)];
         let mut after = |took: Duration, pause: Duration| {
-            let started = scheduler.start(due(), now);
-            scheduler.ended(&target_of(&started[0]), true, now + took);
-            assert_eq!(scheduler.failing(), 0, "it took the message");
-            let again = scheduler.start(due(), now + took + pause).len();
+            let started = scheduler.start_eligible(due(), now);
+            scheduler.finish_attempt(&target_id(&started[0]), true, now + took);
+            assert_eq!(scheduler.failing_target_count(), 0, "it took the message");
+            let again = scheduler.start_eligible(due(), now + took + pause).len();
             scheduler = DeliveryScheduler::default();
             again
         };
@@ -208,7 +219,7 @@ mod tests {
     fn concurrent_attempts_are_bounded() {
         let (mut scheduler, now) = (DeliveryScheduler::default(), Instant::now());
         let due = (0..500).map(|number| delivery(&format!("/n{number}"), "hook", number));
-        assert_eq!(scheduler.start(due, now).len(), MAX_CONCURRENT_ATTEMPTS);
+        assert_eq!(scheduler.start_eligible(due, now).len(), MAX_CONCURRENT_ATTEMPTS);
         assert_eq!(scheduler.in_flight.len(), MAX_CONCURRENT_ATTEMPTS);
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use confman_core::causes::with_causes;
-use confman_core::webhook::{DeliveryResult, FailureCause, WebhookHeaders, WebhookHost, WebhookUrl, classify};
+use confman_core::webhook::{DeliveryResult, FailureCause, WebhookHeaders, WebhookHost, WebhookUrl, classify_address};
 use http::header::{CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER, USER_AGENT};
 use http::{Method, Request, Response};
 use http_body_util::{BodyExt as _, Full, Limited};
@@ -152,15 +152,15 @@ impl Sender {
     ///
     /// The proxy receives checked IP addresses, so that it cannot resolve the name differently. It resolves only the
     /// names that the administrator has listed.
-    async fn route(&self, url: &WebhookUrl) -> Result<Route<'_>, FailureCause> {
+    async fn choose_route(&self, url: &WebhookUrl) -> Result<Route<'_>, FailureCause> {
         let mut proxy = self.proxy.as_ref();
         if let WebhookHost::Name(name) = url.host() {
-            if let Some(proxy) = proxy.filter(|proxy| proxy.resolves(name)) {
+            if let Some(proxy) = proxy.filter(|proxy| proxy.resolves_webhook_host(name)) {
                 return Ok(Route::Tunnel(proxy, vec![format!("{name}:{}", url.port())]));
             }
             proxy = proxy.filter(|proxy| proxy.applies_to(name));
         }
-        let lookup = tokio::time::timeout(CONNECT_TIMEOUT, self.resolver.addresses(url.host())).await;
+        let lookup = tokio::time::timeout(CONNECT_TIMEOUT, self.resolver.resolve(url.host())).await;
         let addresses = match lookup {
             Err(_) => return Err(FailureCause::TimedOut),
             Ok(Err(_)) => return Err(FailureCause::NameUnresolved),
@@ -168,11 +168,11 @@ impl Sender {
             Ok(Ok(addresses)) => addresses,
         };
         // A forbidden address among allowed ones suggests an attack, so all must be allowed.
-        if !addresses.iter().all(|address| self.rules.permit(*address)) {
+        if !addresses.iter().all(|address| self.rules.is_allowed(*address)) {
             return Err(FailureCause::AddressForbidden);
         }
         // `classify` undoes this network's NAT64, which the proxy may not have.
-        let target = |address: &IpAddr| SocketAddr::new(classify(*address).0, url.port()).to_string();
+        let target = |address: &IpAddr| SocketAddr::new(classify_address(*address).0, url.port()).to_string();
         let is_proxied = |proxy: &&EgressProxy| {
             let mut addresses = addresses.iter();
             addresses.all(|address| self.rules.is_external(*address) && proxy.applies_to(&target(address)))
@@ -184,7 +184,7 @@ impl Sender {
     }
 
     async fn connect(&self, url: &WebhookUrl, tls: Arc<ClientConfig>) -> Result<Stream, FailureCause> {
-        let tcp = match self.route(url).await? {
+        let tcp = match self.choose_route(url).await? {
             Route::Direct(addresses) => connect_any(&addresses, url.port()).await?,
             Route::Tunnel(proxy, targets) => tunnel_any(proxy, &targets).await?,
         };
@@ -235,7 +235,7 @@ async fn connect_any(addresses: &[IpAddr], port: u16) -> Result<TcpStream, Failu
 async fn tunnel_any(proxy: &EgressProxy, targets: &[String]) -> Result<TcpStream, FailureCause> {
     let mut cause = FailureCause::ConnectFailed;
     for target in targets {
-        cause = match tokio::time::timeout(CONNECT_TIMEOUT, proxy.tunnel(target)).await {
+        cause = match tokio::time::timeout(CONNECT_TIMEOUT, proxy.open_tunnel(target)).await {
             Ok(Ok(stream)) => return Ok(stream),
             Ok(Err(error)) => {
                 let error = with_causes(&error);
@@ -256,7 +256,7 @@ async fn tunnel_any(proxy: &EgressProxy, targets: &[String]) -> Result<TcpStream
 /// Returns `None` if substituting the token produces an invalid request.
 fn build_request(message: Message<'_>) -> Option<Request<Full<Bytes>>> {
     let with_token = |text: &str| match message.token {
-        Some(token) => text.replace(WebhookUrl::SECRET, token),
+        Some(token) => text.replace(WebhookUrl::SECRET_PLACEHOLDER, token),
         None => text.to_owned(),
     };
     let mut request = Request::builder()
@@ -285,12 +285,12 @@ fn delivery_result(response: &Response<Incoming>) -> DeliveryResult {
     }
     DeliveryResult::Refused {
         status: status.as_u16(),
-        retry_after_s: retry_after_s(response.headers(), jiff::Timestamp::now()),
+        retry_after_s: parse_retry_after_s(response.headers(), jiff::Timestamp::now()),
     }
 }
 
 /// Parses `Retry-After` (RFC 9110, 10.2.3), which is either a number of seconds or a date.
-fn retry_after_s(headers: &HeaderMap<HeaderValue>, now: jiff::Timestamp) -> Option<u32> {
+fn parse_retry_after_s(headers: &HeaderMap<HeaderValue>, now: jiff::Timestamp) -> Option<u32> {
     let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
         return Some(text.parse().unwrap_or(u32::MAX));
@@ -305,7 +305,7 @@ fn retry_after_s(headers: &HeaderMap<HeaderValue>, now: jiff::Timestamp) -> Opti
 /// # Errors
 /// Fails if the file is unreadable or has no certificates. Missing system roots only log a warning, and every HTTPS
 /// delivery then fails.
-pub fn trusted_roots(file: Option<&Path>) -> Result<RootCertStore, TlsError> {
+pub fn load_trusted_roots(file: Option<&Path>) -> Result<RootCertStore, TlsError> {
     let mut roots = RootCertStore::empty();
     let Some(path) = file else {
         let found = rustls_native_certs::load_native_certs();
@@ -331,7 +331,7 @@ pub fn trusted_roots(file: Option<&Path>) -> Result<RootCertStore, TlsError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::egress::tests::proxy;
+    use crate::egress::tests::test_proxy;
 
     /// Only routes are computed here; nothing is dialled.
     #[tokio::test]
@@ -356,9 +356,9 @@ mod tests {
                 .map(|text| text.parse().expect("an address"));
             let resolver = DnsResolver::Fixed([(host.to_owned(), parsed.collect())].into());
             let sender = Sender::new(resolver, rules.clone(), RootCertStore::empty()).expect("a sender");
-            let sender = sender.with_proxy(Some(proxy("direct.test,20.1.0.0/16", "listed.test")));
+            let sender = sender.with_proxy(Some(test_proxy("direct.test,20.1.0.0/16", "listed.test")));
             let url = WebhookUrl::parse(&format!("https://{host}/in")).expect("a URL");
-            let route = match sender.route(&url).await {
+            let route = match sender.choose_route(&url).await {
                 Ok(Route::Direct(_)) => "direct".to_owned(),
                 Ok(Route::Tunnel(_, targets)) => format!("proxy {}", targets.join(" ")),
                 Err(cause) => format!("{cause:?}"),
@@ -373,7 +373,7 @@ mod tests {
         let read = |text: &str| {
             let mut headers = HeaderMap::new();
             headers.insert(RETRY_AFTER, HeaderValue::from_str(text).expect("a header"));
-            retry_after_s(&headers, now)
+            parse_retry_after_s(&headers, now)
         };
         for (text, seconds) in [
             ("120", Some(120)),

@@ -48,7 +48,7 @@ impl HttpMetrics {
         ];
         for (port, requests) in ports {
             self.in_flight.set([port], requests as u64);
-            self.limit.set([port], limits::REQUESTS.value as u64);
+            self.limit.set([port], limits::CONCURRENT_REQUESTS.value as u64);
         }
         set(&self.watchers, sample.watchers as u64);
     }
@@ -56,13 +56,13 @@ impl HttpMetrics {
 
 impl super::Metrics {
     /// `route` is a route pattern, never a concrete path.
-    pub fn request(&self, method: &'static str, route: &'static str, status: u16, elapsed: Duration) {
+    pub fn record_request(&self, method: &'static str, route: &'static str, status: u16, elapsed: Duration) {
         self.inner.http.requests.inc([method, route, status_class(status)]);
         self.inner.http.duration.observe([method, route], elapsed);
     }
 
     /// Counts an error response.
-    pub fn problem(&self, kind: ProblemType) {
+    pub fn record_problem(&self, kind: ProblemType) {
         self.inner.http.problems.inc([kind.name()]);
     }
 }

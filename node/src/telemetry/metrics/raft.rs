@@ -39,7 +39,7 @@ pub(super) struct RaftMetrics {
     learners: IntGauge,
     reachable_voters: IntGauge,
     quorum_margin: IntGauge,
-    quorum_acknowledged: DurationGauge,
+    quorum_ack_age: DurationGauge,
     replication_lag: IntGauge,
     state_age: DurationGauge,
 }
@@ -71,7 +71,7 @@ impl RaftMetrics {
                 "raft_quorum_margin",
                 "On the leader: voters that may still fail before writes stop; negative without a quorum. 0 elsewhere.",
             ),
-            quorum_acknowledged: builder.duration_gauge(
+            quorum_ack_age: builder.duration_gauge(
                 "raft_quorum_acknowledged_age",
                 "On the leader: time since a quorum last acknowledged it. NaN elsewhere.",
             ),
@@ -117,7 +117,7 @@ impl RaftMetrics {
         self.quorum_margin
             .set(if metrics.state.is_leader() { margin } else { 0 });
         let acknowledged = metrics.last_quorum_acked.as_ref().map(|at| at.elapsed());
-        set_age(&self.quorum_acknowledged, acknowledged);
+        set_age(&self.quorum_ack_age, acknowledged);
         set(&self.replication_lag, replication_lag(metrics));
     }
 }
@@ -153,7 +153,7 @@ fn state_name(state: ServerState) -> &'static str {
 }
 
 impl super::Metrics {
-    pub(crate) async fn watch_leader(self, raft: Raft, stop: CancellationToken) {
+    pub(crate) async fn count_leader_changes(self, raft: Raft, stop: CancellationToken) {
         let mut metrics = raft.server_metrics();
         let mut last_leader = None;
         loop {

@@ -33,49 +33,52 @@ pub struct MetricDescription {
 
 pub(crate) struct RegistryBuilder {
     pub(crate) registry: Registry,
-    pub(crate) rows: Vec<MetricDescription>,
+    pub(crate) descriptions: Vec<MetricDescription>,
 }
 
 pub(crate) struct CounterVec<const N: usize> {
-    names: [&'static str; N],
+    label_names: [&'static str; N],
     family: Family<Labels<N>, Counter>,
 }
 
 pub(crate) struct GaugeVec<const N: usize> {
-    names: [&'static str; N],
+    label_names: [&'static str; N],
     family: Family<Labels<N>, IntGauge>,
 }
 
 pub(crate) struct HistogramVec<const N: usize> {
-    names: [&'static str; N],
+    label_names: [&'static str; N],
     family: Family<Labels<N>, Histogram>,
 }
 
-fn labels<const N: usize>(names: &[&'static str; N], values: [&'static str; N]) -> Labels<N> {
+fn zip_labels<const N: usize>(names: &[&'static str; N], values: [&'static str; N]) -> Labels<N> {
     std::array::from_fn(|index| (names[index], values[index]))
 }
 
 impl<const N: usize> CounterVec<N> {
     /// Creates the series at zero, so that `rate()` sees its first increment.
     pub(crate) fn init(&self, values: [&'static str; N]) {
-        drop(self.family.get_or_create(&labels(&self.names, values)));
+        drop(self.family.get_or_create(&zip_labels(&self.label_names, values)));
     }
 
     /// `values` must be in the order of the label names.
     pub(crate) fn inc(&self, values: [&'static str; N]) {
-        self.family.get_or_create(&labels(&self.names, values)).inc();
+        self.family.get_or_create(&zip_labels(&self.label_names, values)).inc();
     }
 }
 
 impl<const N: usize> GaugeVec<N> {
     pub(crate) fn set(&self, values: [&'static str; N], value: u64) {
-        set(&self.family.get_or_create(&labels(&self.names, values)), value);
+        set(
+            &self.family.get_or_create(&zip_labels(&self.label_names, values)),
+            value,
+        );
     }
 }
 
 impl<const N: usize> HistogramVec<N> {
     pub(crate) fn observe(&self, values: [&'static str; N], elapsed: std::time::Duration) {
-        let histogram = self.family.get_or_create(&labels(&self.names, values));
+        let histogram = self.family.get_or_create(&zip_labels(&self.label_names, values));
         histogram.observe(elapsed.as_secs_f64());
     }
 }
@@ -98,14 +101,14 @@ impl Default for RegistryBuilder {
     fn default() -> Self {
         Self {
             registry: Registry::with_prefix(PREFIX),
-            rows: Vec::new(),
+            descriptions: Vec::new(),
         }
     }
 }
 
 impl RegistryBuilder {
     fn describe(&mut self, name: &str, kind: &'static str, labels: &[&'static str], help: &'static str) {
-        self.rows.push(MetricDescription {
+        self.descriptions.push(MetricDescription {
             name: format!("{PREFIX}_{name}"),
             kind,
             labels: labels.to_vec(),
@@ -117,13 +120,13 @@ impl RegistryBuilder {
     pub(crate) fn counter_vec<const N: usize>(
         &mut self,
         name: &str,
-        names: [&'static str; N],
+        label_names: [&'static str; N],
         help: &'static str,
     ) -> CounterVec<N> {
-        self.describe(&format!("{name}_total"), "counter", &names, help);
+        self.describe(&format!("{name}_total"), "counter", &label_names, help);
         let family = Family::default();
         self.registry.register(name, help, family.clone());
-        CounterVec { names, family }
+        CounterVec { label_names, family }
     }
 
     /// Registers the counter family `confman_NAME_total{LABEL}`, whose label values are enum variant names.
@@ -157,13 +160,13 @@ impl RegistryBuilder {
     pub(crate) fn gauge_vec<const N: usize>(
         &mut self,
         name: &str,
-        names: [&'static str; N],
+        label_names: [&'static str; N],
         help: &'static str,
     ) -> GaugeVec<N> {
-        self.describe(name, "gauge", &names, help);
+        self.describe(name, "gauge", &label_names, help);
         let family = Family::default();
         self.registry.register(name, help, family.clone());
-        GaugeVec { names, family }
+        GaugeVec { label_names, family }
     }
 
     /// Registers the gauge `confman_NAME_seconds`.
@@ -179,14 +182,14 @@ impl RegistryBuilder {
     pub(crate) fn histogram_vec<const N: usize>(
         &mut self,
         name: &str,
-        names: [&'static str; N],
+        label_names: [&'static str; N],
         help: &'static str,
     ) -> HistogramVec<N> {
-        self.describe(&format!("{name}_seconds"), "histogram", &names, help);
+        self.describe(&format!("{name}_seconds"), "histogram", &label_names, help);
         let family = Family::new_with_constructor(latency_histogram as fn() -> Histogram);
         self.registry
             .register_with_unit(name, help, Unit::Seconds, family.clone());
-        HistogramVec { names, family }
+        HistogramVec { label_names, family }
     }
 
     /// Registers the histogram `confman_NAME_seconds`.
@@ -211,7 +214,7 @@ impl RegistryBuilder {
 ///
 /// # Panics
 /// Never: writing to a string does not fail.
-pub(crate) fn markdown(rows: &[MetricDescription]) -> String {
+pub(crate) fn render_markdown(rows: &[MetricDescription]) -> String {
     let mut text = String::from("| Metric | Type | Labels | Description |\n|---|---|---|---|\n");
     for row in rows {
         let (name, kind, help) = (&row.name, row.kind, row.about);

@@ -7,7 +7,7 @@ use confman_core::ids::Timestamp;
 use super::register::{CounterVec, GaugeVec, RegistryBuilder};
 
 /// The ports that accept only the cluster's own components.
-const PORTS: [&str; 2] = ["peer", "internal"];
+const CLUSTER_ONLY_PORTS: [&str; 2] = ["peer", "internal"];
 
 pub(super) struct TlsMetrics {
     not_before: GaugeVec<1>,
@@ -23,7 +23,7 @@ impl TlsMetrics {
             "Connections and calls refused for their certificate: `expired`, `unknown-issuer`, `other-holder` (of another cluster \
              or kind), `no-member` (of another or a removed member), and others.",
         );
-        for port in PORTS {
+        for port in CLUSTER_ONLY_PORTS {
             rejected.init([port, "expired"]);
         }
         Self {

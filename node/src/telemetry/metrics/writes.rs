@@ -19,17 +19,17 @@ const OVERLOADED: &str = "overloaded";
 const STORAGE_FULL: &str = "storage-full";
 const UNAUTHORIZED: &str = "unauthorized";
 const OUTCOME_UNKNOWN: &str = "outcome-unknown";
-const CAUSES: [&str; 5] = [NO_LEADER, OVERLOADED, STORAGE_FULL, UNAUTHORIZED, OUTCOME_UNKNOWN];
+const FAULT_CAUSES: [&str; 5] = [NO_LEADER, OVERLOADED, STORAGE_FULL, UNAUTHORIZED, OUTCOME_UNKNOWN];
 
 pub(super) struct WriteMetrics {
     proposals: CounterVec<2>,
     faults: CounterVec<1>,
     rejections: Family<[(&'static str, String); 1], Counter>,
-    propose: HistogramVec<1>,
-    forward: Histogram,
-    commit: Histogram,
-    apply: HistogramVec<1>,
-    batch: Histogram,
+    propose_duration: HistogramVec<1>,
+    forward_duration: Histogram,
+    commit_duration: Histogram,
+    apply_duration: HistogramVec<1>,
+    apply_batch_duration: Histogram,
     audit_events: Family<[(&'static str, String); 1], Counter>,
     in_flight: IntGauge,
     limit: IntGauge,
@@ -38,7 +38,7 @@ pub(super) struct WriteMetrics {
 impl WriteMetrics {
     pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
         let faults = builder.counter_vec("proposal_faults", ["cause"], "Failed or timed-out writes, by cause.");
-        for cause in CAUSES {
+        for cause in FAULT_CAUSES {
             faults.init([cause]);
         }
         Self {
@@ -53,22 +53,22 @@ impl WriteMetrics {
                 "rejection",
                 "Writes rejected by a rule, by reason.",
             ),
-            propose: builder.histogram_vec(
+            propose_duration: builder.histogram_vec(
                 "propose_duration",
                 ["command"],
                 "Write latency, including waiting for a leader and forwarding.",
             ),
-            forward: builder.histogram("forward_duration", "Latency of writes forwarded to the leader."),
-            commit: builder.histogram(
+            forward_duration: builder.histogram("forward_duration", "Latency of writes forwarded to the leader."),
+            commit_duration: builder.histogram(
                 "raft_commit_duration",
                 "On the leader: commit latency, from proposing an entry until apply begins.",
             ),
-            apply: builder.histogram_vec(
+            apply_duration: builder.histogram_vec(
                 "apply_duration",
                 ["command"],
                 "Time to apply one committed command, on every node.",
             ),
-            batch: builder.histogram(
+            apply_batch_duration: builder.histogram(
                 "apply_batch_duration",
                 "Time from the first command of a batch until the batch is written and visible.",
             ),
@@ -87,7 +87,7 @@ impl WriteMetrics {
 
     pub(super) fn sample(&self, in_flight: u64) {
         set(&self.in_flight, in_flight);
-        set(&self.limit, limits::WRITES.value as u64);
+        set(&self.limit, limits::PENDING_WRITES.value as u64);
     }
 }
 
@@ -115,25 +115,25 @@ impl super::Metrics {
             }
         };
         self.inner.writes.proposals.inc([command, label]);
-        self.inner.writes.propose.observe([command], elapsed);
+        self.inner.writes.propose_duration.observe([command], elapsed);
         label
     }
 
     pub(crate) fn record_forward(&self, elapsed: Duration) {
-        self.inner.writes.forward.observe(elapsed.as_secs_f64());
+        self.inner.writes.forward_duration.observe(elapsed.as_secs_f64());
     }
 
     pub(crate) fn record_commit(&self, elapsed: Duration) {
-        self.inner.writes.commit.observe(elapsed.as_secs_f64());
+        self.inner.writes.commit_duration.observe(elapsed.as_secs_f64());
     }
 
     /// Records the time taken to evaluate one committed command.
     pub(crate) fn record_apply(&self, command: &'static str, elapsed: Duration) {
-        self.inner.writes.apply.observe([command], elapsed);
+        self.inner.writes.apply_duration.observe([command], elapsed);
     }
 
     pub(crate) fn record_apply_batch(&self, elapsed: Duration) {
-        self.inner.writes.batch.observe(elapsed.as_secs_f64());
+        self.inner.writes.apply_batch_duration.observe(elapsed.as_secs_f64());
     }
 
     pub(crate) fn record_audit_event(&self, action: AuditAction) {

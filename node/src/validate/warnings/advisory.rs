@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriting_descendants, is_protected};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::SOAK_LABEL;
@@ -15,10 +15,10 @@ use confman_formats::spring::FinalLocks;
 use confman_store::{ReadError, SnapshotView};
 
 use super::super::view_schemas::ViewSchemas;
-use super::super::violations::{Purpose, ViolationFinder, forbids_undo};
+use super::super::violations::{ValidationPurpose, ViolationFinder, forbids_undo};
 use super::super::{ValidationError, Validator};
 use super::{MayRead, summarise_names};
-use crate::auth::access::{layers, lineage};
+use crate::auth::access::{inheritance_layers, lineage};
 use crate::time::now;
 
 /// Warns if `effect` changes inherited values in unprotected namespaces that are frozen or require more than
@@ -32,12 +32,12 @@ pub(super) fn unprotected_descendant_warning(
     let (Some(cluster), time) = (state.cluster()?, now()) else {
         return Ok(None);
     };
-    let is_stricter = |view: &ViewEffect| view.required_approvals() > approvals || view.freeze(time).is_some();
-    let bypassed = effect.indirectly_changed();
+    let is_stricter = |view: &ViewEffect| view.required_approvals() > approvals || view.freeze_at(time).is_some();
+    let bypassed = effect.indirectly_changed_views();
     let bypassed = bypassed.filter(|view| !is_protected(view.lineage(), &cluster) && is_stricter(view));
     let bypassed: Vec<_> = bypassed.collect();
     // Until `inherit` is enabled, this namespace's readers must not learn the ancestors' keys.
-    let layers = layers(state.namespaces(), effect.own().path());
+    let layers = inheritance_layers(state.namespaces(), effect.own_view().path());
     let is_visible = |origin: &Origin| layers.contains(&origin.namespace) || may_read(&origin.namespace);
     let is_visible_key =
         |key: &&KeyEffect| !effect.is_governance() || key.before().into_iter().chain(key.after()).any(is_visible);
@@ -47,7 +47,7 @@ pub(super) fn unprotected_descendant_warning(
         .map(KeyEffect::key);
     let key = key.or(effect.merged_keys().first().filter(|_| !bypassed.is_empty()));
     let names = bypassed.iter().map(|view| display_name(view, effect, may_read));
-    let from = if cluster.version < EFFECTIVE_VIEWS {
+    let from = if cluster.version < EFFECTIVE_VIEWS_VERSION {
         ", from cluster version 3 on,"
     } else {
         ""
@@ -63,7 +63,7 @@ pub(super) fn unprotected_descendant_warning(
 }
 
 fn display_name(view: &ViewEffect, effect: &Effect, may_read: MayRead<'_>) -> String {
-    if view.path() == effect.own().path() || may_read(view.path()) {
+    if view.path() == effect.own_view().path() || may_read(view.path()) {
         view.path().to_string()
     } else {
         "a namespace below".to_owned()
@@ -81,26 +81,28 @@ impl Validator {
     ) -> Result<Vec<Warning>, ValidationError> {
         let mut warnings = self.final_key_warnings(state, edit, effect)?;
         let has_undo = request.terms.undo_window.is_some();
-        if !has_undo && (effect.descendants().is_empty() || !request.is_hidden()) {
+        if !has_undo && (effect.descendants().is_empty() || !request.has_masked_values()) {
             return Ok(warnings);
         }
         let schemas = ViewSchemas::new(self, state, effect)?;
         let keys = || request.effective_changes().map(|change| change.key);
-        warnings.extend(secret_in_descendant(&schemas, keys()));
+        warnings.extend(secret_in_descendant_warnings(&schemas, keys()));
         if !has_undo {
             return Ok(warnings);
         }
-        let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.is_hidden());
-        warnings.extend(ineffective_auto_undo(request, effect, is_projected));
-        for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.is_hidden()) {
-            let live = state.live(&request.namespace, key)?.and_then(|live| live.value);
+        let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.is_masked());
+        warnings.extend(auto_undo_warning(request, effect, is_projected));
+        for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.is_masked()) {
+            let live = state
+                .get_live_version(&request.namespace, key)?
+                .and_then(|live| live.value);
             if live.is_some_and(|value| !rules.is_protected(&value)) {
                 let message = "an undo will be refused: it would store the old value of this secret in plain text";
                 warnings.push(Warning::new(Warning::UNDO_VIOLATES_SCHEMA, key, message.to_owned()));
                 return Ok(warnings);
             }
         }
-        let report = ViolationFinder::new(self, state, edit, Purpose::LaterUndo).run(&schemas, may_read)?;
+        let report = ViolationFinder::new(self, state, edit, ValidationPurpose::LaterUndo).run(&schemas, may_read)?;
         let forbidding = report.violations.iter().find(|it| forbids_undo(it));
         let worst = forbidding.or(report.violations.first());
         if let Some((violation, first)) = worst.zip(keys().next()) {
@@ -128,13 +130,16 @@ impl Validator {
         let Some(mut effect) = Effect::compute(state, &lineage(state.namespaces(), namespace), edit)? else {
             return Ok(Vec::new());
         };
-        effect.add_reach(&OverrideImpact {
+        effect.add_override_impact(&OverrideImpact {
             merged: self.merged_descendants(state, &effect, edit, Instant::now())?,
             ..OverrideImpact::default()
         });
         let schemas = ViewSchemas::new(self, state, &effect)?;
         let mut warnings = Vec::from_iter(unprotected_descendant_warning(state, &effect, 0, may_read)?);
-        warnings.extend(secret_in_descendant(&schemas, edit.new_values().map(|(key, _)| key)));
+        warnings.extend(secret_in_descendant_warnings(
+            &schemas,
+            edit.new_values().map(|(key, _)| key),
+        ));
         Ok(warnings)
     }
 
@@ -160,11 +165,15 @@ impl Validator {
         edit: &Edit<'_>,
         effect: &Effect,
     ) -> Result<Vec<Warning>, ReadError> {
-        let (mut warnings, namespace) = (Vec::new(), effect.own().path());
-        for ancestor in effect.own().layers().skip(1).map(|layer| &layer.path) {
-            let locks = self.locks(state, ancestor, state.final_keys(ancestor)?.iter())?;
+        let (mut warnings, namespace) = (Vec::new(), effect.own_view().path());
+        for ancestor in effect.own_view().layers().skip(1).map(|layer| &layer.path) {
+            let locks = self.load_final_locks(state, ancestor, state.final_keys(ancestor)?.iter())?;
             for (key, value) in edit.new_values().filter(|_| !locks.is_empty()) {
-                if locks.locks_more_than(&FinalLocks::default(), key, &self.secrets.reveal(namespace, key, value)) {
+                if locks.locks_more_than(
+                    &FinalLocks::default(),
+                    key,
+                    &self.secrets.decrypt_or_original(namespace, key, value),
+                ) {
                     warnings.push(overridden_by_final_warning(key, ancestor));
                 }
             }
@@ -175,16 +184,19 @@ impl Validator {
 
 /// Warns if no rollout or watch can trigger `autoUndo`, or if the undo window expires while the change is still
 /// watched. Rollouts cannot trigger it for secrets, which are not projected.
-fn ineffective_auto_undo(request: &PublishRequest, effect: &Effect, is_projected: bool) -> Option<Warning> {
+fn auto_undo_warning(request: &PublishRequest, effect: &Effect, is_projected: bool) -> Option<Warning> {
     let window = request.terms.undo_window.filter(|_| request.terms.auto_undo)?;
-    let (key, namespace) = (request.effective_changes().next()?.key, effect.own().lineage().first()?);
+    let (key, namespace) = (
+        request.effective_changes().next()?.key,
+        effect.own_view().lineage().first()?,
+    );
     let (safeguards, path) = (namespace.settings.safeguards(), &namespace.path);
     // The operator runs rollouts and watches only for namespaces managed by a `ConfigNamespace` object.
     let is_managed = namespace.claim.is_some();
     let has_rollout = is_managed && namespace.settings.labels.contains_key(SOAK_LABEL);
     let has_watch = is_managed && safeguards.watch.is_some();
     let (code, message) = if has_watch || (has_rollout && is_projected) {
-        let watched = Some(safeguards.longest_watch()).filter(|watched| window <= *watched)?;
+        let watched = Some(safeguards.longest_monitoring_period()).filter(|watched| window <= *watched)?;
         let message = format!(
             "the undo window of {window} ends while the change is still watched, for at least {watched}; a later failure \
              undoes nothing"
@@ -202,11 +214,14 @@ fn ineffective_auto_undo(request: &PublishRequest, effect: &Effect, is_projected
     Some(Warning::new(code, key, message))
 }
 
-fn secret_in_descendant<'k>(schemas: &ViewSchemas<'_>, keys: impl Iterator<Item = &'k ConfigKey>) -> Vec<Warning> {
+fn secret_in_descendant_warnings<'k>(
+    schemas: &ViewSchemas<'_>,
+    keys: impl Iterator<Item = &'k ConfigKey>,
+) -> Vec<Warning> {
     let message = "the schema of a namespace below makes this key a secret, so no projection will have it";
     let secrets = schemas
         .key_rules(keys)
-        .filter(|(key, rules)| rules.is_hidden() && !schemas.own_rules(key).is_hidden());
+        .filter(|(key, rules)| rules.is_masked() && !schemas.own_rules(key).is_masked());
     secrets
         .map(|(key, _)| Warning::new(Warning::SECRET_IN_DESCENDANT, key, message.to_owned()))
         .collect()

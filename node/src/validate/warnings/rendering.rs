@@ -19,7 +19,7 @@ use confman_store::{ReadError, SnapshotView};
 use super::{MayRead, WrittenValue, summarise_names};
 
 /// Returns the key naming rules of a projection format, or `None` if the format can render any key.
-pub fn layout(format: ProjectionFormat) -> Option<Layout> {
+pub fn projection_layout(format: ProjectionFormat) -> Option<Layout> {
     match format {
         ProjectionFormat::Keys => Some(Layout::Files),
         ProjectionFormat::Dotenv => Some(Layout::Dotenv(Dialect::Sh)),
@@ -30,7 +30,7 @@ pub fn layout(format: ProjectionFormat) -> Option<Layout> {
 }
 
 /// One rendered form of a namespace: a projection or the dotenv view.
-struct Output<'a> {
+struct RenderedOutput<'a> {
     view: &'a ViewEffect,
     /// `None` for the HTTP dotenv view, which every namespace has.
     projection: Option<ProjectionFormat>,
@@ -42,7 +42,7 @@ struct Output<'a> {
     is_readable: bool,
 }
 
-impl Output<'_> {
+impl RenderedOutput<'_> {
     /// Whether the new value of `put` appears in this output.
     fn receives_value(&self, put: &WrittenValue<'_>) -> bool {
         let after = self.view.key(put.key).and_then(KeyEffect::after);
@@ -82,14 +82,14 @@ struct RenderCheck<'a, 'v> {
     problems: BTreeMap<(&'a ConfigKey, String), Vec<String>>,
 }
 
-pub(super) fn warnings(
+pub(super) fn render_warnings(
     view: &SnapshotView<'_>,
     effect: &Effect,
     puts: &[WrittenValue<'_>],
     deleted: &[&ConfigKey],
     may_read: MayRead<'_>,
 ) -> Result<Vec<Warning>, ReadError> {
-    let namespace = effect.own().path();
+    let namespace = effect.own_view().path();
     let mut checker = RenderCheck {
         view,
         namespace,
@@ -101,17 +101,17 @@ pub(super) fn warnings(
         problems: BTreeMap::new(),
     };
     for put in puts {
-        if view.live(namespace, put.key)?.is_none() {
+        if view.get_live_version(namespace, put.key)?.is_none() {
             checker.added.entry(alphanumeric_chars(put.key)).or_default().push(put);
         }
     }
     for view_effect in effect.views() {
         let layers: Vec<_> = view_effect.layers().map(|layer| layer.path.clone()).collect();
-        let depth = layers.len() - effect.own().layers().len();
+        let depth = layers.len() - effect.own_view().layers().len();
         let is_readable = depth == 0 || may_read(view_effect.path());
-        for (projection, layout, is_effective) in view_effect.layers().take(1).flat_map(outputs) {
+        for (projection, layout, is_effective) in view_effect.layers().take(1).flat_map(rendered_formats) {
             if is_effective || depth == 0 {
-                checker.check(&Output {
+                checker.check_output(&RenderedOutput {
                     view: view_effect,
                     projection,
                     layout,
@@ -131,12 +131,12 @@ pub(super) fn warnings(
 
 /// Returns the projections listed in the labels of `namespace`, plus its dotenv view. The flag is true if the output
 /// includes inherited keys.
-fn outputs(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<ProjectionFormat>, Layout, bool)> {
+fn rendered_formats(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<ProjectionFormat>, Layout, bool)> {
     let projections = [false, true].into_iter().flat_map(|is_effective| {
         let label = namespace.settings.labels.get(formats_label(is_effective));
         let names = label.into_iter().flat_map(|names| names.split(','));
         let formats = names.filter_map(|name| ProjectionFormat::parse(name.trim()));
-        formats.filter_map(move |format| Some((Some(format), layout(format)?, is_effective)))
+        formats.filter_map(move |format| Some((Some(format), projection_layout(format)?, is_effective)))
     });
     projections.chain([(None, Layout::Dotenv(Dialect::Sh), true)])
 }
@@ -155,31 +155,31 @@ fn collision_prefix(key: &ConfigKey) -> &str {
 }
 
 impl<'a> RenderCheck<'a, '_> {
-    fn check(&mut self, output: &Output<'_>) -> Result<(), ReadError> {
+    fn check_output(&mut self, output: &RenderedOutput<'_>) -> Result<(), ReadError> {
         // A descendant's dotenv view repeats the changed namespace's problems; only collisions with its own keys are
         // new.
         let is_repeat = output.projection.is_none() && !output.descendant_layers.is_empty();
         let layers = if is_repeat {
             output.descendant_layers
         } else {
-            self.check_invalid(output);
-            self.check_among_added(output);
+            self.check_names_and_values(output);
+            self.check_collisions_among_added(output);
             output.layers
         };
         for layer in layers {
             for other in self.similar_keys(layer)? {
-                self.check_against(output, layer, &other)?;
+                self.check_collisions_with(output, layer, &other)?;
             }
         }
         Ok(())
     }
 
-    fn check_invalid(&mut self, output: &Output<'_>) {
+    fn check_names_and_values(&mut self, output: &RenderedOutput<'_>) {
         let layout = output.layout;
         let invalid = self.invalid.entry(layout).or_insert_with(|| {
             let added = self.added.values().flatten();
-            let names = added.filter_map(|put| Some((*put, layout.name(put.key).err()?)));
-            let plaintext = self.puts.iter().filter(|put| !put.value.is_sealed());
+            let names = added.filter_map(|put| Some((*put, layout.name_for_key(put.key).err()?)));
+            let plaintext = self.puts.iter().filter(|put| !put.value.is_encrypted());
             let values = plaintext.filter_map(|put| Some((put, layout.check_value(put.key, &put.value).err()?)));
             names.chain(values).collect()
         });
@@ -191,12 +191,12 @@ impl<'a> RenderCheck<'a, '_> {
         }
     }
 
-    fn check_among_added(&mut self, output: &Output<'_>) {
+    fn check_collisions_among_added(&mut self, output: &RenderedOutput<'_>) {
         let groups = self.added.values().filter(|puts| puts.len() > 1);
         let similar: Vec<_> = groups.flatten().copied().collect();
         let mut by_name = BTreeMap::new();
         for put in similar {
-            if let Ok(name) = output.layout.name(put.key)
+            if let Ok(name) = output.layout.name_for_key(put.key)
                 && output.receives_value(put)
                 && output.lacks_key(put)
                 && let Some(other) = by_name.insert(name.clone(), put.key)
@@ -208,20 +208,25 @@ impl<'a> RenderCheck<'a, '_> {
     }
 
     /// Reports added keys that collide with `other`, an existing key of `layer`.
-    fn check_against(
+    fn check_collisions_with(
         &mut self,
-        output: &Output<'_>,
+        output: &RenderedOutput<'_>,
         layer: &NamespacePath,
         other: &ConfigKey,
     ) -> Result<(), ReadError> {
-        let Ok(name) = output.layout.name(other) else {
+        let Ok(name) = output.layout.name_for_key(other) else {
             return Ok(());
         };
-        if output.projection.is_some() && self.view.live(layer, other)?.is_some_and(|live| live.is_sensitive) {
+        if output.projection.is_some()
+            && self
+                .view
+                .get_live_version(layer, other)?
+                .is_some_and(|live| live.is_sensitive)
+        {
             return Ok(());
         }
         for put in self.added.get(&alphanumeric_chars(other)).cloned().unwrap_or_default() {
-            let collides = output.layout.name(put.key).is_ok_and(|own| own == name);
+            let collides = output.layout.name_for_key(put.key).is_ok_and(|own| own == name);
             if collides && output.receives_value(put) && output.lacks_key(put) {
                 let problem = if output.is_readable || !output.descendant_layers.contains(layer) {
                     collision_message(other, put.key, &name)
@@ -244,13 +249,13 @@ impl<'a> RenderCheck<'a, '_> {
             return Ok(Vec::new());
         };
         // A namespace with more keys has neither a dotenv view nor a projection.
-        let mut keys = self.view.live_keys(layer, prefix, limits::VIEW.value)?;
+        let mut keys = self.view.live_keys(layer, prefix, limits::VIEW_KEYS.value)?;
         let is_deleted = |key: &ConfigKey| layer == self.namespace && self.deleted.contains(&key);
         keys.retain(|key| self.added.contains_key(&alphanumeric_chars(key)) && !is_deleted(key));
         Ok(vacant.insert(keys).clone())
     }
 
-    fn record_problem(&mut self, output: &Output<'_>, put: &WrittenValue<'a>, problem: String) {
+    fn record_problem(&mut self, output: &RenderedOutput<'_>, put: &WrittenValue<'a>, problem: String) {
         let outputs = self.problems.entry((put.key, problem)).or_default();
         outputs.push(output.display_name());
     }

@@ -6,10 +6,10 @@ use confman_core::namespace::HistoryRetention;
 use confman_core::principal::Principal;
 use confman_core::proposal::{
     AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DeclareNamespace, DeleteDraft, DeleteEntry,
-    DeleteNamespace, DescribeEntry, FailedRollout, GovernCluster, IssueApiKey, NoteRotation, OpenRequest, Precondition,
+    DeleteNamespace, FailedRollout, GovernCluster, IssueApiKey, MarkRotationDue, OpenRequest, Precondition,
     PublishHeld, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecoverCluster,
     RegisterStampKey, ReleaseNamespace, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry,
-    SetIdentity, SubmitRequest, UndoRollout, WithdrawCause, WithdrawRequest,
+    SetIdentity, SubmitRequest, UndoRollout, UpdateEntryMetadata, WithdrawCause, WithdrawRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, RequesterStatement, StampKeyStatement};
@@ -237,7 +237,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
         path: namespace.clone(),
         expected_revision: None,
     };
-    let describe = DescribeEntry {
+    let describe = UpdateEntryMetadata {
         actor: actor(),
         namespace: namespace.clone(),
         key: config_key,
@@ -315,7 +315,7 @@ fn internal_commands() -> Vec<(&'static str, Command)> {
         },
         jitter_permille: 250,
     };
-    let rotation = NoteRotation {
+    let rotation = MarkRotationDue {
         namespace: path("/teams/payments"),
         key: key("MAX_RETRIES"),
         version: 5,

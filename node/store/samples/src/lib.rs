@@ -194,7 +194,7 @@ fn change_set_spec() -> RequestSpec {
         draft: Some(digest(14)),
     };
     RequestSpec {
-        more: vec![timeout, KeyChange::restoring(key("URL"), 0, 7)],
+        more: vec![timeout, KeyChange::for_restore(key("URL"), 0, 7)],
         ..spec()
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_core::digest::Digest;
 use confman_core::proposal::Checkpoint;
 
-use super::field::{digest_bytes, optional_digest, required};
+use super::field::{decode_optional_digest, encode_digest, required};
 use super::proto::AppliedBody;
 use super::{CodecError, Kind, Record};
 use crate::model::{LogId, Membership, NodeId, StoredMembership};
@@ -55,9 +55,9 @@ impl Record for AppliedRow {
         AppliedBody {
             last_applied: last_applied.as_ref().map(Into::into),
             membership: Some(membership.into()),
-            rolling: (*rolling != Digest::ZERO).then(|| digest_bytes(*rolling)),
+            rolling: (*rolling != Digest::ZERO).then(|| encode_digest(*rolling)),
             checkpoint_index: checkpoint.as_ref().map(|checkpoint| checkpoint.index),
-            checkpoint_hash: checkpoint.as_ref().map(|checkpoint| digest_bytes(checkpoint.hash)),
+            checkpoint_hash: checkpoint.as_ref().map(|checkpoint| encode_digest(checkpoint.hash)),
             rolling_version: version.clone(),
             checkpoint_version: checkpoint
                 .as_ref()
@@ -68,8 +68,8 @@ impl Record for AppliedRow {
     }
 
     fn from_body(body: AppliedBody) -> Result<Self, CodecError> {
-        let rolling = optional_digest(body.rolling.as_deref(), "applied.rolling")?;
-        let hash = optional_digest(body.checkpoint_hash.as_deref(), "applied.checkpointHash")?;
+        let rolling = decode_optional_digest(body.rolling.as_deref(), "applied.rolling")?;
+        let hash = decode_optional_digest(body.checkpoint_hash.as_deref(), "applied.checkpointHash")?;
         Ok(Self {
             last_applied: body.last_applied.map(Into::into),
             membership: required(body.membership, "applied.membership")?.try_into()?,

@@ -4,7 +4,8 @@ use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, Audi
 use confman_core::publish_request::{Operation, RequestState};
 
 use super::field::{
-    Tagged, digest, digest_bytes, id, narrow_u8, optional, optional_digest, optional_id, repeated, required, tags, time,
+    Tagged, decode_digest, decode_optional, decode_optional_digest, decode_repeated, decode_time, decode_u8,
+    encode_digest, parse_id, parse_optional_id, required, tags,
 };
 use super::proto::{
     AuditActorBody, AuditChangeBody, AuditEventBody, AuditHeadBody, AuditResourceBody, AuditWorkflowBody, TermsBody,
@@ -44,8 +45,8 @@ impl TryFrom<AuditActorBody> for AuditActor {
     fn try_from(body: AuditActorBody) -> Result<Self, CodecError> {
         Ok(Self {
             principal: required(body.principal, "event.actor.principal")?.try_into()?,
-            login: optional(body.login)?,
-            groups: repeated(body.groups)?,
+            login: decode_optional(body.login)?,
+            groups: decode_repeated(body.groups)?,
             stamp_key_id: body.stamp_key_id,
             ip: body.ip,
         })
@@ -66,8 +67,8 @@ impl TryFrom<AuditResourceBody> for AuditResource {
     type Error = CodecError;
     fn try_from(body: AuditResourceBody) -> Result<Self, CodecError> {
         Ok(Self {
-            namespace: id(&body.namespace, "event.resource.namespace")?,
-            key: optional_id(body.key.as_deref(), "event.resource.key")?,
+            namespace: parse_id(&body.namespace, "event.resource.namespace")?,
+            key: parse_optional_id(body.key.as_deref(), "event.resource.key")?,
         })
     }
 }
@@ -83,8 +84,8 @@ impl From<&AuditChange> for AuditChangeBody {
         Self {
             previous_version: *previous_version,
             new_version: *new_version,
-            previous_digest: previous_digest.map(digest_bytes),
-            new_digest: new_digest.map(digest_bytes),
+            previous_digest: previous_digest.map(encode_digest),
+            new_digest: new_digest.map(encode_digest),
         }
     }
 }
@@ -95,8 +96,8 @@ impl TryFrom<AuditChangeBody> for AuditChange {
         Ok(Self {
             previous_version: body.previous_version,
             new_version: body.new_version,
-            previous_digest: optional_digest(body.previous_digest.as_deref(), "event.change.previousDigest")?,
-            new_digest: optional_digest(body.new_digest.as_deref(), "event.change.newDigest")?,
+            previous_digest: decode_optional_digest(body.previous_digest.as_deref(), "event.change.previousDigest")?,
+            new_digest: decode_optional_digest(body.new_digest.as_deref(), "event.change.newDigest")?,
         })
     }
 }
@@ -119,7 +120,7 @@ impl From<&AuditWorkflow> for AuditWorkflowBody {
         Self {
             request_id: request_id.to_string(),
             state: state.tag(),
-            digest: digest_bytes(*digest),
+            digest: encode_digest(*digest),
             operation: operation.map(Tagged::tag),
             base_version: *base_version,
             required_approvals: required_approvals.map(u32::from),
@@ -136,17 +137,17 @@ impl TryFrom<AuditWorkflowBody> for AuditWorkflow {
     type Error = CodecError;
     fn try_from(body: AuditWorkflowBody) -> Result<Self, CodecError> {
         Ok(Self {
-            request_id: id(&body.request_id, "event.workflow.requestId")?,
+            request_id: parse_id(&body.request_id, "event.workflow.requestId")?,
             state: RequestState::from_tag(body.state)?,
-            digest: digest(&body.digest, "event.workflow.digest")?,
+            digest: decode_digest(&body.digest, "event.workflow.digest")?,
             operation: body.operation.map(Operation::from_tag).transpose()?,
             base_version: body.base_version,
             to_version: body.to_version,
             required_approvals: body
                 .required_approvals
-                .map(|approvals| narrow_u8(approvals, "event.workflow.requiredApprovals"))
+                .map(|approvals| decode_u8(approvals, "event.workflow.requiredApprovals"))
                 .transpose()?,
-            contributors: repeated(body.contributors)?,
+            contributors: decode_repeated(body.contributors)?,
             set_size: body.set_size,
             set_position: body.set_position,
             terms: TermsBody::decode_terms(body.terms),
@@ -186,8 +187,8 @@ impl Record for AuditEvent {
             workflow: workflow.as_ref().map(Into::into),
             comment: comment.clone(),
             trace_id: trace_id.clone(),
-            previous_hash: digest_bytes(*previous_hash),
-            hash: digest_bytes(*hash),
+            previous_hash: encode_digest(*previous_hash),
+            hash: encode_digest(*hash),
         }
     }
 
@@ -196,16 +197,16 @@ impl Record for AuditEvent {
             id: body.id,
             position: required(body.position, "event.position")?.into(),
             seq: body.seq,
-            time: time(body.time),
+            time: decode_time(body.time),
             action: AuditAction::from_tag(body.action)?,
             actor: required(body.actor, "event.actor")?.try_into()?,
             resource: required(body.resource, "event.resource")?.try_into()?,
-            change: optional(body.change)?,
-            workflow: optional(body.workflow)?,
+            change: decode_optional(body.change)?,
+            workflow: decode_optional(body.workflow)?,
             comment: body.comment,
             trace_id: body.trace_id,
-            previous_hash: digest(&body.previous_hash, "event.previousHash")?,
-            hash: digest(&body.hash, "event.hash")?,
+            previous_hash: decode_digest(&body.previous_hash, "event.previousHash")?,
+            hash: decode_digest(&body.hash, "event.hash")?,
         })
     }
 }
@@ -218,7 +219,7 @@ impl Record for AuditHead {
         let Self { count, hash, time } = self;
         AuditHeadBody {
             count: *count,
-            hash: digest_bytes(*hash),
+            hash: encode_digest(*hash),
             time: time.as_millis(),
         }
     }
@@ -226,8 +227,8 @@ impl Record for AuditHead {
     fn from_body(body: AuditHeadBody) -> Result<Self, CodecError> {
         Ok(Self {
             count: body.count,
-            hash: digest(&body.hash, "auditHead.hash")?,
-            time: time(body.time),
+            hash: decode_digest(&body.hash, "auditHead.hash")?,
+            time: decode_time(body.time),
         })
     }
 }

@@ -4,8 +4,10 @@ use confman_core::cluster::{ClusterRecord, FIRST_VERSION, StampKey};
 use confman_core::identity::Identity;
 use confman_core::ids::{RequestId, Timestamp};
 
-use super::document::{read_all, read_optional};
-use super::field::{digest_bytes, id, optional_digest, optional_id, optional_u16, time};
+use super::document::{decode_json_list, decode_optional_json};
+use super::field::{
+    decode_optional_digest, decode_optional_u16, decode_time, encode_digest, parse_id, parse_optional_id,
+};
 use super::proto::{ClusterRecordBody, DocumentBody, NonceUseBody, StampKeyBody};
 use super::{CodecError, Kind, Record};
 
@@ -37,7 +39,7 @@ impl Record for ClusterRecord {
             recoveries: recoveries.iter().map(DocumentBody::from_value).collect(),
             version: (*version != FIRST_VERSION).then(|| (*version).into()),
             delegations: (!delegations.is_empty()).then(|| DocumentBody::from_value(delegations)),
-            governance_stamp: governance_stamp.map(digest_bytes),
+            governance_stamp: governance_stamp.map(encode_digest),
             governance_request: governance_request.as_ref().map(ToString::to_string),
             identity_set_at: identity_set_at.map(Timestamp::as_millis),
             initial_version: initial_version.map(u32::from),
@@ -46,18 +48,18 @@ impl Record for ClusterRecord {
 
     fn from_body(body: ClusterRecordBody) -> Result<Self, CodecError> {
         Ok(Self {
-            cluster_id: id(&body.cluster_id, "cluster.clusterId")?,
+            cluster_id: parse_id(&body.cluster_id, "cluster.clusterId")?,
             kubernetes_namespace: body.kubernetes_namespace,
             name: body.name,
-            initialised_at: time(body.initialised_at),
-            identity: read_optional(body.identity.as_ref(), "cluster.identity")?.unwrap_or_default(),
-            recoveries: read_all(&body.recoveries, "cluster.recoveries")?,
-            version: optional_u16(body.version, "cluster.version")?.unwrap_or(FIRST_VERSION),
-            delegations: read_optional(body.delegations.as_ref(), "cluster.delegations")?.unwrap_or_default(),
-            governance_stamp: optional_digest(body.governance_stamp.as_deref(), "cluster.governanceStamp")?,
-            governance_request: optional_id(body.governance_request.as_deref(), "cluster.governanceRequest")?,
-            identity_set_at: body.identity_set_at.map(time),
-            initial_version: optional_u16(body.initial_version, "cluster.initialVersion")?,
+            initialised_at: decode_time(body.initialised_at),
+            identity: decode_optional_json(body.identity.as_ref(), "cluster.identity")?.unwrap_or_default(),
+            recoveries: decode_json_list(&body.recoveries, "cluster.recoveries")?,
+            version: decode_optional_u16(body.version, "cluster.version")?.unwrap_or(FIRST_VERSION),
+            delegations: decode_optional_json(body.delegations.as_ref(), "cluster.delegations")?.unwrap_or_default(),
+            governance_stamp: decode_optional_digest(body.governance_stamp.as_deref(), "cluster.governanceStamp")?,
+            governance_request: parse_optional_id(body.governance_request.as_deref(), "cluster.governanceRequest")?,
+            identity_set_at: body.identity_set_at.map(decode_time),
+            initial_version: decode_optional_u16(body.initial_version, "cluster.initialVersion")?,
         })
     }
 
@@ -88,7 +90,7 @@ impl Record for StampKey {
         Ok(Self {
             key_id: body.key_id,
             public_key: body.public_key,
-            not_after: time(body.not_after),
+            not_after: decode_time(body.not_after),
         })
     }
 }
@@ -113,7 +115,7 @@ impl Record for NonceUse {
     fn from_body(body: NonceUseBody) -> Result<Self, CodecError> {
         let NonceUseBody { request_id } = body;
         Ok(Self {
-            request_id: id(&request_id, "nonce.requestId")?,
+            request_id: parse_id(&request_id, "nonce.requestId")?,
         })
     }
 }

@@ -6,8 +6,11 @@ use confman_core::proposal::{
     WithdrawCause, WithdrawRequest,
 };
 
-use super::document::read_optional;
-use super::field::{digest, digest_bytes, id, optional, optional_u16, repeated, required, unknown_variant};
+use super::document::decode_optional_json;
+use super::field::{
+    decode_digest, decode_optional, decode_optional_u16, decode_repeated, encode_digest, parse_id, required,
+    unknown_variant_error,
+};
 use super::proto::{
     AuthenticatedReviewBody, DeclareNamespaceBody, DocumentBody, InitialiseClusterBody, ReleaseNamespaceBody,
     ReviewRequestBody, SubmitRequestBody, VerdictBody, WithdrawRequestBody,
@@ -47,16 +50,16 @@ impl TryFrom<InitialiseClusterBody> for InitialiseCluster {
     type Error = CodecError;
     fn try_from(body: InitialiseClusterBody) -> Result<Self, CodecError> {
         Ok(Self {
-            cluster_id: id(&body.cluster_id, "initialise.clusterId")?,
+            cluster_id: parse_id(&body.cluster_id, "initialise.clusterId")?,
             kubernetes_namespace: body.kubernetes_namespace,
             name: body.name,
-            root_admins: repeated(body.root_admins)?,
+            root_admins: decode_repeated(body.root_admins)?,
             workflow: required(body.workflow, "initialise.workflow")?.try_into()?,
             history_retention: body.history_retention.map(Into::into),
             stamp_key: body.stamp_key.map(Record::from_body).transpose()?,
-            identity: read_optional(body.identity.as_ref(), "initialise.identity")?.unwrap_or_default(),
-            delegations: read_optional(body.delegations.as_ref(), "initialise.delegations")?.unwrap_or_default(),
-            initial_version: optional_u16(body.initial_version, "initialise.initialVersion")?,
+            identity: decode_optional_json(body.identity.as_ref(), "initialise.identity")?.unwrap_or_default(),
+            delegations: decode_optional_json(body.delegations.as_ref(), "initialise.delegations")?.unwrap_or_default(),
+            initial_version: decode_optional_u16(body.initial_version, "initialise.initialVersion")?,
         })
     }
 }
@@ -83,7 +86,7 @@ impl TryFrom<DeclareNamespaceBody> for DeclareNamespace {
     fn try_from(body: DeclareNamespaceBody) -> Result<Self, CodecError> {
         Ok(Self {
             claim: required(body.claim, "declare.claim")?.into(),
-            path: id(&body.path, "declare.path")?,
+            path: parse_id(&body.path, "declare.path")?,
             settings: required(body.settings, "declare.settings")?.try_into()?,
             governance: required(body.governance, "declare.governance")?.try_into()?,
         })
@@ -104,7 +107,7 @@ impl TryFrom<ReleaseNamespaceBody> for ReleaseNamespace {
     type Error = CodecError;
     fn try_from(body: ReleaseNamespaceBody) -> Result<Self, CodecError> {
         Ok(Self {
-            path: id(&body.path, "release.path")?,
+            path: parse_id(&body.path, "release.path")?,
             claim: required(body.claim, "release.claim")?.into(),
         })
     }
@@ -131,10 +134,10 @@ impl TryFrom<SubmitRequestBody> for SubmitRequest {
     type Error = CodecError;
     fn try_from(body: SubmitRequestBody) -> Result<Self, CodecError> {
         Ok(Self {
-            request_id: id(&body.request_id, "submit.requestId")?,
+            request_id: parse_id(&body.request_id, "submit.requestId")?,
             spec: required(body.spec, "submit.spec")?.try_into()?,
             requester: required(body.requester, "submit.requester")?.try_into()?,
-            verdict: optional(body.verdict)?,
+            verdict: decode_optional(body.verdict)?,
         })
     }
 }
@@ -144,7 +147,7 @@ impl From<&AuthenticatedReview> for AuthenticatedReviewBody {
         let AuthenticatedReview { actor, digest, comment } = review;
         Self {
             actor: Some(actor.into()),
-            digest: digest_bytes(*digest),
+            digest: encode_digest(*digest),
             comment: comment.clone(),
         }
     }
@@ -155,7 +158,7 @@ impl TryFrom<AuthenticatedReviewBody> for AuthenticatedReview {
     fn try_from(body: AuthenticatedReviewBody) -> Result<Self, CodecError> {
         Ok(Self {
             actor: required(body.actor, "review.actor")?.try_into()?,
-            digest: digest(&body.digest, "review.digest")?,
+            digest: decode_digest(&body.digest, "review.digest")?,
             comment: body.comment,
         })
     }
@@ -187,12 +190,12 @@ impl TryFrom<ReviewRequestBody> for ReviewRequest {
         let review = match (body.stamped, body.authenticated) {
             (Some(signed), None) => Review::Stamped(Box::new(signed.try_into()?)),
             (None, Some(review)) => Review::Authenticated(review.try_into()?),
-            (Some(_), Some(_)) | (None, None) => return Err(unknown_variant("kind of a review", 0)),
+            (Some(_), Some(_)) | (None, None) => return Err(unknown_variant_error("kind of a review", 0)),
         };
         Ok(Self {
-            request_id: id(&body.request_id, "review.requestId")?,
+            request_id: parse_id(&body.request_id, "review.requestId")?,
             review,
-            verdict: optional(body.verdict)?,
+            verdict: decode_optional(body.verdict)?,
         })
     }
 }
@@ -221,10 +224,10 @@ impl TryFrom<WithdrawRequestBody> for WithdrawRequest {
             (Some(review), None, false) => WithdrawCause::ByRequester(Box::new(review.try_into()?)),
             (None, Some(review), false) => WithdrawCause::ByActor(review.try_into()?),
             (None, None, true) => WithdrawCause::ObjectDeleted,
-            (_, _, _) => return Err(unknown_variant("cause of a withdrawal", 0)),
+            (_, _, _) => return Err(unknown_variant_error("cause of a withdrawal", 0)),
         };
         Ok(Self {
-            request_id: id(&body.request_id, "withdraw.requestId")?,
+            request_id: parse_id(&body.request_id, "withdraw.requestId")?,
             cause,
         })
     }

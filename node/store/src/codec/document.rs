@@ -23,14 +23,14 @@ impl DocumentBody {
     }
 }
 
-pub(super) fn read_optional<T: DeserializeOwned>(
+pub(super) fn decode_optional_json<T: DeserializeOwned>(
     body: Option<&DocumentBody>,
     field: &'static str,
 ) -> Result<Option<T>, CodecError> {
     body.map(|body| body.read(field)).transpose()
 }
 
-pub(super) fn read_all<T: DeserializeOwned>(
+pub(super) fn decode_json_list<T: DeserializeOwned>(
     bodies: &[DocumentBody],
     field: &'static str,
 ) -> Result<Vec<T>, CodecError> {

@@ -3,10 +3,10 @@
 use confman_core::entry::{ConfigEntry, EntryMeta, Version};
 use confman_core::value::{ConfigValue, Protection, ValueType};
 
-use super::document::read_optional;
+use super::document::decode_optional_json;
 use super::field::{
-    Tagged, digest, digest_bytes, id, map_field_error, optional, optional_digest, optional_id, repeated, required,
-    tags, time,
+    Tagged, decode_digest, decode_optional, decode_optional_digest, decode_repeated, decode_time, encode_digest,
+    map_field_error, parse_id, parse_optional_id, required, tags,
 };
 use super::proto::{ConfigEntryBody, DocumentBody, ProtectionBody, ValueBody, VersionBody};
 use super::{CodecError, Kind, Record};
@@ -22,7 +22,7 @@ impl From<&Protection> for ProtectionBody {
         } = protection;
         Self {
             key_id: key_id.clone(),
-            digest: digest_bytes(*digest),
+            digest: encode_digest(*digest),
             is_sealed: *is_sealed,
         }
     }
@@ -33,7 +33,7 @@ impl TryFrom<ProtectionBody> for Protection {
     fn try_from(body: ProtectionBody) -> Result<Self, CodecError> {
         Ok(Self {
             key_id: body.key_id,
-            digest: digest(&body.digest, "value.protection.digest")?,
+            digest: decode_digest(&body.digest, "value.protection.digest")?,
             is_sealed: body.is_sealed,
         })
     }
@@ -53,7 +53,7 @@ impl TryFrom<ValueBody> for ConfigValue {
     type Error = CodecError;
     fn try_from(body: ValueBody) -> Result<Self, CodecError> {
         let value_type = ValueType::from_tag(body.value_type)?;
-        let parts = Self::from_parts(value_type, body.canonical, optional(body.protection)?);
+        let parts = Self::from_parts(value_type, body.canonical, decode_optional(body.protection)?);
         map_field_error(parts, "value.canonical")
     }
 }
@@ -85,12 +85,12 @@ impl Record for ConfigEntry {
 
     fn from_body(body: ConfigEntryBody) -> Result<Self, CodecError> {
         Ok(Self {
-            namespace: id(&body.namespace, "entry.namespace")?,
-            key: id(&body.key, "entry.key")?,
+            namespace: parse_id(&body.namespace, "entry.namespace")?,
+            key: parse_id(&body.key, "entry.key")?,
             live: body.live,
             last_version: body.last_version,
             oldest_version: body.oldest_version,
-            meta: read_optional(body.meta.as_ref(), "entry.meta")?.unwrap_or_default(),
+            meta: decode_optional_json(body.meta.as_ref(), "entry.meta")?.unwrap_or_default(),
             rotation_noted: body.rotation_noted,
         })
     }
@@ -120,7 +120,7 @@ impl Record for Version {
             key: key.to_string(),
             number: *number,
             value: value.as_ref().map(Into::into),
-            digest: digest.map(digest_bytes),
+            digest: digest.map(encode_digest),
             published_at: published_at.as_millis(),
             published_by: Some(published_by.into()),
             request_id: request_id.as_ref().map(ToString::to_string),
@@ -133,15 +133,15 @@ impl Record for Version {
 
     fn from_body(body: VersionBody) -> Result<Self, CodecError> {
         Ok(Self {
-            namespace: id(&body.namespace, "version.namespace")?,
-            key: id(&body.key, "version.key")?,
+            namespace: parse_id(&body.namespace, "version.namespace")?,
+            key: parse_id(&body.key, "version.key")?,
             number: body.number,
-            value: optional(body.value)?,
-            digest: optional_digest(body.digest.as_deref(), "version.digest")?,
-            published_at: time(body.published_at),
+            value: decode_optional(body.value)?,
+            digest: decode_optional_digest(body.digest.as_deref(), "version.digest")?,
+            published_at: decode_time(body.published_at),
             published_by: required(body.published_by, "version.publishedBy")?.try_into()?,
-            request_id: optional_id(body.request_id.as_deref(), "version.requestId")?,
-            approvers: repeated(body.approvers)?,
+            request_id: parse_optional_id(body.request_id.as_deref(), "version.requestId")?,
+            approvers: decode_repeated(body.approvers)?,
             position: required(body.position, "version.position")?.into(),
             is_sensitive: body.is_sensitive,
             schema_revision: body.schema_revision,

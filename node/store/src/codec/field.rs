@@ -23,11 +23,11 @@ pub(super) fn map_field_error<T, E: std::fmt::Display>(
     })
 }
 
-pub(super) fn optional<M, T: TryFrom<M, Error = CodecError>>(value: Option<M>) -> Result<Option<T>, CodecError> {
+pub(super) fn decode_optional<M, T: TryFrom<M, Error = CodecError>>(value: Option<M>) -> Result<Option<T>, CodecError> {
     value.map(T::try_from).transpose()
 }
 
-pub(super) fn repeated<M, T: TryFrom<M, Error = CodecError>, C: FromIterator<T>>(
+pub(super) fn decode_repeated<M, T: TryFrom<M, Error = CodecError>, C: FromIterator<T>>(
     values: Vec<M>,
 ) -> Result<C, CodecError> {
     values.into_iter().map(T::try_from).collect()
@@ -49,16 +49,16 @@ macro_rules! text_id {
 }
 text_id!(NamespacePath, ConfigKey, ClusterId, RequestId);
 
-pub(super) fn id<T: TextId>(text: &str, field: &'static str) -> Result<T, CodecError> {
+pub(super) fn parse_id<T: TextId>(text: &str, field: &'static str) -> Result<T, CodecError> {
     map_field_error(T::parse_text(text), field)
 }
 
-pub(super) fn optional_id<T: TextId>(text: Option<&str>, field: &'static str) -> Result<Option<T>, CodecError> {
-    text.map(|text| id(text, field)).transpose()
+pub(super) fn parse_optional_id<T: TextId>(text: Option<&str>, field: &'static str) -> Result<Option<T>, CodecError> {
+    text.map(|text| parse_id(text, field)).transpose()
 }
 
 /// A digest must be exactly 32 bytes.
-pub(super) fn digest(bytes: &[u8], field: &'static str) -> Result<Digest, CodecError> {
+pub(super) fn decode_digest(bytes: &[u8], field: &'static str) -> Result<Digest, CodecError> {
     let bytes = <[u8; 32]>::try_from(bytes).map_err(|_| CodecError::Field {
         field,
         detail: format!("a digest has 32 bytes, not {}", bytes.len()),
@@ -66,28 +66,28 @@ pub(super) fn digest(bytes: &[u8], field: &'static str) -> Result<Digest, CodecE
     Ok(Digest::from_bytes(bytes))
 }
 
-pub(super) fn optional_digest(bytes: Option<&[u8]>, field: &'static str) -> Result<Option<Digest>, CodecError> {
-    bytes.map(|bytes| digest(bytes, field)).transpose()
+pub(super) fn decode_optional_digest(bytes: Option<&[u8]>, field: &'static str) -> Result<Option<Digest>, CodecError> {
+    bytes.map(|bytes| decode_digest(bytes, field)).transpose()
 }
 
-pub(super) fn digest_bytes(digest: Digest) -> Vec<u8> {
+pub(super) fn encode_digest(digest: Digest) -> Vec<u8> {
     digest.as_bytes().to_vec()
 }
 
-pub(super) fn time(millis: i64) -> Timestamp {
+pub(super) fn decode_time(millis: i64) -> Timestamp {
     Timestamp::from_millis(millis)
 }
 
 /// Protobuf carries a `u8` as `u32`.
-pub(super) fn narrow_u8(value: u32, field: &'static str) -> Result<u8, CodecError> {
+pub(super) fn decode_u8(value: u32, field: &'static str) -> Result<u8, CodecError> {
     map_field_error(u8::try_from(value), field)
 }
 
-pub(super) fn optional_u16(value: Option<u32>, field: &'static str) -> Result<Option<u16>, CodecError> {
+pub(super) fn decode_optional_u16(value: Option<u32>, field: &'static str) -> Result<Option<u16>, CodecError> {
     map_field_error(value.map(u16::try_from).transpose(), field)
 }
 
-pub(super) fn unknown_variant(what: &'static str, found: u32) -> CodecError {
+pub(super) fn unknown_variant_error(what: &'static str, found: u32) -> CodecError {
     CodecError::UnknownVariant { what, found }
 }
 

@@ -1,11 +1,11 @@
 //! Protobuf conversions for the identity file and the snapshot manifest.
 
-use super::field::{optional_id, required};
+use super::field::{parse_optional_id, required};
 use super::proto::{IdentityBody, SnapshotFileBody, SnapshotManifestBody};
 use super::{AppliedRow, CodecError, Kind, Record};
-use crate::model::{Identity, SnapshotFile, SnapshotManifest, SnapshotMeta};
+use crate::model::{NodeIdentity, SnapshotFile, SnapshotManifest, SnapshotMeta};
 
-impl Record for Identity {
+impl Record for NodeIdentity {
     const KIND: Kind = Kind::Identity;
     type Body = IdentityBody;
 
@@ -26,7 +26,7 @@ impl Record for Identity {
         Ok(Self {
             node_id: body.node_id,
             incarnation: body.incarnation,
-            cluster_id: optional_id(body.cluster_id.as_deref(), "identity.clusterId")?,
+            cluster_id: parse_optional_id(body.cluster_id.as_deref(), "identity.clusterId")?,
         })
     }
 }

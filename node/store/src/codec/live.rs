@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use confman_core::entry::{Version, VersionHead};
 
-use super::field::{digest_bytes, optional_digest, required};
+use super::field::{decode_optional_digest, encode_digest, required};
 use super::proto::{InlineLiveRowBody, LiveRowBody, LiveRowHeadBody, VersionHeadBody};
 use super::{CodecError, HEADER_BYTES, Kind, Record};
 
@@ -78,7 +78,7 @@ impl Record for VersionHead {
         } = self;
         VersionHeadBody {
             number: *number,
-            digest: digest.map(digest_bytes),
+            digest: digest.map(encode_digest),
             position: Some((*position).into()),
         }
     }
@@ -86,7 +86,7 @@ impl Record for VersionHead {
     fn from_body(body: VersionHeadBody) -> Result<Self, CodecError> {
         Ok(Self {
             number: body.number,
-            digest: optional_digest(body.digest.as_deref(), "version.digest")?,
+            digest: decode_optional_digest(body.digest.as_deref(), "version.digest")?,
             position: required(body.position, "version.position")?.into(),
         })
     }
@@ -101,7 +101,7 @@ pub enum LiveRowHead {
 }
 
 impl LiveRowHead {
-    pub fn number(&self) -> u64 {
+    pub fn version_number(&self) -> u64 {
         match self {
             Self::Inline(head) => head.number,
             Self::Stored(number) => *number,

@@ -7,10 +7,10 @@ use confman_core::namespace::{
     WarningMode, Workflow,
 };
 
-use super::document::{read_all, read_optional};
+use super::document::{decode_json_list, decode_optional_json};
 use super::field::{
-    Tagged, digest_bytes, id, narrow_u8, optional, optional_digest, optional_id, optional_u16, repeated, required,
-    tags, time,
+    Tagged, decode_optional, decode_optional_digest, decode_optional_u16, decode_repeated, decode_time, decode_u8,
+    encode_digest, parse_id, parse_optional_id, required, tags,
 };
 use super::proto::{
     ChannelsBody, ClaimBody, ClaimedPathBody, ConfigNamespaceBody, DocumentBody, GovernanceBody, RetentionBody,
@@ -68,13 +68,13 @@ impl TryFrom<WorkflowBody> for Workflow {
     fn try_from(body: WorkflowBody) -> Result<Self, CodecError> {
         Ok(Self {
             require_approval: body.require_approval,
-            min_approvers: narrow_u8(body.min_approvers, "workflow.minApprovers")?,
+            min_approvers: decode_u8(body.min_approvers, "workflow.minApprovers")?,
             publish: body.publish.map(PublishMode::from_tag).transpose()?,
             rollback: body.rollback.map(RollbackMode::from_tag).transpose()?,
             channels: body
                 .channels
                 .map(|ChannelsBody { kubernetes, http }| Channels { kubernetes, http }),
-            max_keys_per_request: optional_u16(body.max_keys_per_request, "workflow.maxKeysPerRequest")?,
+            max_keys_per_request: decode_optional_u16(body.max_keys_per_request, "workflow.maxKeysPerRequest")?,
             warnings: body.warnings.map(WarningMode::from_tag).transpose()?,
             default_undo_window: body.default_undo_window.map(Period::from_secs),
             max_undo_window: body.max_undo_window.map(Period::from_secs),
@@ -143,16 +143,16 @@ impl TryFrom<GovernanceBody> for Governance {
         let roles = body
             .roles
             .into_iter()
-            .map(|RoleBody { role, subjects }| Ok((Role::from_tag(role)?, repeated(subjects)?)));
+            .map(|RoleBody { role, subjects }| Ok((Role::from_tag(role)?, decode_repeated(subjects)?)));
         Ok(Self {
             owner: body.owner,
             inherit: body.inherit,
             roles: roles.collect::<Result<_, CodecError>>()?,
-            workflow: optional(body.workflow)?,
-            schema: read_optional(body.schema.as_ref(), "governance.schema")?,
+            workflow: decode_optional(body.workflow)?,
+            schema: decode_optional_json(body.schema.as_ref(), "governance.schema")?,
             history_retention: body.history_retention.map(Into::into),
             goes_with_object: body.goes_with_object,
-            freeze: read_optional(body.freeze.as_ref(), "governance.freeze")?,
+            freeze: decode_optional_json(body.freeze.as_ref(), "governance.freeze")?,
         })
     }
 }
@@ -183,7 +183,7 @@ impl TryFrom<SettingsBody> for NamespaceSettings {
             display_name: body.display_name,
             description: body.description,
             labels: body.labels,
-            webhooks: read_all(&body.webhooks, "settings.webhooks")?,
+            webhooks: decode_json_list(&body.webhooks, "settings.webhooks")?,
             governance: required(body.governance, "settings.governance")?.try_into()?,
         })
     }
@@ -210,7 +210,7 @@ impl Record for ConfigNamespace {
             path: path.to_string(),
             claim: claim.as_ref().map(Into::into),
             settings: Some(settings.into()),
-            governance_stamp: governance_stamp.map(digest_bytes),
+            governance_stamp: governance_stamp.map(encode_digest),
             created_at: created_at.as_millis(),
             created_by: Some(created_by.into()),
             updated_at: updated_at.as_millis(),
@@ -222,16 +222,16 @@ impl Record for ConfigNamespace {
 
     fn from_body(body: ConfigNamespaceBody) -> Result<Self, CodecError> {
         Ok(Self {
-            path: id(&body.path, "namespace.path")?,
+            path: parse_id(&body.path, "namespace.path")?,
             claim: body.claim.map(Into::into),
             settings: required(body.settings, "namespace.settings")?.try_into()?,
-            governance_stamp: optional_digest(body.governance_stamp.as_deref(), "namespace.governanceStamp")?,
-            created_at: time(body.created_at),
+            governance_stamp: decode_optional_digest(body.governance_stamp.as_deref(), "namespace.governanceStamp")?,
+            created_at: decode_time(body.created_at),
             created_by: required(body.created_by, "namespace.createdBy")?.try_into()?,
-            updated_at: time(body.updated_at),
+            updated_at: decode_time(body.updated_at),
             updated_by: required(body.updated_by, "namespace.updatedBy")?.try_into()?,
             revision: body.revision,
-            governance_request: optional_id(body.governance_request.as_deref(), "namespace.governanceRequest")?,
+            governance_request: parse_optional_id(body.governance_request.as_deref(), "namespace.governanceRequest")?,
         })
     }
 }
@@ -254,7 +254,7 @@ impl Record for ClaimedPath {
     fn from_body(body: ClaimedPathBody) -> Result<Self, CodecError> {
         let ClaimedPathBody { path } = body;
         Ok(Self {
-            path: id(&path, "claim.path")?,
+            path: parse_id(&path, "claim.path")?,
         })
     }
 }

@@ -4,7 +4,7 @@ use confman_core::access::Role;
 use confman_core::principal::{Actor, Principal, PrincipalKind};
 
 use super::CodecError;
-use super::field::{Tagged, repeated, required, tags};
+use super::field::{Tagged, decode_repeated, required, tags};
 use super::proto::{ActorBody, PrincipalBody};
 
 tags!(PrincipalKind, "principal kind": User = 1, Group = 2, ServiceAccount = 3, ApiKey = 4);
@@ -50,7 +50,7 @@ impl TryFrom<ActorBody> for Actor {
         let ActorBody { principal, groups, ip } = body;
         Ok(Self {
             principal: required(principal, "actor.principal")?.try_into()?,
-            groups: repeated(groups)?,
+            groups: decode_repeated(groups)?,
             ip,
         })
     }

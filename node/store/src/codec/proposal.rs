@@ -4,7 +4,7 @@ use bytes::Bytes;
 use confman_core::idempotency::Idempotency;
 use confman_core::proposal::{Command, Proposal, RegisterStampKey};
 
-use super::field::{digest_bytes, optional_digest, time, unknown_variant};
+use super::field::{decode_optional_digest, decode_time, encode_digest, unknown_variant_error};
 use super::proto::proposal_body::Command as CommandBody;
 use super::proto::{DocumentBody, ProposalBody};
 use super::{CodecError, Kind, Record, check_envelope, decode, encode};
@@ -47,22 +47,22 @@ impl Record for Proposal {
         ProposalBody {
             proposed_at: proposed_at.as_millis(),
             trace_id: trace_id.clone(),
-            idempotency_key: idempotency.map(|idempotency| digest_bytes(idempotency.key)),
-            fingerprint: idempotency.map(|idempotency| digest_bytes(idempotency.fingerprint)),
+            idempotency_key: idempotency.map(|idempotency| encode_digest(idempotency.key)),
+            fingerprint: idempotency.map(|idempotency| encode_digest(idempotency.fingerprint)),
             command: Some(command.into()),
         }
     }
 
     fn from_body(body: ProposalBody) -> Result<Self, CodecError> {
         // An unknown command decodes as a missing one. The envelope's cluster version should have caught that.
-        let command = body.command.ok_or_else(|| unknown_variant("command", 0))?;
-        let key = optional_digest(body.idempotency_key.as_deref(), "proposal.idempotencyKey")?;
-        let fingerprint = optional_digest(body.fingerprint.as_deref(), "proposal.fingerprint")?;
+        let command = body.command.ok_or_else(|| unknown_variant_error("command", 0))?;
+        let key = decode_optional_digest(body.idempotency_key.as_deref(), "proposal.idempotencyKey")?;
+        let fingerprint = decode_optional_digest(body.fingerprint.as_deref(), "proposal.fingerprint")?;
         let idempotency = key
             .zip(fingerprint)
             .map(|(key, fingerprint)| Idempotency { key, fingerprint });
         Ok(Self {
-            proposed_at: time(body.proposed_at),
+            proposed_at: decode_time(body.proposed_at),
             trace_id: body.trace_id,
             idempotency,
             command: command.try_into()?,
@@ -75,7 +75,7 @@ impl Record for Proposal {
         if let Command::RaiseClusterVersion(raise) = &self.command {
             return raise.to;
         }
-        self.command.needed_version()
+        self.command.min_cluster_version()
     }
 }
 

@@ -6,9 +6,10 @@ use confman_core::publish_request::{
     StepKind, Subject, Terms,
 };
 
-use super::document::read_optional;
+use super::document::decode_optional_json;
 use super::field::{
-    Tagged, digest, digest_bytes, id, narrow_u8, optional, optional_digest, optional_id, repeated, required, tags, time,
+    Tagged, decode_digest, decode_optional, decode_optional_digest, decode_repeated, decode_time, decode_u8,
+    encode_digest, parse_id, parse_optional_id, required, tags,
 };
 use super::proto::{
     AppliedSpecBody, DocumentBody, KeyChangeBody, KeyStateBody, PublishRequestBody, RequestObjectBody, RequestSpecBody,
@@ -45,7 +46,7 @@ impl TermsBody {
         body.map_or_else(Terms::default, |body| Terms {
             undo_window: body.undo_window.map(Period::from_secs),
             auto_undo: body.auto_undo,
-            publish_at: body.publish_at.map(time),
+            publish_at: body.publish_at.map(decode_time),
         })
     }
 }
@@ -75,7 +76,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             reason: reason.clone(),
             on_behalf_of: on_behalf_of.iter().cloned().collect(),
             to_version: *to_version,
-            draft: draft.map(digest_bytes),
+            draft: draft.map(encode_digest),
             more: more.iter().map(Into::into).collect(),
             terms: TermsBody::from_terms(*terms),
             expected_revision: *expected_revision,
@@ -88,15 +89,15 @@ impl TryFrom<RequestSpecBody> for RequestSpec {
     fn try_from(body: RequestSpecBody) -> Result<Self, CodecError> {
         Ok(Self {
             namespace_ref: body.namespace_ref,
-            key: id(&body.key, "spec.key")?,
+            key: parse_id(&body.key, "spec.key")?,
             operation: Operation::from_tag(body.operation)?,
-            value: optional(body.value)?,
+            value: decode_optional(body.value)?,
             expected_version: body.expected_version,
             reason: body.reason,
             on_behalf_of: body.on_behalf_of.into_iter().collect(),
             to_version: body.to_version,
-            draft: optional_digest(body.draft.as_deref(), "spec.draft")?,
-            more: repeated(body.more)?,
+            draft: decode_optional_digest(body.draft.as_deref(), "spec.draft")?,
+            more: decode_repeated(body.more)?,
             terms: TermsBody::decode_terms(body.terms),
             expected_revision: body.expected_revision,
         })
@@ -119,7 +120,7 @@ impl From<&KeyChange> for KeyChangeBody {
             value: value.as_ref().map(Into::into),
             expected_version: *expected_version,
             to_version: *to_version,
-            draft: draft.map(digest_bytes),
+            draft: draft.map(encode_digest),
         }
     }
 }
@@ -128,12 +129,12 @@ impl TryFrom<KeyChangeBody> for KeyChange {
     type Error = CodecError;
     fn try_from(body: KeyChangeBody) -> Result<Self, CodecError> {
         Ok(Self {
-            key: id(&body.key, "change.key")?,
+            key: parse_id(&body.key, "change.key")?,
             operation: Operation::from_tag(body.operation)?,
-            value: optional(body.value)?,
+            value: decode_optional(body.value)?,
             expected_version: body.expected_version,
             to_version: body.to_version,
-            draft: optional_digest(body.draft.as_deref(), "change.draft")?,
+            draft: decode_optional_digest(body.draft.as_deref(), "change.draft")?,
         })
     }
 }
@@ -161,7 +162,7 @@ impl TryFrom<KeyStateBody> for KeyState {
     type Error = CodecError;
     fn try_from(body: KeyStateBody) -> Result<Self, CodecError> {
         Ok(Self {
-            value: optional(body.value)?,
+            value: decode_optional(body.value)?,
             base_version: body.base_version,
             is_sensitive: body.is_sensitive,
             is_unchanged: body.is_unchanged,
@@ -200,8 +201,8 @@ impl TryFrom<StepBody> for Step {
             kind: StepKind::from_tag(body.kind)?,
             actor: required(body.actor, "step.actor")?.try_into()?,
             login: body.login.map(TryInto::try_into).transpose()?,
-            at: time(body.at),
-            groups: repeated(body.groups)?,
+            at: decode_time(body.at),
+            groups: decode_repeated(body.groups)?,
             position: required(body.position, "step.position")?.into(),
             comment: body.comment,
         })
@@ -271,8 +272,8 @@ impl Record for PublishRequest {
             object: object.as_ref().map(Into::into),
             namespace: namespace.to_string(),
             spec,
-            spec_digest: digest_bytes(*spec_digest),
-            digest: digest_bytes(*digest),
+            spec_digest: encode_digest(*spec_digest),
+            digest: encode_digest(*digest),
             base_version: *base_version,
             requested_by: Some(requested_by.into()),
             required_approvals: (*required_approvals).into(),
@@ -294,34 +295,35 @@ impl Record for PublishRequest {
     }
 
     fn from_body(body: PublishRequestBody) -> Result<Self, CodecError> {
-        let governance: Option<GovernanceChange> = read_optional(body.governance.as_ref(), "request.governance")?;
+        let governance: Option<GovernanceChange> =
+            decode_optional_json(body.governance.as_ref(), "request.governance")?;
         let subject = match governance {
             Some(change) => Subject::Governance(Box::new(change)),
             None => Subject::Key(required(body.spec, "request.spec")?.try_into()?),
         };
         Ok(Self {
-            id: id(&body.id, "request.id")?,
+            id: parse_id(&body.id, "request.id")?,
             object: body.object.map(Into::into),
-            namespace: id(&body.namespace, "request.namespace")?,
+            namespace: parse_id(&body.namespace, "request.namespace")?,
             subject,
-            value: optional(body.value)?,
-            spec_digest: digest(&body.spec_digest, "request.specDigest")?,
-            digest: digest(&body.digest, "request.digest")?,
+            value: decode_optional(body.value)?,
+            spec_digest: decode_digest(&body.spec_digest, "request.specDigest")?,
+            digest: decode_digest(&body.digest, "request.digest")?,
             base_version: body.base_version,
             requested_by: required(body.requested_by, "request.requestedBy")?.try_into()?,
-            contributors: repeated(body.contributors)?,
-            required_approvals: narrow_u8(body.required_approvals, "request.requiredApprovals")?,
+            contributors: decode_repeated(body.contributors)?,
+            required_approvals: decode_u8(body.required_approvals, "request.requiredApprovals")?,
             state: RequestState::from_tag(body.state)?,
-            steps: repeated(body.steps)?,
+            steps: decode_repeated(body.steps)?,
             published_version: body.published_version,
-            resubmits: optional_id(body.resubmits.as_deref(), "request.resubmits")?,
+            resubmits: parse_optional_id(body.resubmits.as_deref(), "request.resubmits")?,
             is_sensitive: body.is_sensitive,
             waits_for_publisher: body.waits_for_publisher,
-            key_states: repeated(body.key_states)?,
+            key_states: decode_repeated(body.key_states)?,
             terms: TermsBody::decode_terms(body.terms),
             is_held: body.is_held,
-            undone: read_optional(body.undone.as_ref(), "request.undone")?,
-            inheritance: read_optional(body.inheritance.as_ref(), "request.inheritance")?,
+            undone: decode_optional_json(body.undone.as_ref(), "request.undone")?,
+            inheritance: decode_optional_json(body.inheritance.as_ref(), "request.inheritance")?,
         })
     }
 }
@@ -346,7 +348,7 @@ impl Record for AppliedSpec {
     fn from_body(body: AppliedSpecBody) -> Result<Self, CodecError> {
         let AppliedSpecBody { request_id } = body;
         Ok(Self {
-            request_id: id(&request_id, "appliedSpec.requestId")?,
+            request_id: parse_id(&request_id, "appliedSpec.requestId")?,
         })
     }
 }

@@ -3,7 +3,7 @@
 use confman_core::proposal::{Precondition, PutEntry};
 
 use super::CodecError;
-use super::field::{digest_bytes, id, optional, optional_digest, required, unknown_variant};
+use super::field::{decode_optional, decode_optional_digest, encode_digest, parse_id, required, unknown_variant_error};
 use super::proto::{PutEntryBody, VerdictBody};
 
 const EXPECT_ANY: u32 = 1;
@@ -25,7 +25,7 @@ impl From<&PutEntry> for PutEntryBody {
             Precondition::Any => (EXPECT_ANY, None),
             Precondition::Present => (EXPECT_PRESENT, None),
             Precondition::Absent => (EXPECT_ABSENT, None),
-            Precondition::Digest(digest) => (EXPECT_DIGEST, Some(digest_bytes(*digest))),
+            Precondition::Digest(digest) => (EXPECT_DIGEST, Some(encode_digest(*digest))),
         };
         Self {
             actor: Some(actor.into()),
@@ -42,21 +42,21 @@ impl From<&PutEntry> for PutEntryBody {
 impl TryFrom<PutEntryBody> for PutEntry {
     type Error = CodecError;
     fn try_from(body: PutEntryBody) -> Result<Self, CodecError> {
-        let expected_digest = optional_digest(body.expected_digest.as_deref(), "put.expectedDigest")?;
+        let expected_digest = decode_optional_digest(body.expected_digest.as_deref(), "put.expectedDigest")?;
         let expected = match body.expected {
             EXPECT_ANY => Precondition::Any,
             EXPECT_PRESENT => Precondition::Present,
             EXPECT_ABSENT => Precondition::Absent,
             EXPECT_DIGEST => Precondition::Digest(required(expected_digest, "put.expectedDigest")?),
-            found => return Err(unknown_variant("precondition", found)),
+            found => return Err(unknown_variant_error("precondition", found)),
         };
         Ok(Self {
             actor: required(body.actor, "put.actor")?.try_into()?,
-            namespace: id(&body.namespace, "put.namespace")?,
-            key: id(&body.key, "put.key")?,
+            namespace: parse_id(&body.namespace, "put.namespace")?,
+            key: parse_id(&body.key, "put.key")?,
             value: required(body.value, "put.value")?.try_into()?,
             expected,
-            verdict: optional(body.verdict)?,
+            verdict: decode_optional(body.verdict)?,
         })
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use openraft::EntryPayload;
 
-use super::field::{map_field_error, required, unknown_variant};
+use super::field::{map_field_error, required, unknown_variant_error};
 use super::proto::entry_body::Payload as PayloadBody;
 use super::proto::{
     EntryBody, FloorBody, LogIdBody, MemberBody, MembershipBody, StoredMembershipBody, VoteBody, VotersBody,
@@ -163,7 +163,7 @@ impl Record for Entry {
             Some(PayloadBody::Blank(_)) => EntryPayload::Blank,
             Some(PayloadBody::Normal(bytes)) => EntryPayload::Normal(EncodedProposal::from_verified(bytes)),
             Some(PayloadBody::Membership(membership)) => EntryPayload::Membership(membership.try_into()?),
-            None => return Err(unknown_variant("payload of a log entry", 0)),
+            None => return Err(unknown_variant_error("payload of a log entry", 0)),
         };
         Ok(Entry {
             log_id: required(log_id, "entry.logId")?.into(),

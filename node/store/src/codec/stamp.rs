@@ -5,7 +5,9 @@ use confman_core::stamp::{
     GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampKeyStatement, StampedUser,
 };
 
-use super::field::{Tagged, digest, digest_bytes, id, optional_digest, required, tags, time};
+use super::field::{
+    Tagged, decode_digest, decode_optional_digest, decode_time, encode_digest, parse_id, required, tags,
+};
 use super::proto::{SignedGovernanceBody, SignedRequesterBody, SignedReviewBody, SignedStampKeyBody, StampedUserBody};
 use super::{CodecError, Record};
 
@@ -51,7 +53,7 @@ impl From<&Signed<RequesterStatement>> for SignedRequesterBody {
             cluster_id: cluster_id.to_string(),
             kubernetes_namespace: kubernetes_namespace.clone(),
             name: name.clone(),
-            spec_digest: digest_bytes(*spec_digest),
+            spec_digest: encode_digest(*spec_digest),
             user: Some(user.into()),
             nonce: nonce.clone(),
             time: time.as_millis(),
@@ -64,13 +66,13 @@ impl TryFrom<SignedRequesterBody> for Signed<RequesterStatement> {
     fn try_from(body: SignedRequesterBody) -> Result<Self, CodecError> {
         Ok(Self {
             statement: RequesterStatement {
-                cluster_id: id(&body.cluster_id, "requester.clusterId")?,
+                cluster_id: parse_id(&body.cluster_id, "requester.clusterId")?,
                 kubernetes_namespace: body.kubernetes_namespace,
                 name: body.name,
-                spec_digest: digest(&body.spec_digest, "requester.specDigest")?,
+                spec_digest: decode_digest(&body.spec_digest, "requester.specDigest")?,
                 user: required(body.user, "requester.user")?.into(),
                 nonce: body.nonce,
-                time: time(body.time),
+                time: decode_time(body.time),
             },
             key_id: body.key_id,
             signature: body.signature,
@@ -101,7 +103,7 @@ impl From<&Signed<ReviewStatement>> for SignedReviewBody {
             cluster_id: cluster_id.to_string(),
             object_uid: object_uid.clone(),
             requester: requester.clone(),
-            digest: digest_bytes(*digest),
+            digest: encode_digest(*digest),
             user: Some(user.into()),
             decision: decision.tag(),
             comment: comment.clone(),
@@ -115,14 +117,14 @@ impl TryFrom<SignedReviewBody> for Signed<ReviewStatement> {
     fn try_from(body: SignedReviewBody) -> Result<Self, CodecError> {
         Ok(Self {
             statement: ReviewStatement {
-                cluster_id: id(&body.cluster_id, "review.clusterId")?,
+                cluster_id: parse_id(&body.cluster_id, "review.clusterId")?,
                 object_uid: body.object_uid,
                 requester: body.requester,
-                digest: digest(&body.digest, "review.digest")?,
+                digest: decode_digest(&body.digest, "review.digest")?,
                 user: required(body.user, "review.user")?.into(),
                 decision: Decision::from_tag(body.decision)?,
                 comment: body.comment,
-                time: time(body.time),
+                time: decode_time(body.time),
             },
             key_id: body.key_id,
             signature: body.signature,
@@ -154,8 +156,8 @@ impl From<&Signed<GovernanceStatement>> for SignedGovernanceBody {
             kubernetes_namespace: kubernetes_namespace.clone(),
             name: name.clone(),
             path: path.to_string(),
-            governance_digest: digest_bytes(*governance_digest),
-            previous: previous.map(digest_bytes),
+            governance_digest: encode_digest(*governance_digest),
+            previous: previous.map(encode_digest),
             user: Some(user.into()),
             time: time.as_millis(),
         }
@@ -167,14 +169,14 @@ impl TryFrom<SignedGovernanceBody> for Signed<GovernanceStatement> {
     fn try_from(body: SignedGovernanceBody) -> Result<Self, CodecError> {
         Ok(Self {
             statement: GovernanceStatement {
-                cluster_id: id(&body.cluster_id, "governance.clusterId")?,
+                cluster_id: parse_id(&body.cluster_id, "governance.clusterId")?,
                 kubernetes_namespace: body.kubernetes_namespace,
                 name: body.name,
-                path: id(&body.path, "governance.path")?,
-                governance_digest: digest(&body.governance_digest, "governance.governanceDigest")?,
-                previous: optional_digest(body.previous.as_deref(), "governance.previous")?,
+                path: parse_id(&body.path, "governance.path")?,
+                governance_digest: decode_digest(&body.governance_digest, "governance.governanceDigest")?,
+                previous: decode_optional_digest(body.previous.as_deref(), "governance.previous")?,
                 user: required(body.user, "governance.user")?.into(),
-                time: time(body.time),
+                time: decode_time(body.time),
             },
             key_id: body.key_id,
             signature: body.signature,
@@ -204,7 +206,7 @@ impl TryFrom<SignedStampKeyBody> for Signed<StampKeyStatement> {
     fn try_from(body: SignedStampKeyBody) -> Result<Self, CodecError> {
         Ok(Self {
             statement: StampKeyStatement {
-                cluster_id: id(&body.cluster_id, "stampKey.clusterId")?,
+                cluster_id: parse_id(&body.cluster_id, "stampKey.clusterId")?,
                 key: Record::from_body(required(body.key, "stampKey.key")?)?,
             },
             key_id: body.key_id,

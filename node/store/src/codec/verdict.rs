@@ -4,8 +4,8 @@ use confman_core::schema::KeyRules;
 use confman_core::verdict::Verdict;
 
 use super::CodecError;
-use super::document::{read_all, read_optional};
-use super::field::id;
+use super::document::{decode_json_list, decode_optional_json};
+use super::field::parse_id;
 use super::proto::{DocumentBody, HoldingBody, VerdictBody};
 
 impl From<&Verdict> for VerdictBody {
@@ -42,16 +42,16 @@ impl TryFrom<VerdictBody> for Verdict {
     type Error = CodecError;
     fn try_from(body: VerdictBody) -> Result<Self, CodecError> {
         let revisions = body.namespaces.iter();
-        let revisions = revisions.map(|item| Ok((id(&item.namespace, "verdict.namespace")?, item.revision)));
+        let revisions = revisions.map(|item| Ok((parse_id(&item.namespace, "verdict.namespace")?, item.revision)));
         Ok(Self {
             namespaces: revisions.collect::<Result<_, CodecError>>()?,
             content_revision: body.content_revision,
             live_version: (!body.ignores_live_version).then_some(body.live_version),
-            rules: read_optional(body.rules.as_ref(), "verdict.rules")?.unwrap_or_default(),
-            key_rules: read_optional(body.key_rules.as_ref(), "verdict.keyRules")?.unwrap_or_default(),
-            warnings: read_optional(body.warnings.as_ref(), "verdict.warnings")?,
-            views: read_optional(body.views.as_ref(), "verdict.views")?,
-            violations: read_all(&body.violations, "verdict.violation")?,
+            rules: decode_optional_json(body.rules.as_ref(), "verdict.rules")?.unwrap_or_default(),
+            key_rules: decode_optional_json(body.key_rules.as_ref(), "verdict.keyRules")?.unwrap_or_default(),
+            warnings: decode_optional_json(body.warnings.as_ref(), "verdict.warnings")?,
+            views: decode_optional_json(body.views.as_ref(), "verdict.views")?,
+            violations: decode_json_list(&body.violations, "verdict.violation")?,
         })
     }
 }

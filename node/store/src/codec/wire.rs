@@ -5,15 +5,15 @@
 use bytes::Bytes;
 use openraft::raft::StreamAppendError;
 
-use super::field::{required, unknown_variant};
+use super::field::{required, unknown_variant_error};
 pub use super::proto::{
     AnswerBody, AppendAnswerBody, AppendRequestBody, SnapshotChunkBody, TransferRequestBody, VoteRequestBody,
     VoteResponseBody,
 };
 use super::{CodecError, Kind, Record, decode, encode};
 use crate::model::{
-    AppendRequest, AppendResponse, AppendResult, EntryResult, LogId, SnapshotChunk, SnapshotManifest, TransferRequest,
-    Verdict, Vote, VoteRequest, VoteResponse,
+    AppendRequest, AppendResponse, AppendResult, EntryResult, LogId, ProposalResult, SnapshotChunk, SnapshotManifest,
+    TransferRequest, Vote, VoteRequest, VoteResponse,
 };
 
 macro_rules! wire {
@@ -72,10 +72,10 @@ impl Record for AppendRequest {
     }
 }
 
-const APPENDED: u32 = 1;
-const APPENDED_PARTLY: u32 = 2;
-const CONFLICT: u32 = 3;
-const HIGHER_VOTE: u32 = 4;
+const OUTCOME_APPENDED: u32 = 1;
+const OUTCOME_PARTLY_APPENDED: u32 = 2;
+const OUTCOME_CONFLICT: u32 = 3;
+const OUTCOME_HIGHER_VOTE: u32 = 4;
 
 impl AppendAnswerBody {
     fn new(outcome: u32, log_id: Option<&LogId>, higher_vote: Option<&Vote>) -> Self {
@@ -86,8 +86,8 @@ impl AppendAnswerBody {
         }
     }
 
-    fn unknown_outcome(outcome: u32) -> CodecError {
-        unknown_variant("outcome of an append", outcome)
+    fn unknown_outcome_error(outcome: u32) -> CodecError {
+        unknown_variant_error("outcome of an append", outcome)
     }
 }
 
@@ -97,22 +97,22 @@ impl Record for AppendResult {
 
     fn to_body(&self) -> AppendAnswerBody {
         match self {
-            Ok(matching) => AppendAnswerBody::new(APPENDED, matching.as_ref(), None),
-            Err(StreamAppendError::Conflict(log_id)) => AppendAnswerBody::new(CONFLICT, Some(log_id), None),
-            Err(StreamAppendError::HigherVote(vote)) => AppendAnswerBody::new(HIGHER_VOTE, None, Some(vote)),
+            Ok(matching) => AppendAnswerBody::new(OUTCOME_APPENDED, matching.as_ref(), None),
+            Err(StreamAppendError::Conflict(log_id)) => AppendAnswerBody::new(OUTCOME_CONFLICT, Some(log_id), None),
+            Err(StreamAppendError::HigherVote(vote)) => AppendAnswerBody::new(OUTCOME_HIGHER_VOTE, None, Some(vote)),
         }
     }
 
     fn from_body(body: AppendAnswerBody) -> Result<Self, CodecError> {
         let log_id = body.log_id.map(Into::into);
         match body.outcome {
-            APPENDED => Ok(Ok(log_id)),
-            CONFLICT => Ok(Err(StreamAppendError::Conflict(required(log_id, "append.conflict")?))),
-            HIGHER_VOTE => {
+            OUTCOME_APPENDED => Ok(Ok(log_id)),
+            OUTCOME_CONFLICT => Ok(Err(StreamAppendError::Conflict(required(log_id, "append.conflict")?))),
+            OUTCOME_HIGHER_VOTE => {
                 let vote = required(body.higher_vote, "append.higherVote")?;
                 Ok(Err(StreamAppendError::HigherVote(vote.into())))
             }
-            outcome => Err(AppendAnswerBody::unknown_outcome(outcome)),
+            outcome => Err(AppendAnswerBody::unknown_outcome_error(outcome)),
         }
     }
 }
@@ -123,22 +123,22 @@ impl Record for AppendResponse {
 
     fn to_body(&self) -> AppendAnswerBody {
         match self {
-            Self::Success => AppendAnswerBody::new(APPENDED, None, None),
-            Self::PartialSuccess(matching) => AppendAnswerBody::new(APPENDED_PARTLY, matching.as_ref(), None),
-            Self::Conflict => AppendAnswerBody::new(CONFLICT, None, None),
-            Self::HigherVote(vote) => AppendAnswerBody::new(HIGHER_VOTE, None, Some(vote)),
+            Self::Success => AppendAnswerBody::new(OUTCOME_APPENDED, None, None),
+            Self::PartialSuccess(matching) => AppendAnswerBody::new(OUTCOME_PARTLY_APPENDED, matching.as_ref(), None),
+            Self::Conflict => AppendAnswerBody::new(OUTCOME_CONFLICT, None, None),
+            Self::HigherVote(vote) => AppendAnswerBody::new(OUTCOME_HIGHER_VOTE, None, Some(vote)),
         }
     }
 
     fn from_body(body: AppendAnswerBody) -> Result<Self, CodecError> {
         match body.outcome {
-            APPENDED => Ok(Self::Success),
-            APPENDED_PARTLY => Ok(Self::PartialSuccess(body.log_id.map(Into::into))),
-            CONFLICT => Ok(Self::Conflict),
-            HIGHER_VOTE => Ok(Self::HigherVote(
+            OUTCOME_APPENDED => Ok(Self::Success),
+            OUTCOME_PARTLY_APPENDED => Ok(Self::PartialSuccess(body.log_id.map(Into::into))),
+            OUTCOME_CONFLICT => Ok(Self::Conflict),
+            OUTCOME_HIGHER_VOTE => Ok(Self::HigherVote(
                 required(body.higher_vote, "append.higherVote")?.into(),
             )),
-            outcome => Err(AppendAnswerBody::unknown_outcome(outcome)),
+            outcome => Err(AppendAnswerBody::unknown_outcome_error(outcome)),
         }
     }
 }
@@ -252,7 +252,7 @@ impl Record for EntryResult {
     }
 
     fn from_body(body: AnswerBody) -> Result<Self, CodecError> {
-        let verdict: Option<Verdict> = match (body.outcome, body.rejection) {
+        let verdict: Option<ProposalResult> = match (body.outcome, body.rejection) {
             (Some(outcome), _) => Some(Ok(from_json(&outcome)?)),
             (None, Some(rejection)) => Some(Err(from_json(&rejection)?)),
             (None, None) => None,

@@ -10,7 +10,7 @@ use crate::options::{Options, common_db_options};
 const ZLIB_WINDOW_BITS: i32 = -14;
 const ZSTD_LEVEL: i32 = 1;
 
-pub(super) fn options(settings: &Options) -> rocksdb::Options {
+pub(super) fn db_options(settings: &Options) -> rocksdb::Options {
     let mut options = common_db_options();
     options.set_atomic_flush(true);
     options.set_db_write_buffer_size(settings.state_write_buffer_bytes);
@@ -19,7 +19,7 @@ pub(super) fn options(settings: &Options) -> rocksdb::Options {
     options
 }
 
-pub(super) fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 3] {
+pub(super) fn column_family_descriptors(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 3] {
     Family::ALL.map(|family| {
         let (block_bytes, bottommost_compression) = match family {
             Family::State => (4 << 10, DBCompressionType::Lz4),

@@ -27,7 +27,7 @@ impl QueueHead {
     pub(super) fn first_keys(&mut self, state: &Generation, limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         let mut options = ReadOptions::default();
         options.set_iterate_lower_bound(self.lower_bound.as_slice());
-        let found = state.keys(Family::State, &[self.prefix], limit, options)?;
+        let found = state.list_row_keys(Family::State, &[self.prefix], limit, options)?;
         if let Some(first) = found.first() {
             self.lower_bound.clone_from(first);
         }
@@ -70,7 +70,7 @@ mod tests {
             key: idempotency().key,
         };
         let oldest = || {
-            let ended = View::with_overlay(store.stats.state.visible()).ended_idempotency(at(2_000), 1);
+            let ended = View::with_overlay(store.stats.state.visible_state()).ended_idempotency(at(2_000), 1);
             ended.expect("a read").first().map(|(end, _)| end.as_millis())
         };
         write(&store, 1, (0..=1_000).map(put).collect());

@@ -54,12 +54,12 @@ pub(super) struct RecoveredLog {
     pub(super) committed: Option<LogId>,
     pub(super) purged: Option<LogId>,
     /// Index of the first entry, or of the next one if the log is empty.
-    pub(super) first: u64,
+    pub(super) first_index: u64,
     pub(super) last: Option<LogId>,
 }
 
 /// `options.rs` explains these settings.
-fn options(settings: &Options) -> rocksdb::Options {
+fn db_options(settings: &Options) -> rocksdb::Options {
     let mut options = common_db_options();
     options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
     options.set_track_and_verify_wals_in_manifest(true);
@@ -71,7 +71,7 @@ fn options(settings: &Options) -> rocksdb::Options {
     options
 }
 
-fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 2] {
+fn column_family_descriptors(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 2] {
     let family = |write_buffer_bytes| {
         let mut blocks = BlockBasedOptions::default();
         blocks.set_block_cache(cache);
@@ -85,24 +85,25 @@ fn families(settings: &Options, cache: &Cache) -> [ColumnFamilyDescriptor; 2] {
         options
     };
     [
-        ColumnFamilyDescriptor::new(keys::LOG, family(settings.log_write_buffer_bytes)),
-        ColumnFamilyDescriptor::new(keys::META, family(1 << 20)),
+        ColumnFamilyDescriptor::new(keys::LOG_FAMILY, family(settings.log_write_buffer_bytes)),
+        ColumnFamilyDescriptor::new(keys::META_FAMILY, family(1 << 20)),
     ]
 }
 
 /// Also returns the options, which hold RocksDB's statistics.
 pub(super) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<(DB, rocksdb::Options), LogError> {
-    record_headers::check(dir)?;
-    let options = options(settings);
-    let database = DB::open_cf_descriptors(&options, dir, families(settings, cache)).map_err(LogError::Open)?;
+    record_headers::check_record_headers(dir)?;
+    let options = db_options(settings);
+    let database =
+        DB::open_cf_descriptors(&options, dir, column_family_descriptors(settings, cache)).map_err(LogError::Open)?;
     let format = database
-        .get_cf(meta_family(&database), keys::LOG_FORMAT)
+        .get_cf(meta_family(&database), keys::LOG_FORMAT_KEY)
         .map_err(LogError::Access)?;
     if let Some(bytes) = format {
         check_format(&bytes)?;
     } else {
         let mut batch = WriteBatch::default();
-        batch.put_cf(meta_family(&database), keys::LOG_FORMAT, keys::FORMAT.to_le_bytes());
+        batch.put_cf(meta_family(&database), keys::LOG_FORMAT_KEY, keys::FORMAT.to_le_bytes());
         let mut synced = WriteOptions::default();
         synced.set_sync(true);
         database.write_opt(batch, &synced).map_err(LogError::Access)?;
@@ -120,37 +121,37 @@ fn check_format(bytes: &[u8]) -> Result<(), LogError> {
 }
 
 pub(super) fn log_family(database: &DB) -> &ColumnFamily {
-    database.cf_handle(keys::LOG).expect("opened with this family")
+    database.cf_handle(keys::LOG_FAMILY).expect("opened with this family")
 }
 
 pub(super) fn meta_family(database: &DB) -> &ColumnFamily {
-    database.cf_handle(keys::META).expect("opened with this family")
+    database.cf_handle(keys::META_FAMILY).expect("opened with this family")
 }
 
-pub(super) fn recover(database: &DB) -> Result<RecoveredLog, LogError> {
-    let purged: Option<LogId> = meta_row(database, keys::PURGED)?;
+pub(super) fn read_bounds_and_metadata(database: &DB) -> Result<RecoveredLog, LogError> {
+    let purged: Option<LogId> = read_meta_row(database, keys::PURGED_KEY)?;
     let mut entries = database.raw_iterator_cf(log_family(database));
     // Skip the purged range, which holds only tombstones.
     let first_index = purged.map_or(0, |purged| purged.index + 1);
-    entries.seek(keys::log_entry(first_index));
-    let first = current_entry(&mut entries)?.map(|entry| entry.log_id.index);
+    entries.seek(keys::log_entry_key(first_index));
+    let first = decode_current_entry(&mut entries)?.map(|entry| entry.log_id.index);
     entries.seek_to_last();
-    let last = current_entry(&mut entries)?.map(|entry| entry.log_id);
+    let last = decode_current_entry(&mut entries)?.map(|entry| entry.log_id);
     if let (Some(_), Some(first)) = (purged, first)
         && first != first_index
     {
         return Err(LogError::Hole { index: first_index });
     }
     Ok(RecoveredLog {
-        vote: meta_row(database, keys::VOTE)?,
-        committed: meta_row(database, keys::COMMITTED)?,
+        vote: read_meta_row(database, keys::VOTE_KEY)?,
+        committed: read_meta_row(database, keys::COMMITTED_KEY)?,
         purged,
-        first: first.unwrap_or(first_index),
+        first_index: first.unwrap_or(first_index),
         last: last.or(purged),
     })
 }
 
-fn meta_row<R: Record>(database: &DB, key: &[u8]) -> Result<Option<R>, LogError> {
+fn read_meta_row<R: Record>(database: &DB, key: &[u8]) -> Result<Option<R>, LogError> {
     let row = database
         .get_pinned_cf(meta_family(database), key)
         .map_err(LogError::Access)?;
@@ -162,7 +163,7 @@ fn meta_row<R: Record>(database: &DB, key: &[u8]) -> Result<Option<R>, LogError>
         })
 }
 
-fn current_entry(entries: &mut DBRawIterator<'_>) -> Result<Option<Entry>, LogError> {
+fn decode_current_entry(entries: &mut DBRawIterator<'_>) -> Result<Option<Entry>, LogError> {
     match entries.item() {
         Some((key, value)) => decode_entry(key, value).map(Some),
         None => entries.status().map(|()| None).map_err(LogError::Access),
@@ -172,25 +173,25 @@ fn current_entry(entries: &mut DBRawIterator<'_>) -> Result<Option<Entry>, LogEr
 fn decode_entry(key: &[u8], value: &[u8]) -> Result<Entry, LogError> {
     // Copy once: the entry's payload keeps a slice of these bytes.
     codec::decode(bytes::Bytes::copy_from_slice(value)).map_err(|source| LogError::Decode {
-        row: format!("entry {}", keys::log_index(key).unwrap_or_default()),
+        row: format!("entry {}", keys::parse_log_index(key).unwrap_or_default()),
         source,
     })
 }
 
 /// Reads consecutive entries from `start..end`, stopping at a gap or at about `limit_bytes`. Returns at least one entry
 /// if `start` exists.
-pub(super) fn read(database: &DB, start: u64, end: u64, limit_bytes: usize) -> Result<Vec<Entry>, LogError> {
+pub(super) fn read_entries(database: &DB, start: u64, end: u64, limit_bytes: usize) -> Result<Vec<Entry>, LogError> {
     let mut found = Vec::new();
     let mut bytes = 0;
     let mut next = start;
     let mut entries = database.raw_iterator_cf(log_family(database));
-    entries.seek(keys::log_entry(start));
+    entries.seek(keys::log_entry_key(start));
     while next < end {
         let Some((key, value)) = entries.item() else {
             entries.status().map_err(LogError::Access)?;
             break;
         };
-        if keys::log_index(key) != Some(next) {
+        if keys::parse_log_index(key) != Some(next) {
             break;
         }
         bytes += value.len();

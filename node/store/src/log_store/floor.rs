@@ -25,9 +25,9 @@ use crate::codec::{self, FloorRecord};
 use crate::durable;
 use crate::model::{LogId, Vote};
 
-const FILE: &str = "floor";
+const FLOOR_FILE_NAME: &str = "floor";
 const SLOT_BYTES: usize = 4096;
-const SLOTS: u64 = 2;
+const SLOT_COUNT: u64 = 2;
 
 /// The last entry and the vote that the log must at least contain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -74,7 +74,7 @@ impl FloorFile {
             .truncate(true)
             .read(true)
             .write(true)
-            .open(dir.join(FILE))?;
+            .open(dir.join(FLOOR_FILE_NAME))?;
         file.write_all_at(&[0; SLOT_BYTES * 2], 0)?;
         file.sync_all()?;
         durable::sync_dir(dir)?;
@@ -92,8 +92,11 @@ impl FloorFile {
     /// # Errors
     /// If it is missing or neither slot is readable, because it is then unknown what was acknowledged.
     pub(crate) fn open(dir: &Path) -> io::Result<Self> {
-        let file = OpenOptions::new().read(true).write(true).open(dir.join(FILE))?;
-        let slots = (0..SLOTS).filter_map(|slot| read_slot(&file, slot));
+        let file = OpenOptions::new()
+            .read(true)
+            .write(true)
+            .open(dir.join(FLOOR_FILE_NAME))?;
+        let slots = (0..SLOT_COUNT).filter_map(|slot| read_slot(&file, slot));
         let newest = slots.max_by_key(|record| record.sequence);
         let FloorRecord { sequence, last, vote } =
             newest.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "neither of its two slots can be read"))?;
@@ -122,7 +125,8 @@ impl FloorFile {
         let length = u16::try_from(record.len()).expect("the record has a few numbers");
         let mut bytes = length.to_le_bytes().to_vec();
         bytes.extend_from_slice(&record);
-        self.file.write_all_at(&bytes, (sequence % SLOTS) * SLOT_BYTES as u64)?;
+        self.file
+            .write_all_at(&bytes, (sequence % SLOT_COUNT) * SLOT_BYTES as u64)?;
         self.file.sync_data()?;
         self.sequence = sequence;
         self.floor = floor;
@@ -166,7 +170,7 @@ mod tests {
         let mut file = FloorFile::create(dir.path()).expect("created");
         file.write(floor(1)).expect("written");
         file.write(floor(2)).expect("written");
-        let newest = (file.sequence % SLOTS) * SLOT_BYTES as u64;
+        let newest = (file.sequence % SLOT_COUNT) * SLOT_BYTES as u64;
         file.file.write_all_at(&[0xff; 40], newest).expect("torn");
         assert_eq!(FloorFile::open(dir.path()).expect("opened").get(), floor(1));
     }

@@ -48,12 +48,12 @@ pub(super) enum LogWrite {
     Stop,
 }
 
-enum Waiter {
+enum WriteWaiter {
     Append(IOFlushed<TypeConfig>),
     Other(oneshot::Sender<io::Result<()>>),
 }
 
-impl Waiter {
+impl WriteWaiter {
     fn notify(self, result: &Result<(), StorageFault>) {
         let result = result.clone().map_err(io::Error::from);
         match self {
@@ -68,12 +68,12 @@ impl Waiter {
 #[derive(Default)]
 struct WriteGroup {
     batch: WriteBatch,
-    waiters: Vec<Waiter>,
+    waiters: Vec<WriteWaiter>,
     entries: usize,
     bytes: usize,
     last_sequence: u64,
     /// The log's last ID once this group is written.
-    end: Option<LogId>,
+    last_log_id: Option<LogId>,
     vote: Option<Vote>,
     committed: Option<LogId>,
     purged: Option<LogId>,
@@ -84,8 +84,11 @@ struct WriteGroup {
 }
 
 impl WriteGroup {
-    fn new(end: Option<LogId>) -> Self {
-        Self { end, ..Self::default() }
+    fn new(last_log_id: Option<LogId>) -> Self {
+        Self {
+            last_log_id,
+            ..Self::default()
+        }
     }
 }
 
@@ -97,7 +100,7 @@ pub(super) struct Flusher {
     pub(super) fault: FaultHandle,
     pub(super) floor: FloorFile,
     pub(super) floor_lag: Duration,
-    pub(super) batch_bytes: usize,
+    pub(super) max_batch_bytes: usize,
     /// The last entry and the vote that are synced in the log database.
     pub(super) durable: DurabilityFloor,
     pub(super) saved_committed: Option<LogId>,
@@ -132,7 +135,7 @@ impl Flusher {
                 },
             };
             stopping = match first {
-                Some(first) => self.drain(first),
+                Some(first) => self.drain_queue(first),
                 None => true,
             };
             if self.floor_deadline.is_some_and(|deadline| deadline <= Instant::now()) {
@@ -143,7 +146,7 @@ impl Flusher {
     }
 
     /// Writes `first` and the writes queued behind it, up to the batch size limit. Returns true on `Stop`.
-    fn drain(&mut self, first: LogWrite) -> bool {
+    fn drain_queue(&mut self, first: LogWrite) -> bool {
         let mut group = WriteGroup::new(self.durable.last);
         let mut next = Some(first);
         let mut stopping = false;
@@ -155,7 +158,7 @@ impl Flusher {
             }
             stopping = matches!(write, LogWrite::Stop);
             self.add_to_group(&mut group, write);
-            if group.batch.size_in_bytes() < self.batch_bytes && !stopping {
+            if group.batch.size_in_bytes() < self.max_batch_bytes && !stopping {
                 next = self.queue.try_recv().ok();
             }
         }
@@ -175,29 +178,29 @@ impl Flusher {
                 done,
             } => {
                 for entry in &entries {
-                    let key = keys::log_entry(entry.log_id.index);
+                    let key = keys::log_entry_key(entry.log_id.index);
                     group.batch.put_cf(log, key, codec::encode(entry));
-                    group.end = Some(entry.log_id);
+                    group.last_log_id = Some(entry.log_id);
                 }
                 group.entries += entries.len();
                 group.bytes += bytes;
                 group.last_sequence = sequence;
                 group.committed = committed;
                 group.sync = true;
-                group.waiters.push(Waiter::Append(done));
+                group.waiters.push(WriteWaiter::Append(done));
             }
             LogWrite::Vote { vote, done } => {
-                group.batch.put_cf(meta, keys::VOTE, codec::encode(&vote));
+                group.batch.put_cf(meta, keys::VOTE_KEY, codec::encode(&vote));
                 group.vote = Some(vote);
                 group.sync = true;
-                group.waiters.push(Waiter::Other(done));
+                group.waiters.push(WriteWaiter::Other(done));
             }
             LogWrite::Purge(upto) => {
-                group.batch.put_cf(meta, keys::PURGED, codec::encode(&upto));
-                let (from, to) = (keys::log_entry(0), keys::log_entry(upto.index + 1));
+                group.batch.put_cf(meta, keys::PURGED_KEY, codec::encode(&upto));
+                let (from, to) = (keys::log_entry_key(0), keys::log_entry_key(upto.index + 1));
                 group.batch.delete_range_cf(log, from, to);
-                if group.end.is_none_or(|end| end.index <= upto.index) {
-                    group.end = Some(upto);
+                if group.last_log_id.is_none_or(|end| end.index <= upto.index) {
+                    group.last_log_id = Some(upto);
                 }
                 group.purged = Some(upto);
                 group.sync = true;
@@ -206,13 +209,13 @@ impl Flusher {
                 group.committed = committed;
                 group.sync = true;
                 group.is_barrier = true;
-                group.waiters.push(Waiter::Other(done));
+                group.waiters.push(WriteWaiter::Other(done));
             }
             LogWrite::TruncateAfter(last) => {
                 let from = last.map_or(0, |last| last.index + 1);
-                let (from, to) = (keys::log_entry(from), keys::log_entry(u64::MAX));
+                let (from, to) = (keys::log_entry_key(from), keys::log_entry_key(u64::MAX));
                 group.batch.delete_range_cf(log, from, to);
-                group.end = last;
+                group.last_log_id = last;
                 group.sync = true;
             }
             LogWrite::Stop => {}
@@ -254,7 +257,7 @@ impl Flusher {
             self.counters.synced_batches.fetch_add(1, Ordering::Relaxed);
         }
         self.durable = DurabilityFloor {
-            last: group.end,
+            last: group.last_log_id,
             vote: group.vote.or(self.durable.vote),
         };
         self.update_durable_index();
@@ -279,7 +282,7 @@ impl Flusher {
             && self.saved_committed != group.committed
         {
             let meta = meta_family(&self.database);
-            group.batch.put_cf(meta, keys::COMMITTED, codec::encode(&committed));
+            group.batch.put_cf(meta, keys::COMMITTED_KEY, codec::encode(&committed));
             self.saved_committed = group.committed;
         }
     }
@@ -306,7 +309,7 @@ impl Flusher {
 
     /// Deletes the SST files that hold only purged entries, without waiting for compaction.
     fn remove_purged_files(&self, upto: LogId) {
-        let range = (keys::log_entry(0), keys::log_entry(upto.index));
+        let range = (keys::log_entry_key(0), keys::log_entry_key(upto.index));
         let log = log_family(&self.database);
         if let Err(error) = self.database.delete_file_in_range_cf(log, range.0, range.1) {
             tracing::warn!(%error, "failed to remove files of purged entries; compaction will");

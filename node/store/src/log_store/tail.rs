@@ -27,14 +27,14 @@ pub(super) struct TailCache {
     limit_bytes: usize,
     purged: Option<LogId>,
     /// Index of the log's first entry, if it has any.
-    first: u64,
+    first_index: u64,
     last: Option<LogId>,
     /// Appends up to this sequence number are on disk.
     flushed_sequence: u64,
     counters: Arc<Counters>,
 }
 
-pub(super) fn entry_bytes(entry: &Entry) -> usize {
+pub(super) fn approximate_entry_bytes(entry: &Entry) -> usize {
     ENTRY_OVERHEAD_BYTES
         + match &entry.payload {
             EntryPayload::Blank => 0,
@@ -43,14 +43,14 @@ pub(super) fn entry_bytes(entry: &Entry) -> usize {
         }
 }
 
-pub(super) enum Lookup {
+pub(super) enum TailLookup {
     /// The cached entries, starting at the requested index.
     Cached(Vec<Entry>),
     /// The entry is only on disk, as are all entries before the given index.
     OnDiskUntil(u64),
     /// The entry has been purged; the log begins at the given index.
     BeginsAt(u64),
-    End,
+    PastEnd,
 }
 
 impl TailCache {
@@ -60,7 +60,7 @@ impl TailCache {
             bytes: 0,
             limit_bytes,
             purged: recovered.purged,
-            first: recovered.first,
+            first_index: recovered.first_index,
             last: recovered.last,
             flushed_sequence: 0,
             counters,
@@ -82,10 +82,10 @@ impl TailCache {
 
     pub(super) fn append(&mut self, entries: &[Entry], sequence: u64) {
         if let (None, Some(first)) = (self.last, entries.first()) {
-            self.first = first.log_id.index;
+            self.first_index = first.log_id.index;
         }
         for entry in entries {
-            let bytes = entry_bytes(entry);
+            let bytes = approximate_entry_bytes(entry);
             self.bytes += bytes;
             self.last = Some(entry.log_id);
             self.entries.push_back(CachedEntry {
@@ -115,7 +115,7 @@ impl TailCache {
             self.pop_front();
         }
         self.purged = Some(upto);
-        self.first = upto.index + 1;
+        self.first_index = upto.index + 1;
         if self.last.is_none_or(|last| last.index <= upto.index) {
             self.last = Some(upto);
         }
@@ -129,21 +129,21 @@ impl TailCache {
     }
 
     /// Looks up the entries in `index..end`, up to about `limit_bytes` but at least one.
-    pub(super) fn look_up(&self, index: u64, end: u64, limit_bytes: usize) -> Lookup {
+    pub(super) fn look_up(&self, index: u64, end: u64, limit_bytes: usize) -> TailLookup {
         let Some(last) = self.last.filter(|last| index <= last.index) else {
-            return Lookup::End;
+            return TailLookup::PastEnd;
         };
-        if index < self.first {
-            return Lookup::BeginsAt(self.first);
+        if index < self.first_index {
+            return TailLookup::BeginsAt(self.first_index);
         }
         let first = self.entries.front().map(|cached| cached.entry.log_id.index);
         match first.and_then(|first| index.checked_sub(first)) {
             Some(skipped) => {
                 let skipped = usize::try_from(skipped).expect("an offset into a deque");
-                Lookup::Cached(self.clone_range(skipped, end, limit_bytes))
+                TailLookup::Cached(self.clone_range(skipped, end, limit_bytes))
             }
             // Bound the read: the disk may still have entries past the end, whose truncation is queued.
-            None => Lookup::OnDiskUntil(first.unwrap_or(last.index + 1)),
+            None => TailLookup::OnDiskUntil(first.unwrap_or(last.index + 1)),
         }
     }
 
@@ -176,7 +176,9 @@ impl TailCache {
     }
 
     fn update_size_counter(&self) {
-        self.counters.tail_bytes.store(self.bytes as u64, Ordering::Relaxed);
+        self.counters
+            .tail_cache_bytes
+            .store(self.bytes as u64, Ordering::Relaxed);
     }
 }
 
@@ -199,8 +201,8 @@ mod tests {
 
     fn cached(tail: &TailCache, index: u64) -> Option<Vec<u64>> {
         match tail.look_up(index, u64::MAX, usize::MAX) {
-            Lookup::Cached(entries) => Some(entries.iter().map(|entry| entry.log_id.index).collect()),
-            Lookup::OnDiskUntil(_) | Lookup::BeginsAt(_) | Lookup::End => None,
+            TailLookup::Cached(entries) => Some(entries.iter().map(|entry| entry.log_id.index).collect()),
+            TailLookup::OnDiskUntil(_) | TailLookup::BeginsAt(_) | TailLookup::PastEnd => None,
         }
     }
 
@@ -212,7 +214,7 @@ mod tests {
         assert_eq!(cached(&tail, 1), Some(vec![1, 2, 3, 4]));
         tail.mark_flushed(1);
         assert_eq!(cached(&tail, 3), Some(vec![3, 4]));
-        assert!(matches!(tail.look_up(1, 9, 0), Lookup::OnDiskUntil(3)));
+        assert!(matches!(tail.look_up(1, 9, 0), TailLookup::OnDiskUntil(3)));
     }
 
     #[test]
@@ -230,8 +232,8 @@ mod tests {
         let mut tail = tail(9);
         tail.append(&[blank(1), blank(2), blank(3)], 1);
         let length = |limit| match tail.look_up(1, 9, limit) {
-            Lookup::Cached(entries) => entries.len(),
-            Lookup::OnDiskUntil(_) | Lookup::BeginsAt(_) | Lookup::End => 0,
+            TailLookup::Cached(entries) => entries.len(),
+            TailLookup::OnDiskUntil(_) | TailLookup::BeginsAt(_) | TailLookup::PastEnd => 0,
         };
         assert_eq!(length(0), 1);
         assert_eq!(length(2 * ENTRY_OVERHEAD_BYTES), 2);
@@ -244,7 +246,7 @@ mod tests {
         tail.append(&[blank(1)], 1);
         tail.purge(log_id(5));
         assert_eq!(tail.last(), Some(log_id(5)));
-        assert!(matches!(tail.look_up(1, 9, 0), Lookup::BeginsAt(6)));
-        assert!(matches!(tail.look_up(6, 9, 0), Lookup::End));
+        assert!(matches!(tail.look_up(1, 9, 0), TailLookup::BeginsAt(6)));
+        assert!(matches!(tail.look_up(6, 9, 0), TailLookup::PastEnd));
     }
 }

@@ -217,7 +217,11 @@ async fn commit_index_is_saved_when_log_is_idle() {
         let (committed, syncs) = (Some(log_id(index)), store.stats.wal_syncs());
         store.log.save_committed(committed).await.expect("queued");
         let deadline = Instant::now() + Duration::from_secs(30);
-        let saved = || database::recover(&store.log.inner.database).expect("a read").committed;
+        let saved = || {
+            database::read_bounds_and_metadata(&store.log.inner.database)
+                .expect("a read")
+                .committed
+        };
         while saved() != committed {
             assert!(Instant::now() < deadline, "{:?} is saved, not {index}", saved());
             std::thread::sleep(Duration::from_millis(10));

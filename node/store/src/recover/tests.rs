@@ -7,9 +7,9 @@ use confman_core::ids::ClusterId;
 use confman_core::state::Change;
 use confman_store_samples::{cluster_id, cluster_record, time};
 
-use super::{recover, resume, set_aside};
+use super::{recover, resume_interrupted_run, set_aside_cluster_data};
 use crate::open::OpenError;
-use crate::rebuild::{NewCluster, RebuildError};
+use crate::rebuild::{NewClusterSpec, RebuildError};
 use crate::test_store::{append_up_to, child_dir, open, run_crashing_child, write};
 use crate::{Options, RebuildSummary};
 
@@ -25,8 +25,8 @@ const CRASH_POINTS: [(&str, bool); 8] = [
     ("recover-before-end", true),
 ];
 
-fn new_cluster() -> NewCluster {
-    NewCluster {
+fn new_cluster() -> NewClusterSpec {
+    NewClusterSpec {
         cluster_id: ClusterId::parse("new-cluster").expect("an id"),
         address: "confman-0:8445".to_owned(),
         cause: RecoveryCause::Volume,
@@ -55,7 +55,7 @@ fn assert_recovered(dir: &Path, step: &str) {
     let cluster = store.reader.cluster().expect("a record");
     let recovery = &cluster.recoveries[0];
     assert_eq!((&cluster.cluster_id, recovery.kept_index), (&new, 9), "{step}");
-    let applied = store.reader.applied().expect("an entry");
+    let applied = store.reader.applied_position().expect("an entry");
     assert_eq!((applied.term, applied.index), (4, recovery.at_index), "{step}");
     assert!(applied.index > 1 << 50, "{step}");
 }
@@ -96,11 +96,11 @@ async fn interrupted_recovery_resumes_only_with_same_arguments() {
     let dir = tempfile::tempdir().expect("a folder");
     create_volume(dir.path()).await;
     run_crashing_child("recover::tests::child_recovers", "recover-before-move", dir.path());
-    let other = NewCluster {
+    let other = NewClusterSpec {
         address: "confman-1:8445".to_owned(),
         ..new_cluster()
     };
-    let result = resume(dir.path(), Some(&cluster_id()), &other);
+    let result = resume_interrupted_run(dir.path(), Some(&cluster_id()), &other);
     assert!(matches!(result, Err(RebuildError::OtherRun { .. })), "{result:?}");
     assert_eq!(run(dir.path()).await.expect("the recovery resumes"), None);
     assert_recovered(dir.path(), "other arguments");
@@ -109,14 +109,17 @@ async fn interrupted_recovery_resumes_only_with_same_arguments() {
 #[tokio::test]
 async fn set_aside_resets_only_lost_cluster_volumes() {
     let dir = tempfile::tempdir().expect("a folder");
-    assert!(!set_aside(dir.path(), &cluster_id()).expect("an empty volume is no fault"));
+    assert!(!set_aside_cluster_data(dir.path(), &cluster_id()).expect("an empty volume is no fault"));
     create_volume(dir.path()).await;
     let other = new_cluster().cluster_id;
-    assert!(!set_aside(dir.path(), &other).expect("it can be read"));
+    assert!(!set_aside_cluster_data(dir.path(), &other).expect("it can be read"));
     let before = open(dir.path()).identity.get();
-    assert!(set_aside(dir.path(), &cluster_id()).expect("it can be moved"));
+    assert!(set_aside_cluster_data(dir.path(), &cluster_id()).expect("it can be moved"));
     let after = open(dir.path());
-    assert_eq!((after.identity.get().cluster_id, after.reader.applied()), (None, None));
+    assert_eq!(
+        (after.identity.get().cluster_id, after.reader.applied_position()),
+        (None, None)
+    );
     assert_ne!(after.identity.get().node_id, before.node_id);
     let kept = dir.path().join(format!("before-recovery-{}", cluster_id()));
     assert!(kept.join("log").exists() && kept.join("identity").exists());

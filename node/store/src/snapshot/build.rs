@@ -13,7 +13,9 @@ use rocksdb::checkpoint::Checkpoint;
 use super::BUILDING_PREFIX;
 use crate::generation::Generation;
 use crate::model::{SnapshotFile, SnapshotManifest, SnapshotMeta, TypeConfig};
-use crate::snapshot_dir::{FILES, Snapshot, SnapshotDir, SnapshotError, dir_name, is_state_file, write_manifest};
+use crate::snapshot_dir::{
+    FILES_DIR_NAME, Snapshot, SnapshotDir, SnapshotError, is_state_file, snapshot_dir_name, write_manifest,
+};
 use crate::state::SharedState;
 use crate::{crash_point, durable};
 
@@ -48,7 +50,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 /// so the log up to the snapshot may then be purged. Blocking.
 pub(crate) fn build(shared: &SharedState) -> Result<SnapshotDir, SnapshotError> {
     let _guard = shared.snapshot_lock.lock();
-    let visible = shared.visible();
+    let visible = shared.visible_state();
     let current = shared.snapshot.lock().clone();
     if let Some(current) = &current
         && current.manifest().meta.last_log_id >= visible.applied.last_applied
@@ -71,12 +73,14 @@ pub(super) fn promote_to_newest(
     dir: &Path,
     manifest: SnapshotManifest,
 ) -> Result<SnapshotDir, SnapshotError> {
-    let target = shared.snapshots_dir.join(dir_name(manifest.meta.last_log_id.as_ref()));
+    let target = shared
+        .snapshots_dir
+        .join(snapshot_dir_name(manifest.meta.last_log_id.as_ref()));
     if target.exists() {
         // Left over from a crash before it became the newest, so nothing refers to it.
-        fs::remove_dir_all(&target).map_err(SnapshotError::file("remove", &target))?;
+        fs::remove_dir_all(&target).map_err(SnapshotError::file_error("remove", &target))?;
     }
-    durable::rename_and_sync(dir, &target).map_err(SnapshotError::file("rename", dir))?;
+    durable::rename_and_sync(dir, &target).map_err(SnapshotError::file_error("rename", dir))?;
     crash_point::reach("snapshot-after-rename");
     let snapshot = SnapshotDir::new(target, manifest);
     if let Some(previous) = shared.snapshot.lock().replace(snapshot.clone()) {
@@ -90,9 +94,9 @@ pub(super) fn promote_to_newest(
 /// Creates `dir`, first removing anything that a crash left there.
 pub(super) fn create_empty_dir(dir: &Path) -> Result<(), SnapshotError> {
     if dir.exists() {
-        fs::remove_dir_all(dir).map_err(SnapshotError::file("remove", dir))?;
+        fs::remove_dir_all(dir).map_err(SnapshotError::file_error("remove", dir))?;
     }
-    fs::create_dir(dir).map_err(SnapshotError::file("create", dir))
+    fs::create_dir(dir).map_err(SnapshotError::file_error("create", dir))
 }
 
 fn create_checkpoint(
@@ -101,36 +105,36 @@ fn create_checkpoint(
     previous: Option<&SnapshotDir>,
 ) -> Result<SnapshotManifest, SnapshotError> {
     create_empty_dir(dir)?;
-    let files = dir.join(FILES);
+    let files = dir.join(FILES_DIR_NAME);
     Checkpoint::new(generation.database())
         .and_then(|checkpoint| checkpoint.create_checkpoint(&files))
         .map_err(SnapshotError::Checkpoint)?;
     crash_point::reach("build-after-checkpoint");
     // Apply continues concurrently, so read the applied position from the checkpoint itself.
-    let applied = Generation::peek_applied(&files)?;
+    let applied = Generation::peek_applied_row(&files)?;
     Ok(SnapshotManifest {
         meta: SnapshotMeta {
             last_log_id: applied.last_applied,
             last_membership: applied.membership,
         },
-        files: describe_files(&files, previous)?,
+        files: checksum_state_files(&files, previous)?,
     })
 }
 
 /// Syncs and checksums the state's files in `dir`, and deletes any others. Reuses the checksums of files shared with
 /// `previous`, because a state can be many gigabytes and is mostly unchanged.
-fn describe_files(dir: &Path, previous: Option<&SnapshotDir>) -> Result<Vec<SnapshotFile>, SnapshotError> {
+fn checksum_state_files(dir: &Path, previous: Option<&SnapshotDir>) -> Result<Vec<SnapshotFile>, SnapshotError> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(dir).map_err(SnapshotError::file("list", dir))? {
-        let path = entry.map_err(SnapshotError::file("list", dir))?.path();
+    for entry in fs::read_dir(dir).map_err(SnapshotError::file_error("list", dir))? {
+        let path = entry.map_err(SnapshotError::file_error("list", dir))?.path();
         let name = path.file_name().map(|name| name.to_string_lossy().into_owned());
         match name.filter(|name| is_state_file(name)) {
             Some(name) => {
                 let known = previous.and_then(|previous| find_linked_file(previous, &path, &name));
                 let described = known.map_or_else(|| sync_and_checksum(&path, name), Ok);
-                found.push(described.map_err(SnapshotError::file("read", &path))?);
+                found.push(described.map_err(SnapshotError::file_error("read", &path))?);
             }
-            None => fs::remove_file(&path).map_err(SnapshotError::file("remove", &path))?,
+            None => fs::remove_file(&path).map_err(SnapshotError::file_error("remove", &path))?,
         }
     }
     found.sort_by(|one, other| one.name.cmp(&other.name));

@@ -20,7 +20,7 @@ use super::{BUILDING_PREFIX, INCOMING_PREFIX};
 use crate::generation::Generation;
 use crate::model::{SnapshotFile, SnapshotMeta};
 use crate::options::Options;
-use crate::snapshot_dir::{FILES, SnapshotDir, SnapshotError, write_manifest};
+use crate::snapshot_dir::{FILES_DIR_NAME, SnapshotDir, SnapshotError, write_manifest};
 use crate::state::{SharedState, VisibleState};
 use crate::{crash_point, durable};
 
@@ -28,7 +28,11 @@ const CURRENT: &str = "CURRENT";
 const GENERATION_PREFIX: &str = "gen-";
 
 /// Replaces the state with the one in `snapshot`, which must match `meta`. Blocking.
-pub(crate) fn install(shared: &SharedState, meta: &SnapshotMeta, snapshot: &SnapshotDir) -> Result<(), SnapshotError> {
+pub(crate) fn install_snapshot(
+    shared: &SharedState,
+    meta: &SnapshotMeta,
+    snapshot: &SnapshotDir,
+) -> Result<(), SnapshotError> {
     let _guard = shared.snapshot_lock.lock();
     let announced = &snapshot.manifest().meta;
     if announced != meta {
@@ -36,10 +40,10 @@ pub(crate) fn install(shared: &SharedState, meta: &SnapshotMeta, snapshot: &Snap
     }
     let log_bytes = shared.counters.total_log_bytes();
     let stored = store_as_newest(shared, snapshot)?;
-    let previous = shared.visible();
-    let number = current_generation(&shared.state_dir)? + 1;
+    let previous = shared.visible_state();
+    let number = read_current_generation(&shared.state_dir)? + 1;
     let dir = shared.state_dir.join(format!("{GENERATION_PREFIX}{number}"));
-    copy_files(&stored, &dir)?;
+    link_or_copy_files(&stored, &dir)?;
     crash_point::reach("install-before-open");
     let generation = shared.open_generation(&dir)?;
     let state = VisibleState::load(Arc::new(generation))?;
@@ -53,7 +57,7 @@ pub(crate) fn install(shared: &SharedState, meta: &SnapshotMeta, snapshot: &Snap
     crash_point::reach("install-before-current");
     set_current_generation(&shared.state_dir, number)?;
     crash_point::reach("install-after-current");
-    shared.set_visible(state);
+    shared.set_visible_state(state);
     previous.generation.mark_replaced();
     shared.counters.record_snapshot(log_bytes);
     Ok(())
@@ -76,13 +80,13 @@ fn store_as_newest(shared: &SharedState, snapshot: &SnapshotDir) -> Result<Snaps
     }
     let dir = shared.snapshots_dir.join(format!("{BUILDING_PREFIX}received"));
     create_empty_dir(&dir)?;
-    copy_files(snapshot, &dir.join(FILES))?;
+    link_or_copy_files(snapshot, &dir.join(FILES_DIR_NAME))?;
     write_manifest(&dir, snapshot.manifest())?;
     promote_to_newest(shared, &dir, snapshot.manifest().clone())
 }
 
 /// Hard-links the immutable files of `snapshot` into the new directory `to`, copies the others, and syncs them.
-fn copy_files(snapshot: &SnapshotDir, to: &Path) -> Result<(), SnapshotError> {
+fn link_or_copy_files(snapshot: &SnapshotDir, to: &Path) -> Result<(), SnapshotError> {
     create_empty_dir(to)?;
     for SnapshotFile { name, .. } in &snapshot.manifest().files {
         let (from, target) = (snapshot.files_dir().join(name), to.join(name));
@@ -90,13 +94,13 @@ fn copy_files(snapshot: &SnapshotDir, to: &Path) -> Result<(), SnapshotError> {
         let immutable = extension.is_some_and(|extension| extension == "sst" || extension == "blob");
         let linked = immutable && fs::hard_link(&from, &target).is_ok();
         if !linked {
-            fs::copy(&from, &target).map_err(SnapshotError::file("copy", &from))?;
-            durable::sync_file(&target).map_err(SnapshotError::file("sync", &target))?;
+            fs::copy(&from, &target).map_err(SnapshotError::file_error("copy", &from))?;
+            durable::sync_file(&target).map_err(SnapshotError::file_error("sync", &target))?;
         }
     }
-    durable::sync_dir(to).map_err(SnapshotError::file("sync", to))?;
+    durable::sync_dir(to).map_err(SnapshotError::file_error("sync", to))?;
     match to.parent() {
-        Some(parent) => durable::sync_dir(parent).map_err(SnapshotError::file("sync", parent)),
+        Some(parent) => durable::sync_dir(parent).map_err(SnapshotError::file_error("sync", parent)),
         None => Ok(()),
     }
 }
@@ -104,12 +108,12 @@ fn copy_files(snapshot: &SnapshotDir, to: &Path) -> Result<(), SnapshotError> {
 fn set_current_generation(state_dir: &Path, number: u64) -> Result<(), SnapshotError> {
     let name = format!("{GENERATION_PREFIX}{number}\n");
     durable::replace_file(state_dir, CURRENT, name.as_bytes())
-        .map_err(SnapshotError::file("write CURRENT in", state_dir))
+        .map_err(SnapshotError::file_error("write CURRENT in", state_dir))
 }
 
-fn current_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
+fn read_current_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
     let path = state_dir.join(CURRENT);
-    let content = fs::read_to_string(&path).map_err(SnapshotError::file("read", &path))?;
+    let content = fs::read_to_string(&path).map_err(SnapshotError::file_error("read", &path))?;
     let digits = content.trim_end().strip_prefix(GENERATION_PREFIX);
     let number = digits.and_then(|number| number.parse().ok());
     number.ok_or(SnapshotError::NoCurrent { path })
@@ -123,14 +127,14 @@ pub(crate) fn open_state(
     cache: &Cache,
 ) -> Result<(VisibleState, Option<SnapshotDir>), SnapshotError> {
     let number = if state_dir.join(CURRENT).exists() {
-        current_generation(state_dir)?
+        read_current_generation(state_dir)?
     } else {
         init_first_generation(state_dir)?
     };
     let live = state_dir.join(format!("{GENERATION_PREFIX}{number}"));
     for path in list_dir(state_dir)? {
         if file_name(&path).starts_with(GENERATION_PREFIX) && path != live {
-            fs::remove_dir_all(&path).map_err(SnapshotError::file("remove", &path))?;
+            fs::remove_dir_all(&path).map_err(SnapshotError::file_error("remove", &path))?;
         }
     }
     let state = VisibleState::load(Arc::new(Generation::open(&live, options, cache)?))?;
@@ -156,7 +160,7 @@ fn load_newest_snapshot(snapshots_dir: &Path) -> Result<Option<SnapshotDir>, Sna
     for path in list_dir(snapshots_dir)? {
         let name = file_name(&path);
         if name.starts_with(BUILDING_PREFIX) || name.starts_with(INCOMING_PREFIX) {
-            fs::remove_dir_all(&path).map_err(SnapshotError::file("remove", &path))?;
+            fs::remove_dir_all(&path).map_err(SnapshotError::file_error("remove", &path))?;
             continue;
         }
         match SnapshotDir::load(&path) {
@@ -173,7 +177,7 @@ fn load_newest_snapshot(snapshots_dir: &Path) -> Result<Option<SnapshotDir>, Sna
             }
             Err(error) => {
                 tracing::warn!(snapshot = %path.display(), error = with_causes(&error), "removing a damaged snapshot; a new one will be built");
-                fs::remove_dir_all(&path).map_err(SnapshotError::file("remove", &path))?;
+                fs::remove_dir_all(&path).map_err(SnapshotError::file_error("remove", &path))?;
             }
         }
     }
@@ -181,9 +185,9 @@ fn load_newest_snapshot(snapshots_dir: &Path) -> Result<Option<SnapshotDir>, Sna
 }
 
 fn list_dir(dir: &Path) -> Result<Vec<PathBuf>, SnapshotError> {
-    let entries = fs::read_dir(dir).map_err(SnapshotError::file("list", dir))?;
+    let entries = fs::read_dir(dir).map_err(SnapshotError::file_error("list", dir))?;
     let paths: Result<_, _> = entries.map(|entry| entry.map(|entry| entry.path())).collect();
-    paths.map_err(SnapshotError::file("list", dir))
+    paths.map_err(SnapshotError::file_error("list", dir))
 }
 
 fn file_name(path: &Path) -> String {

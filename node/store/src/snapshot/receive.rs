@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::INCOMING_PREFIX;
 use crate::model::{SnapshotChunk, SnapshotFile, SnapshotManifest};
-use crate::snapshot_dir::{FILES, PartialSnapshot, SnapshotDir, SnapshotError, write_manifest};
+use crate::snapshot_dir::{FILES_DIR_NAME, PartialSnapshot, SnapshotDir, SnapshotError, write_manifest};
 use crate::state::SharedState;
 
 /// Accepts snapshots from the leader. Cheap to clone.
@@ -42,11 +42,16 @@ impl SnapshotInbox {
     fn find_existing(&self, manifest: &SnapshotManifest) -> Vec<(u32, PathBuf)> {
         let partial = self.shared.partial_snapshot.lock();
         let newest = self.shared.snapshot.lock().clone();
-        let from_partial = partial.iter().flat_map(|PartialSnapshot { snapshot, complete }| {
-            let files = (0..).zip(&snapshot.manifest().files);
-            let finished = files.filter(|(number, _)| complete.contains(number));
-            finished.map(move |(_, file)| (file, snapshot))
-        });
+        let from_partial = partial.iter().flat_map(
+            |PartialSnapshot {
+                 snapshot,
+                 complete_files,
+             }| {
+                let files = (0..).zip(&snapshot.manifest().files);
+                let finished = files.filter(|(number, _)| complete_files.contains(number));
+                finished.map(move |(_, file)| (file, snapshot))
+            },
+        );
         let from_newest = newest
             .iter()
             .flat_map(|newest| newest.manifest().files.iter().map(move |file| (file, newest)));
@@ -65,27 +70,27 @@ impl SnapshotInbox {
     /// # Errors
     /// If the manifest is invalid, or the directory cannot be prepared.
     pub fn begin(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, SnapshotError> {
-        manifest.check()?;
+        manifest.validate_files()?;
         let number = self.transfer_count.fetch_add(1, Ordering::Relaxed);
         let dir = self.shared.snapshots_dir.join(format!("{INCOMING_PREFIX}{number}"));
-        let files = dir.join(FILES);
-        fs::create_dir_all(&files).map_err(SnapshotError::file("create", &files))?;
+        let files = dir.join(FILES_DIR_NAME);
+        fs::create_dir_all(&files).map_err(SnapshotError::file_error("create", &files))?;
         let snapshot = SnapshotDir::new(dir, manifest);
         // The directory is temporary, whether the snapshot is installed or abandoned.
         snapshot.mark_for_deletion();
-        let mut complete = BTreeSet::new();
+        let mut complete_files = BTreeSet::new();
         for (number, from) in self.find_existing(snapshot.manifest()) {
             let to = files.join(from.file_name().unwrap_or_default());
             // Not every file system supports hard links.
             let linked = fs::hard_link(&from, &to).or_else(|_| fs::copy(&from, &to).map(drop));
-            linked.map_err(SnapshotError::file("copy", &from))?;
-            complete.insert(number);
+            linked.map_err(SnapshotError::file_error("copy", &from))?;
+            complete_files.insert(number);
         }
         *self.shared.partial_snapshot.lock() = None;
         Ok(SnapshotReceiver {
             shared: Arc::clone(&self.shared),
             snapshot,
-            complete,
+            complete_files,
             file_index: 0,
             offset: 0,
             crc32c: 0,
@@ -104,7 +109,7 @@ pub struct SnapshotReceiver {
     shared: Arc<SharedState>,
     snapshot: SnapshotDir,
     /// Indexes of the complete files, including those that the node already had.
-    complete: BTreeSet<u32>,
+    complete_files: BTreeSet<u32>,
     file_index: usize,
     offset: u64,
     crc32c: u32,
@@ -117,7 +122,7 @@ impl SnapshotReceiver {
     /// # Errors
     /// If the chunk is out of order, or a file does not match the manifest. Either ends the transfer.
     pub fn write(&mut self, chunk: &SnapshotChunk) -> Result<(), SnapshotError> {
-        self.finish_full_files()?;
+        self.finish_completed_files()?;
         let file = index_to_u32(self.file_index);
         let length = self.expected_file().map_or(0, |file| file.length);
         let fits = self.offset + chunk.bytes.len() as u64 <= length;
@@ -129,10 +134,10 @@ impl SnapshotReceiver {
                 expected_offset: self.offset,
             });
         }
-        let path = self.path();
+        let path = self.current_file_path();
         let open = self.open_file()?;
         open.write_all(&chunk.bytes)
-            .map_err(SnapshotError::file("write", &path))?;
+            .map_err(SnapshotError::file_error("write", &path))?;
         self.crc32c = crc32c::crc32c_append(self.crc32c, &chunk.bytes);
         self.offset += chunk.bytes.len() as u64;
         Ok(())
@@ -143,14 +148,14 @@ impl SnapshotReceiver {
     /// # Errors
     /// If a file is incomplete or corrupt.
     pub fn finish(mut self) -> Result<SnapshotDir, SnapshotError> {
-        self.finish_full_files()?;
+        self.finish_completed_files()?;
         if self.expected_file().is_some() {
             return Err(SnapshotError::Incomplete {
                 file: index_to_u32(self.file_index),
             });
         }
         write_manifest(self.snapshot.dir(), self.snapshot.manifest())?;
-        self.complete.clear();
+        self.complete_files.clear();
         Ok(self.snapshot.clone())
     }
 
@@ -158,41 +163,41 @@ impl SnapshotReceiver {
         self.snapshot.manifest().files.get(self.file_index)
     }
 
-    fn path(&self) -> PathBuf {
+    fn current_file_path(&self) -> PathBuf {
         let name = self.expected_file().map_or("", |file| &file.name);
         self.snapshot.files_dir().join(name)
     }
 
     fn open_file(&mut self) -> Result<&mut File, SnapshotError> {
-        let path = self.path();
+        let path = self.current_file_path();
         match &mut self.current_file {
             Some(file) => Ok(file),
             closed @ None => {
-                let file = File::create_new(&path).map_err(SnapshotError::file("create", &path))?;
+                let file = File::create_new(&path).map_err(SnapshotError::file_error("create", &path))?;
                 Ok(closed.insert(file))
             }
         }
     }
 
     /// Syncs, verifies and closes the current file if it is complete, and advances past any empty or existing files.
-    fn finish_full_files(&mut self) -> Result<(), SnapshotError> {
+    fn finish_completed_files(&mut self) -> Result<(), SnapshotError> {
         while let Some(expected) = self.expected_file().cloned() {
-            if self.complete.contains(&index_to_u32(self.file_index)) {
+            if self.complete_files.contains(&index_to_u32(self.file_index)) {
                 self.file_index += 1;
                 continue;
             }
             if self.offset < expected.length {
                 return Ok(());
             }
-            let path = self.path();
+            let path = self.current_file_path();
             self.open_file()?
                 .sync_all()
-                .map_err(SnapshotError::file("sync", &path))?;
+                .map_err(SnapshotError::file_error("sync", &path))?;
             if self.crc32c != expected.crc32c {
                 return Err(SnapshotError::Damaged { name: expected.name });
             }
             self.current_file = None;
-            self.complete.insert(index_to_u32(self.file_index));
+            self.complete_files.insert(index_to_u32(self.file_index));
             self.file_index += 1;
             self.offset = 0;
             self.crc32c = 0;
@@ -203,10 +208,10 @@ impl SnapshotReceiver {
 
 impl Drop for SnapshotReceiver {
     fn drop(&mut self) {
-        if !self.complete.is_empty() {
+        if !self.complete_files.is_empty() {
             *self.shared.partial_snapshot.lock() = Some(PartialSnapshot {
                 snapshot: self.snapshot.clone(),
-                complete: std::mem::take(&mut self.complete),
+                complete_files: std::mem::take(&mut self.complete_files),
             });
         }
     }

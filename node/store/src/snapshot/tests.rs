@@ -81,7 +81,10 @@ async fn installed_snapshot_matches_source_state() {
     let received = send(&built, &follower).expect("the transfer");
     install(&mut follower, &built.manifest().meta, received).await;
     assert_eq!(dump(&follower), before);
-    assert_eq!(follower.reader.applied().map(|position| position.index), Some(50));
+    assert_eq!(
+        follower.reader.applied_position().map(|position| position.index),
+        Some(50)
+    );
     assert!(follower.reader.namespace(&path("/a")).is_some());
     drop(follower);
     let mut follower = open(follower_dir.path());
@@ -137,11 +140,11 @@ async fn replaced_state_stays_readable_until_dropped() {
     fill(&mut follower, 7, 2).await;
     let built = build(&mut leader).await;
     let reader = follower.reader.clone();
-    let old = follower.stats.state.visible();
+    let old = follower.stats.state.visible_state();
     install(&mut follower, &built.manifest().meta, built.clone()).await;
-    let live = reader.live(&path("/a"), &key("K1")).expect("a read");
+    let live = reader.get_live_version(&path("/a"), &key("K1")).expect("a read");
     assert_eq!(live.map(|version| version.number), Some(50));
-    let applied = old.generation.applied().expect("the old state is still open");
+    let applied = old.generation.read_applied_row().expect("the old state is still open");
     assert_eq!(applied.last_applied, Some(log_id(7)));
     let state = follower_dir.path().join("state");
     assert_eq!(list_names(&state), ["CURRENT", "gen-1", "gen-2"]);
@@ -299,7 +302,7 @@ async fn snapshot_with_mismatched_metadata_is_rejected() {
     assert!(result.is_err());
     assert!(follower.fault.current().is_some(), "the node must stop");
     drop(follower);
-    let applied = open(follower_dir.path()).reader.applied();
+    let applied = open(follower_dir.path()).reader.applied_position();
     assert_eq!(applied.map(|position| position.index), Some(7));
 }
 

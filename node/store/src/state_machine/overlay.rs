@@ -20,7 +20,7 @@ use crate::generation::{LARGE_VALUE_BYTES, ReadError, RowChanges, decode_row};
 use crate::keys::{self, Family};
 use crate::replica_hash::RowHash;
 use crate::state::VisibleState;
-use crate::view::rows::{Rows, View, descendants};
+use crate::view::rows::{RowSource, View, descendant_namespaces};
 
 /// The visible state with the current batch's changes layered on top.
 pub(crate) struct Overlay {
@@ -28,7 +28,7 @@ pub(crate) struct Overlay {
     /// Sorted by key, because RocksDB inserts rows fastest in order.
     rows: RowChanges,
     /// Total size of all staged writes, including overwritten ones.
-    bytes: usize,
+    staged_bytes: usize,
     /// `None` is a deletion.
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
     cluster: Option<Arc<ClusterRecord>>,
@@ -39,11 +39,11 @@ pub(crate) struct Overlay {
     row_hash: RowHash,
 }
 
-impl Rows for Overlay {
-    fn record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+impl RowSource for Overlay {
+    fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         match self.rows.get(key) {
             Some(row) => row.as_deref().map(|bytes| decode_row(key, bytes)).transpose(),
-            None => self.base.generation.cached_record(family, key),
+            None => self.base.generation.get_cached_record(family, key),
         }
     }
 
@@ -55,7 +55,7 @@ impl Rows for Overlay {
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        let mut found: BTreeMap<_, _> = descendants(&self.base.namespaces, path)
+        let mut found: BTreeMap<_, _> = descendant_namespaces(&self.base.namespaces, path)
             .map(|(path, namespace)| (path.clone(), Arc::clone(namespace)))
             .collect();
         for (changed, namespace) in self.namespaces.iter().filter(|(changed, _)| changed.is_below(path)) {
@@ -74,18 +74,21 @@ impl Rows for Overlay {
     fn audit_head(&self) -> Result<Option<AuditHead>, ReadError> {
         match &self.audit_head {
             Some(head) => Ok(Some(head.clone())),
-            None => self.record(Family::State, keys::AUDIT_HEAD),
+            None => self.get_record(Family::State, keys::AUDIT_HEAD_KEY),
         }
     }
 
-    fn keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+    fn list_row_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
         let changed = || {
             let rows = self.rows.range::<[u8], _>((Bound::Included(prefix), Bound::Unbounded));
             rows.take_while(|(key, _)| key.starts_with(prefix))
         };
         let deleted = changed().filter(|(_, row)| row.is_none()).count();
         let base_limit = limit.saturating_add(deleted);
-        let base = self.base.generation.keys_for_apply(family, prefix, base_limit)?;
+        let base = self
+            .base
+            .generation
+            .list_row_keys_for_apply(family, prefix, base_limit)?;
         let mut found: BTreeSet<Vec<u8>> = base.into_iter().collect();
         for (key, row) in changed() {
             match row {
@@ -103,7 +106,7 @@ impl View<Overlay> {
             cluster: base.cluster.clone(),
             base,
             rows: RowChanges::new(),
-            bytes: 0,
+            staged_bytes: 0,
             namespaces: BTreeMap::new(),
             changes_api_keys: false,
             audit_head: None,
@@ -112,7 +115,7 @@ impl View<Overlay> {
     }
 
     pub(super) fn batch_bytes(&self) -> usize {
-        self.0.bytes
+        self.0.staged_bytes
     }
 
     /// Stages the changes of one entry, and returns the hash of the rows that they write.
@@ -126,12 +129,12 @@ impl View<Overlay> {
     fn stage_change(&mut self, change: Change) -> Result<(), ReadError> {
         match change {
             Change::PutCluster(cluster) => {
-                self.put(keys::CLUSTER.to_vec(), &cluster);
+                self.put(keys::CLUSTER_RECORD_KEY.to_vec(), &cluster);
                 self.0.cluster = Some(Arc::new(cluster));
             }
-            Change::PutStampKey(key) => self.put(keys::stamp_key(&key.key_id), &key),
+            Change::PutStampKey(key) => self.put(keys::stamp_key_row_key(&key.key_id), &key),
             Change::PutNonce { nonce, request_id } => {
-                self.put(keys::nonce(&nonce), &NonceUse { request_id });
+                self.put(keys::nonce_key(&nonce), &NonceUse { request_id });
             }
             Change::PutAppliedSpec {
                 kubernetes_namespace,
@@ -139,68 +142,71 @@ impl View<Overlay> {
                 spec_digest,
                 request_id,
             } => self.put(
-                keys::applied_spec(&kubernetes_namespace, &name, spec_digest),
+                keys::applied_spec_key(&kubernetes_namespace, &name, spec_digest),
                 &AppliedSpec { request_id },
             ),
             Change::PutNamespace(namespace) => {
-                self.put(keys::namespace(&namespace.path), &*namespace);
+                self.put(keys::namespace_key(&namespace.path), &*namespace);
                 let path = namespace.path.clone();
                 self.0.namespaces.insert(path, Some(Arc::from(namespace)));
             }
             Change::DeleteNamespace(path) => {
-                self.delete(keys::namespace(&path));
+                self.delete_row(keys::namespace_key(&path));
                 self.0.namespaces.insert(path, None);
             }
             Change::PutClaim {
                 kubernetes_namespace,
                 name,
                 path,
-            } => self.put(keys::claim(&kubernetes_namespace, &name), &ClaimedPath { path }),
+            } => self.put(keys::claim_key(&kubernetes_namespace, &name), &ClaimedPath { path }),
             Change::DeleteClaim {
                 kubernetes_namespace,
                 name,
-            } => self.delete(keys::claim(&kubernetes_namespace, &name)),
+            } => self.delete_row(keys::claim_key(&kubernetes_namespace, &name)),
             Change::PutEntry(entry) => return self.put_entry(&entry),
             Change::PutVersion(version) => {
-                let key = keys::version(&version.namespace, &version.key, version.number);
+                let key = keys::version_key(&version.namespace, &version.key, version.number);
                 self.put(key, &*version);
             }
             Change::PutRequest(request) => return self.put_request(&request),
             Change::AppendAudit(event) => return self.append_audit(&event),
             Change::ListInheritedEvent { namespace, index, seq } => {
-                self.put_index_row(keys::audit_in_subtree(&namespace, index, seq));
+                self.put_index_row(keys::audit_subtree_index_key(&namespace, index, seq));
             }
             Change::DeleteVersion { namespace, key, number } => {
-                self.delete(keys::version(&namespace, &key, number));
+                self.delete_row(keys::version_key(&namespace, &key, number));
             }
             Change::PutContentRevision { path, revision } => {
-                self.put(keys::content_revision(&path), &Revision(revision));
+                self.put(keys::content_revision_key(&path), &Revision(revision));
             }
-            Change::PutDraft(draft) => self.put(keys::draft(&draft.namespace, &draft.key), &*draft),
-            Change::DeleteDraft { namespace, key } => self.delete(keys::draft(&namespace, &key)),
+            Change::PutDraft(draft) => self.put(keys::draft_key(&draft.namespace, &draft.key), &*draft),
+            Change::DeleteDraft { namespace, key } => self.delete_row(keys::draft_key(&namespace, &key)),
             Change::PutSchema(schema) => {
                 let reference = &schema.reference;
-                self.put(keys::last_schema(&reference.path), &Revision(reference.revision));
-                self.put(keys::schema(reference), &*schema);
+                self.put(
+                    keys::latest_schema_revision_key(&reference.path),
+                    &Revision(reference.revision),
+                );
+                self.put(keys::schema_key(reference), &*schema);
             }
             Change::PutApiKey(key) => {
                 self.0.changes_api_keys = true;
-                self.put_index_row(keys::api_key_by_hash(key.hash, &key.name));
-                self.put(keys::api_key(&key.name), &*key);
+                self.put_index_row(keys::api_key_hash_index_key(key.hash, &key.name));
+                self.put(keys::api_key_row_key(&key.name), &*key);
             }
-            Change::PutDelivery(delivery) => self.put(keys::delivery(&delivery.id), &*delivery),
-            Change::DeleteDelivery { id } => self.delete(keys::delivery(&id)),
+            Change::PutDelivery(delivery) => self.put(keys::delivery_key(&delivery.id), &*delivery),
+            Change::DeleteDelivery { id } => self.delete_row(keys::delivery_key(&id)),
             Change::PutTargetHealth(health) => {
-                let key = keys::target_health(&health.namespace, health.target.as_str());
+                let key = keys::target_health_key(&health.namespace, health.target.as_str());
                 self.put(key, &*health);
             }
             Change::PutIdempotency(record) => {
-                self.put_index_row(keys::idempotency_by_end(record.ends_at, record.key));
-                self.put(keys::idempotency(record.key), &*record);
+                self.put_index_row(keys::idempotency_expiry_index_key(record.ends_at, record.key));
+                self.put(keys::idempotency_record_key(record.key), &*record);
             }
             Change::DeleteIdempotency { ends_at, key } => {
-                self.delete(keys::idempotency_by_end(ends_at, key));
-                self.delete(keys::idempotency(key));
+                self.delete_row(keys::idempotency_expiry_index_key(ends_at, key));
+                self.delete_row(keys::idempotency_record_key(key));
             }
         }
         Ok(())
@@ -211,24 +217,24 @@ impl View<Overlay> {
         let ConfigEntry {
             namespace, key, live, ..
         } = entry;
-        let entry_key = keys::entry(namespace, key);
+        let entry_key = keys::entry_key(namespace, key);
         if !entry.is_plain() {
             self.put(entry_key, entry);
-        } else if self.0.record::<ConfigEntry>(Family::State, &entry_key)?.is_some() {
-            self.delete(entry_key);
+        } else if self.0.get_record::<ConfigEntry>(Family::State, &entry_key)?.is_some() {
+            self.delete_row(entry_key);
         }
-        let live_key = keys::live(namespace, key);
+        let live_key = keys::live_value_key(namespace, key);
         let Some(number) = live else {
-            self.delete(live_key);
+            self.delete_row(live_key);
             return Ok(());
         };
-        let written = self.0.rows.get(&keys::version(namespace, key, *number));
+        let written = self.0.rows.get(&keys::version_key(namespace, key, *number));
         let written = written.and_then(Option::as_deref);
         if let Some(bytes) = written.filter(|bytes| bytes.len() < LARGE_VALUE_BYTES) {
             let row = InlineLiveRow::from_encoded_version(bytes);
             self.put(live_key, &row);
         } else if let Some(version) = self.version(namespace, key, *number)? {
-            self.put(live_key, &live_row(version));
+            self.put(live_key, &to_live_row(version));
         }
         Ok(())
     }
@@ -236,19 +242,19 @@ impl View<Overlay> {
     /// Stages a request and updates the indexes that list it.
     fn put_request(&mut self, request: &PublishRequest) -> Result<(), ReadError> {
         let before = self.request(&request.id)?;
-        let moved_from = before.as_ref().map(|before| before.state);
-        if let Some(state) = moved_from.filter(|state| *state != request.state) {
-            self.delete(keys::request_by_state(state, &request.id));
+        let previous_state = before.as_ref().map(|before| before.state);
+        if let Some(state) = previous_state.filter(|state| *state != request.state) {
+            self.delete_row(keys::request_state_index_key(state, &request.id));
         }
-        self.put_index_row(keys::request_by_state(request.state, &request.id));
-        self.index_request_in_subtrees(moved_from, request);
-        let open = keys::open_request(&request.namespace, &request.id);
+        self.put_index_row(keys::request_state_index_key(request.state, &request.id));
+        self.index_request_in_subtrees(previous_state, request);
+        let open = keys::open_request_index_key(&request.namespace, &request.id);
         if request.state.is_final() {
-            self.delete(open);
+            self.delete_row(open);
         } else {
             self.put_index_row(open);
         }
-        self.put(keys::request(&request.id), request);
+        self.put(keys::request_key(&request.id), request);
         Ok(())
     }
 
@@ -261,14 +267,14 @@ impl View<Overlay> {
         let submitted = request.steps.first().map_or(0, |step| step.position.index);
         for path in std::iter::once(request.namespace.clone()).chain(request.namespace.ancestors()) {
             if before.is_none() {
-                let listed = keys::request_of_subtree(&path, false, (submitted, &request.id));
+                let listed = keys::request_subtree_index_key(&path, false, (submitted, &request.id));
                 self.put_index_row(listed);
             }
-            let open = keys::request_of_subtree(&path, true, (submitted, &request.id));
+            let open = keys::request_subtree_index_key(&path, true, (submitted, &request.id));
             if is_open {
                 self.put_index_row(open);
             } else if was_open {
-                self.delete(open);
+                self.delete_row(open);
             }
         }
     }
@@ -276,11 +282,11 @@ impl View<Overlay> {
     fn append_audit(&mut self, event: &AuditEvent) -> Result<(), ReadError> {
         let (index, seq) = (event.position.index, event.seq);
         let head = self.audit_head()?;
-        self.put(keys::audit_event(index, seq), event);
+        self.put(keys::audit_event_key(index, seq), event);
         let namespace = &event.resource.namespace;
         let subtrees = namespace.self_and_ancestors();
         for path in subtrees.filter(|path| !path.is_root()) {
-            self.put_index_row(keys::audit_in_subtree(&path, index, seq));
+            self.put_index_row(keys::audit_subtree_index_key(&path, index, seq));
         }
         self.0.audit_head = Some(AuditHead {
             count: head.count + 1,
@@ -291,30 +297,30 @@ impl View<Overlay> {
     }
 
     fn put<R: Record>(&mut self, key: Vec<u8>, record: &R) {
-        self.set(key, Some(codec::encode(record)));
+        self.stage_row(key, Some(codec::encode(record)));
     }
 
     /// An index row has an empty value.
     fn put_index_row(&mut self, key: Vec<u8>) {
-        self.set(key, Some(Vec::new()));
+        self.stage_row(key, Some(Vec::new()));
     }
 
-    fn delete(&mut self, key: Vec<u8>) {
-        self.set(key, None);
+    fn delete_row(&mut self, key: Vec<u8>) {
+        self.stage_row(key, None);
     }
 
-    fn set(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
-        self.0.row_hash.add(&key, row.as_deref());
-        self.0.bytes += key.len() + row.as_ref().map_or(0, Vec::len);
+    fn stage_row(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
+        self.0.row_hash.add_row(&key, row.as_deref());
+        self.0.staged_bytes += key.len() + row.as_ref().map_or(0, Vec::len);
         self.0.rows.insert(key, row);
     }
 
     /// Writes the staged rows and `applied` atomically, and returns the new state for readers.
     pub(crate) fn commit(mut self, applied: AppliedRow) -> Result<VisibleState, rocksdb::Error> {
         if let Some(head) = self.0.audit_head.take() {
-            self.put(keys::AUDIT_HEAD.to_vec(), &head);
+            self.put(keys::AUDIT_HEAD_KEY.to_vec(), &head);
         }
-        self.put(keys::APPLIED.to_vec(), &applied);
+        self.put(keys::APPLIED_ROW_KEY.to_vec(), &applied);
         let Overlay {
             base,
             namespaces,
@@ -353,7 +359,7 @@ impl View<Overlay> {
 }
 
 /// Inline if the value is small, otherwise only the version number.
-fn live_row(version: Version) -> LiveRow {
+fn to_live_row(version: Version) -> LiveRow {
     let bytes = version.value.as_ref().map_or(0, |value| value.canonical_bytes().len());
     if bytes < LARGE_VALUE_BYTES {
         LiveRow::Inline(Box::new(version))

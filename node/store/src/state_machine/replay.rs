@@ -5,7 +5,7 @@ use std::sync::Arc;
 use confman_core::causes::with_causes;
 
 use super::{ApplyBatch, ApplyError};
-use crate::model::{Entry, LogId, StoredMembership, Verdict};
+use crate::model::{Entry, LogId, ProposalResult, StoredMembership};
 use crate::state::SharedState;
 
 #[derive(Debug, thiserror::Error)]
@@ -21,16 +21,16 @@ pub enum ReplayError {
 }
 
 /// Applies consecutive entries to the state, in batches.
-pub(crate) struct Replay<'s> {
+pub(crate) struct LogReplayer<'s> {
     shared: &'s Arc<SharedState>,
     batch: ApplyBatch,
 }
 
-impl<'s> Replay<'s> {
+impl<'s> LogReplayer<'s> {
     pub(crate) fn new(shared: &'s Arc<SharedState>) -> Self {
         Self {
             shared,
-            batch: ApplyBatch::for_recovery(shared.visible()),
+            batch: ApplyBatch::for_recovery(shared.visible_state()),
         }
     }
 
@@ -45,12 +45,12 @@ impl<'s> Replay<'s> {
                 found,
             });
         }
-        let added = self.batch.add(entry, None, &self.shared.observer);
+        let added = self.batch.stage_entry(entry, None, &self.shared.observer);
         added.map_err(|error| replay_error(found, &error))?;
         if self.batch.is_full() {
-            let full = std::mem::replace(&mut self.batch, ApplyBatch::for_recovery(self.shared.visible()));
+            let full = std::mem::replace(&mut self.batch, ApplyBatch::for_recovery(self.shared.visible_state()));
             full.commit(self.shared).map_err(|error| replay_error(found, &error))?;
-            self.batch = ApplyBatch::for_recovery(self.shared.visible());
+            self.batch = ApplyBatch::for_recovery(self.shared.visible_state());
         }
         Ok(())
     }
@@ -72,21 +72,21 @@ impl<'s> Replay<'s> {
         shared: &'s Arc<SharedState>,
         entry: Entry,
         membership: StoredMembership,
-    ) -> Result<Verdict, ReplayError> {
+    ) -> Result<ProposalResult, ReplayError> {
         let index = entry.log_id.index;
-        let mut batch = ApplyBatch::for_recovery(shared.visible());
-        let added = batch.add(entry, None, &shared.observer);
+        let mut batch = ApplyBatch::for_recovery(shared.visible_state());
+        let added = batch.stage_entry(entry, None, &shared.observer);
         added.map_err(|error| replay_error(index, &error))?;
         batch.applied.membership = membership;
-        let verdict = batch.results.last().and_then(|(_, result)| result.verdict.clone());
-        let verdict = verdict.ok_or_else(|| ReplayError::Apply {
+        let proposal_result = batch.results.last().and_then(|(_, result)| result.verdict.clone());
+        let proposal_result = proposal_result.ok_or_else(|| ReplayError::Apply {
             index,
             detail: "it holds no proposal".to_owned(),
         })?;
-        if verdict.is_ok() {
+        if proposal_result.is_ok() {
             batch.commit(shared).map_err(|error| replay_error(index, &error))?;
         }
-        Ok(verdict)
+        Ok(proposal_result)
     }
 }
 

@@ -17,8 +17,8 @@ fn apply(store: &Store, index: u64) {
     let published = version("/a", "K", index, "value");
     let changes = vec![Change::PutEntry(entry), Change::PutVersion(Box::new(published))];
     write(store, index, changes);
-    let state = store.stats.state.visible();
-    let families = Family::ALL.map(|family| state.generation.family(family));
+    let state = store.stats.state.visible_state();
+    let families = Family::ALL.map(|family| state.generation.column_family(family));
     let database = state.generation.database();
     let flushed = database.flush_cfs_opt(&families, &FlushOptions::default());
     flushed.expect("the state reaches the disk");
@@ -47,7 +47,7 @@ fn crash_while_applying_leaves_whole_entries() {
             let status = run_crashing_child("state_machine::tests::child_applies", &at, dir.path());
             assert!(!status.success(), "{step} is reached {hit} times");
             let store = open(dir.path());
-            let applied = store.reader.applied().map_or(0, |position| position.index);
+            let applied = store.reader.applied_position().map_or(0, |position| position.index);
             assert!(applied == hit - 1 || applied == hit, "{at}: {applied}");
             assert_eq!(dump(&store), expected(applied), "{at}");
         }

@@ -6,8 +6,8 @@ use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
 
 use super::SnapshotView;
-use super::listing::{Order, PAGE_IS_FULL, Page, PageBudget, Scan};
-use super::rows::Rows as _;
+use super::listing::{PAGE_IS_FULL, Page, PageBudget, RangeScan, ScanOrder};
+use super::rows::RowSource as _;
 use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
 
@@ -29,7 +29,7 @@ pub struct AuditRange {
     pub from: Bound<AuditPosition>,
     /// The bound at the new end.
     pub to: Bound<AuditPosition>,
-    pub order: Order,
+    pub order: ScanOrder,
     pub limit: usize,
     /// Maximum number of events to scan. A page may therefore be short or empty without being the last.
     pub walk: usize,
@@ -47,13 +47,13 @@ pub enum FilterAction {
 impl SnapshotView<'_> {
     /// Returns a page of the audit events in the subtree at `path` that `filter` keeps. The next page starts after the
     /// last event scanned.
-    pub fn audit_below(
+    pub fn audit_in_subtree(
         &self,
         path: &NamespacePath,
         range: AuditRange,
         mut filter: impl FnMut(&AuditEvent) -> FilterAction,
     ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
-        self.audit_with_inherited(path, range, |event| {
+        self.audit_events_with_inherited(path, range, |event| {
             if path.is_below(&event.resource.namespace) {
                 FilterAction::PassOver
             } else {
@@ -62,8 +62,8 @@ impl SnapshotView<'_> {
         })
     }
 
-    /// Like [`Self::audit_below`], but includes ancestors' events that changed the effective values of `path`.
-    pub fn audit_with_inherited(
+    /// Like [`Self::audit_in_subtree`], but includes ancestors' events that changed the effective values of `path`.
+    pub fn audit_events_with_inherited(
         &self,
         path: &NamespacePath,
         range: AuditRange,
@@ -71,22 +71,22 @@ impl SnapshotView<'_> {
     ) -> Result<Page<AuditEvent, AuditPosition>, ReadError> {
         let is_root = path.is_root();
         let prefix = if is_root {
-            vec![keys::AUDIT_EVENTS]
+            vec![keys::AUDIT_EVENTS_PREFIX]
         } else {
-            keys::audit_of_subtree(path)
+            keys::audit_subtree_index_prefix(path)
         };
         let key = |at: AuditPosition| {
             if is_root {
-                keys::audit_event(at.index, at.seq)
+                keys::audit_event_key(at.index, at.seq)
             } else {
-                keys::audit_in_subtree(path, at.index, at.seq)
+                keys::audit_subtree_index_key(path, at.index, at.seq)
             }
         };
-        let mut scan = Scan::prefix(Family::Audit, prefix);
+        let mut scan = RangeScan::for_prefix(Family::Audit, prefix);
         scan.order = range.order;
         match range.from {
             Bound::Included(at) => scan.from = key(at),
-            Bound::Excluded(at) => scan = scan.after(Some(key(at))),
+            Bound::Excluded(at) => scan = scan.starting_after(Some(key(at))),
             Bound::Unbounded => {}
         }
         match range.to {
@@ -97,13 +97,13 @@ impl SnapshotView<'_> {
         let (mut items, mut last) = (Vec::new(), None);
         let mut budget = PageBudget {
             items: range.walk,
-            bytes: PageBudget::BYTES,
+            bytes: PageBudget::DEFAULT_BYTES,
         };
         let more = self.scan(scan, &mut budget, |row_key, bytes| {
             let (event, length): (AuditEvent, usize) = if is_root {
                 (decode_row(row_key, bytes)?, bytes.len())
             } else {
-                (self.indexed_event(row_key)?, INDEXED_EVENT_BYTES)
+                (self.load_indexed_event(row_key)?, INDEXED_EVENT_BYTES)
             };
             last = Some(AuditPosition {
                 index: event.position.index,
@@ -127,12 +127,12 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    fn indexed_event(&self, row_key: &[u8]) -> Result<AuditEvent, ReadError> {
+    fn load_indexed_event(&self, row_key: &[u8]) -> Result<AuditEvent, ReadError> {
         let missing = || ReadError::Missing {
-            prefix: keys::AUDIT_EVENTS,
+            prefix: keys::AUDIT_EVENTS_PREFIX,
         };
-        let (index, seq) = keys::audit_position(row_key).ok_or_else(missing)?;
-        let event = self.0.record(Family::Audit, &keys::audit_event(index, seq))?;
+        let (index, seq) = keys::parse_audit_position(row_key).ok_or_else(missing)?;
+        let event = self.0.get_record(Family::Audit, &keys::audit_event_key(index, seq))?;
         event.ok_or_else(missing)
     }
 }

@@ -26,10 +26,13 @@ impl Iterator for OwnKeys<'_, '_> {
         let Some(row_key) = self.rows.key() else {
             return self.rows.status().err().map(|error| Err(error.into()));
         };
-        let own = config_key_from_row(self.namespace, row_key).and_then(|key| self.view.own_key(self.namespace, key));
+        let own =
+            config_key_from_row(self.namespace, row_key).and_then(|key| self.view.get_own_key(self.namespace, key));
         self.rows.next();
         // A key with a live row must have a live entry.
-        let missing = ReadError::Missing { prefix: keys::ENTRIES };
+        let missing = ReadError::Missing {
+            prefix: keys::ENTRIES_PREFIX,
+        };
         Some(own.and_then(|own| own.ok_or(missing)))
     }
 }
@@ -38,14 +41,14 @@ impl<'r> View<SnapshotRows<'r>> {
     /// Passes each effective value to `visit` in key order, until `budget` is used up. `layers` is the namespace
     /// followed by those that it inherits from, nearest first. Returns the `after` of the next page, or `None` on the
     /// last.
-    pub fn effective_versions(
+    pub fn visit_effective_versions(
         &self,
         layers: &[NamespacePath],
         after: Option<&ConfigKey>,
         budget: &mut PageBudget,
         mut visit: impl FnMut(Version),
     ) -> Result<Option<ConfigKey>, ReadError> {
-        let mut keys = EffectiveKeys::over(layers.iter().map(|layer| self.own_keys(layer, after)));
+        let mut keys = EffectiveKeys::new(layers.iter().map(|layer| self.iter_own_keys(layer, after)));
         let mut last = None;
         while !budget.is_used_up() {
             let Some(found) = keys.next().transpose()? else {
@@ -63,7 +66,7 @@ impl<'r> View<SnapshotRows<'r>> {
     pub fn effective_version(&self, layers: &[NamespacePath], key: &ConfigKey) -> Result<Option<Version>, ReadError> {
         let mut found = Vec::new();
         for (layer, namespace) in layers.iter().enumerate() {
-            let own = self.own_key(namespace, key.clone())?;
+            let own = self.get_own_key(namespace, key.clone())?;
             found.extend(own.map(|own| EffectiveKey { layer, own }));
         }
         resolve_key(found)
@@ -73,29 +76,31 @@ impl<'r> View<SnapshotRows<'r>> {
 
     fn load_version(&self, layers: &[NamespacePath], found: &EffectiveKey) -> Result<Version, ReadError> {
         let version = match layers.get(found.layer) {
-            Some(namespace) => self.live(namespace, &found.own.key)?,
+            Some(namespace) => self.get_live_version(namespace, &found.own.key)?,
             None => None,
         };
-        version.ok_or(ReadError::Missing { prefix: keys::LIVE })
+        version.ok_or(ReadError::Missing {
+            prefix: keys::LIVE_VALUES_PREFIX,
+        })
     }
 
     /// Returns the live version number and final flag of `key`, or `None` if it has no live value.
-    fn own_key(&self, namespace: &NamespacePath, key: ConfigKey) -> Result<Option<OwnKey>, ReadError> {
+    fn get_own_key(&self, namespace: &NamespacePath, key: ConfigKey) -> Result<Option<OwnKey>, ReadError> {
         let entry = self.entry(namespace, &key)?;
         let live = entry.and_then(|entry| Some((entry.live?, entry.meta.is_final)));
         Ok(live.map(|(version, is_final)| OwnKey { key, version, is_final }))
     }
 
-    fn own_keys<'v>(&'v self, namespace: &'v NamespacePath, after: Option<&ConfigKey>) -> OwnKeys<'v, 'r> {
+    fn iter_own_keys<'v>(&'v self, namespace: &'v NamespacePath, after: Option<&ConfigKey>) -> OwnKeys<'v, 'r> {
         let generation = self.0.generation();
-        let mut options = self.0.options();
-        let prefix = keys::live_prefix(namespace, "");
-        if let Some(end) = keys::end_of_prefix(&prefix) {
+        let mut options = self.0.read_options();
+        let prefix = keys::live_values_prefix(namespace, "");
+        if let Some(end) = keys::prefix_upper_bound(&prefix) {
             options.set_iterate_upper_bound(end);
         }
-        let from = after.map_or(prefix, |key| [keys::live(namespace, key), vec![0]].concat());
+        let from = after.map_or(prefix, |key| [keys::live_value_key(namespace, key), vec![0]].concat());
         options.set_iterate_lower_bound(from);
-        let family = generation.family(Family::State);
+        let family = generation.column_family(Family::State);
         let mut rows = generation.database().raw_iterator_cf_opt(family, options);
         rows.seek_to_first();
         OwnKeys {
@@ -155,7 +160,7 @@ mod tests {
         let page = |after: Option<&ConfigKey>, items| {
             let (mut rows, mut budget) = (Vec::new(), PageBudget::for_items(items));
             let next = store.reader.read(|view| {
-                view.effective_versions(&layers, after, &mut budget, |version| {
+                view.visit_effective_versions(&layers, after, &mut budget, |version| {
                     let size = version.value.map_or(0, |value| value.canonical_bytes().len());
                     rows.push((version.key.to_string(), version.namespace.to_string(), size > 100));
                 })

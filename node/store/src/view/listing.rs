@@ -7,7 +7,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::webhook::Delivery;
 
 use super::SnapshotView;
-use super::rows::{Rows as _, View, config_key_from_row};
+use super::rows::{RowSource as _, View, config_key_from_row};
 use crate::codec::LiveRow;
 use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
@@ -25,13 +25,13 @@ pub struct PageBudget {
 
 impl PageBudget {
     /// The default, which bounds the memory of one page.
-    pub const BYTES: usize = 4 << 20;
+    pub const DEFAULT_BYTES: usize = 4 << 20;
 
     /// Uses the default byte limit.
     pub const fn for_items(items: usize) -> Self {
         Self {
             items,
-            bytes: Self::BYTES,
+            bytes: Self::DEFAULT_BYTES,
         }
     }
 
@@ -60,31 +60,31 @@ pub struct Page<T, C> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Order {
+pub enum ScanOrder {
     OldestFirst,
     NewestFirst,
 }
 
-pub(super) struct Scan {
+pub(super) struct RangeScan {
     family: Family,
     /// Inclusive lower bound.
     pub(super) from: Vec<u8>,
     /// Exclusive upper bound, or `None` for the end of the column family.
     pub(super) to: Option<Vec<u8>>,
-    pub(super) order: Order,
+    pub(super) order: ScanOrder,
 }
 
-impl Scan {
-    pub(super) fn prefix(family: Family, prefix: Vec<u8>) -> Self {
+impl RangeScan {
+    pub(super) fn for_prefix(family: Family, prefix: Vec<u8>) -> Self {
         Self {
             family,
-            to: keys::end_of_prefix(&prefix),
+            to: keys::prefix_upper_bound(&prefix),
             from: prefix,
-            order: Order::OldestFirst,
+            order: ScanOrder::OldestFirst,
         }
     }
 
-    pub(super) fn after(mut self, key: Option<Vec<u8>>) -> Self {
+    pub(super) fn starting_after(mut self, key: Option<Vec<u8>>) -> Self {
         if let Some(mut key) = key {
             key.push(0);
             self.from = key;
@@ -97,7 +97,7 @@ impl Scan {
         if key.is_some() {
             self.to = key;
         }
-        self.order = Order::NewestFirst;
+        self.order = ScanOrder::NewestFirst;
         self
     }
 }
@@ -106,31 +106,33 @@ impl View<super::SnapshotRows<'_>> {
     /// Calls `visit`, which returns the bytes to charge, for each row within `budget`. Returns true if rows remain.
     pub(super) fn scan(
         &self,
-        scan: Scan,
+        scan: RangeScan,
         budget: &mut PageBudget,
         visit: impl FnMut(&[u8], &[u8]) -> Result<usize, ReadError>,
     ) -> Result<bool, ReadError> {
-        self.0.shared.fault_on_corruption(self.scan_rows(scan, budget, visit))
+        self.0
+            .shared
+            .raise_fault_if_corrupt(self.scan_rows(scan, budget, visit))
     }
 
     fn scan_rows(
         &self,
-        scan: Scan,
+        scan: RangeScan,
         budget: &mut PageBudget,
         mut visit: impl FnMut(&[u8], &[u8]) -> Result<usize, ReadError>,
     ) -> Result<bool, ReadError> {
         let generation = self.0.generation();
-        let mut options = self.0.options();
+        let mut options = self.0.read_options();
         options.set_iterate_lower_bound(scan.from);
         if let Some(to) = scan.to {
             options.set_iterate_upper_bound(to);
         }
         let mut rows = generation
             .database()
-            .raw_iterator_cf_opt(generation.family(scan.family), options);
+            .raw_iterator_cf_opt(generation.column_family(scan.family), options);
         match scan.order {
-            Order::OldestFirst => rows.seek_to_first(),
-            Order::NewestFirst => rows.seek_to_last(),
+            ScanOrder::OldestFirst => rows.seek_to_first(),
+            ScanOrder::NewestFirst => rows.seek_to_last(),
         }
         while let Some((key, value)) = rows.item() {
             if budget.is_used_up() {
@@ -138,8 +140,8 @@ impl View<super::SnapshotRows<'_>> {
             }
             budget.consume(visit(key, value)?);
             match scan.order {
-                Order::OldestFirst => rows.next(),
-                Order::NewestFirst => rows.prev(),
+                ScanOrder::OldestFirst => rows.next(),
+                ScanOrder::NewestFirst => rows.prev(),
             }
         }
         rows.status()?;
@@ -148,8 +150,10 @@ impl View<super::SnapshotRows<'_>> {
 }
 
 impl SnapshotView<'_> {
-    pub fn count_live(&self, namespace: &NamespacePath, limit: usize) -> Result<usize, ReadError> {
-        let rows = self.0.keys(Family::State, &keys::live_prefix(namespace, ""), limit)?;
+    pub fn count_live_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<usize, ReadError> {
+        let rows = self
+            .0
+            .list_row_keys(Family::State, &keys::live_values_prefix(namespace, ""), limit)?;
         Ok(rows.len())
     }
 
@@ -171,7 +175,7 @@ impl SnapshotView<'_> {
         predicate: impl Fn(&ConfigEntry) -> bool,
     ) -> Result<Vec<ConfigKey>, ReadError> {
         let mut found = Vec::new();
-        let scan = Scan::prefix(Family::State, keys::entries(namespace));
+        let scan = RangeScan::for_prefix(Family::State, keys::entries_prefix(namespace));
         self.scan(scan, &mut PageBudget::for_items(limit), |row_key, bytes| {
             let entry: ConfigEntry = decode_row(row_key, bytes)?;
             found.extend(predicate(&entry).then_some(entry.key));
@@ -182,7 +186,7 @@ impl SnapshotView<'_> {
 
     /// Passes each live version in `range` to `visit` in key order, until `budget` is used up. Returns the `after` of
     /// the next page, or `None` on the last.
-    pub fn live_versions(
+    pub fn visit_live_versions(
         &self,
         range: LiveRange<'_>,
         budget: &mut PageBudget,
@@ -193,8 +197,8 @@ impl SnapshotView<'_> {
             prefix,
             after,
         } = range;
-        let scan = Scan::prefix(Family::State, keys::live_prefix(namespace, prefix));
-        let scan = scan.after(after.map(|key| keys::live(namespace, key)));
+        let scan = RangeScan::for_prefix(Family::State, keys::live_values_prefix(namespace, prefix));
+        let scan = scan.starting_after(after.map(|key| keys::live_value_key(namespace, key)));
         let mut last = None;
         let more = self.scan(scan, budget, |row_key, bytes| {
             let version = match decode_row(row_key, bytes)? {
@@ -212,15 +216,15 @@ impl SnapshotView<'_> {
     }
 
     /// Returns a page of a key's versions numbered below `before`, newest first.
-    pub fn versions(
+    pub fn list_versions(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         before: Option<u64>,
         limit: usize,
     ) -> Result<Page<Version, u64>, ReadError> {
-        let scan = Scan::prefix(Family::History, keys::versions(namespace, key));
-        let scan = scan.backwards_from(before.map(|number| keys::version(namespace, key, number)));
+        let scan = RangeScan::for_prefix(Family::History, keys::versions_prefix(namespace, key));
+        let scan = scan.backwards_from(before.map(|number| keys::version_key(namespace, key, number)));
         let mut items: Vec<Version> = Vec::new();
         let more = self.scan(scan, &mut PageBudget::for_items(limit), |row_key, bytes| {
             items.push(decode_row(row_key, bytes)?);
@@ -231,14 +235,14 @@ impl SnapshotView<'_> {
     }
 
     /// Returns a page of the drafts in `namespace`, ordered by key.
-    pub fn drafts(
+    pub fn list_drafts(
         &self,
         namespace: &NamespacePath,
         after: Option<&ConfigKey>,
         limit: usize,
     ) -> Result<Page<Draft, ConfigKey>, ReadError> {
-        let scan = Scan::prefix(Family::State, keys::drafts(namespace));
-        let scan = scan.after(after.map(|key| keys::draft(namespace, key)));
+        let scan = RangeScan::for_prefix(Family::State, keys::drafts_prefix(namespace));
+        let scan = scan.starting_after(after.map(|key| keys::draft_key(namespace, key)));
         let mut items: Vec<Draft> = Vec::new();
         let more = self.scan(scan, &mut PageBudget::for_items(limit), |row_key, bytes| {
             items.push(decode_row(row_key, bytes)?);
@@ -249,8 +253,8 @@ impl SnapshotView<'_> {
     }
 
     /// Ordered by ID. Not paged, so the time grows with the number of unfinished deliveries.
-    pub fn deliveries(&self, mut visit: impl FnMut(Delivery)) -> Result<(), ReadError> {
-        let scan = Scan::prefix(Family::State, vec![keys::DELIVERIES]);
+    pub fn visit_deliveries(&self, mut visit: impl FnMut(Delivery)) -> Result<(), ReadError> {
+        let scan = RangeScan::for_prefix(Family::State, vec![keys::DELIVERIES_PREFIX]);
         let mut budget = PageBudget {
             items: usize::MAX,
             bytes: usize::MAX,
@@ -264,13 +268,14 @@ impl SnapshotView<'_> {
 
     /// Returns a page of API keys by name, including expired and revoked ones. Filters before paging, so that the
     /// cursor never reveals a key that `filter` hides.
-    pub fn api_keys(
+    pub fn list_api_keys(
         &self,
         after: Option<&str>,
         limit: usize,
         filter: impl Fn(&ApiKeyRecord) -> bool,
     ) -> Result<Page<ApiKeyRecord, String>, ReadError> {
-        let scan = Scan::prefix(Family::State, vec![keys::API_KEYS]).after(after.map(keys::api_key));
+        let scan = RangeScan::for_prefix(Family::State, vec![keys::API_KEYS_PREFIX])
+            .starting_after(after.map(keys::api_key_row_key));
         let mut items: Vec<ApiKeyRecord> = Vec::new();
         let more = self.scan(scan, &mut PageBudget::for_items(usize::MAX), |row_key, bytes| {
             let key = decode_row(row_key, bytes)?;
@@ -284,9 +289,9 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    pub fn stamp_keys(&self) -> Result<Vec<StampKey>, ReadError> {
+    pub fn list_stamp_keys(&self) -> Result<Vec<StampKey>, ReadError> {
         let mut found = Vec::new();
-        let scan = Scan::prefix(Family::State, vec![keys::STAMP_KEYS]);
+        let scan = RangeScan::for_prefix(Family::State, vec![keys::STAMP_KEYS_PREFIX]);
         self.scan(scan, &mut PageBudget::for_items(usize::MAX), |key, bytes| {
             found.push(decode_row(key, bytes)?);
             Ok(0)

@@ -5,10 +5,10 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::state::StateView as _;
 
 use super::SnapshotView;
-use super::listing::{PAGE_IS_FULL, Page, PageBudget, Scan};
+use super::listing::{PAGE_IS_FULL, Page, PageBudget, RangeScan};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
-use crate::view::rows::Rows as _;
+use crate::view::rows::RowSource as _;
 
 #[derive(Clone, Copy, Debug)]
 pub struct RequestRange<'a> {
@@ -21,18 +21,19 @@ pub struct RequestRange<'a> {
 
 impl SnapshotView<'_> {
     /// Ordered by ID.
-    pub fn requests_by_state(
+    pub fn list_requests_by_state(
         &self,
         state: RequestState,
         after: Option<&RequestId>,
         limit: usize,
     ) -> Result<Page<PublishRequest, RequestId>, ReadError> {
-        let prefix = keys::requests_by_state(state);
+        let prefix = keys::request_state_index_prefix(state);
         let id_at = prefix.len();
-        let scan = Scan::prefix(Family::State, prefix).after(after.map(|id| keys::request_by_state(state, id)));
+        let scan = RangeScan::for_prefix(Family::State, prefix)
+            .starting_after(after.map(|id| keys::request_state_index_key(state, id)));
         let mut items: Vec<PublishRequest> = Vec::new();
         let more = self.scan(scan, &mut PageBudget::for_items(limit), |row_key, _| {
-            let (request, bytes) = self.indexed_request(&row_key[id_at..])?;
+            let (request, bytes) = self.load_indexed_request(&row_key[id_at..])?;
             items.push(request);
             Ok(bytes)
         })?;
@@ -41,14 +42,14 @@ impl SnapshotView<'_> {
     }
 
     /// Returns the IDs of all requests in `state`, without loading the requests.
-    pub fn request_ids(&self, state: RequestState) -> Result<Vec<RequestId>, ReadError> {
-        let prefix = keys::requests_by_state(state);
-        let rows = self.0.keys(Family::State, &prefix, usize::MAX)?;
+    pub fn list_request_ids(&self, state: RequestState) -> Result<Vec<RequestId>, ReadError> {
+        let prefix = keys::request_state_index_prefix(state);
+        let rows = self.0.list_row_keys(Family::State, &prefix, usize::MAX)?;
         rows.iter().map(|row| parse_request_id(&row[prefix.len()..])).collect()
     }
 
     pub fn count_requests(&self, state: RequestState, limit: usize) -> Result<usize, ReadError> {
-        let scan = Scan::prefix(Family::State, keys::requests_by_state(state));
+        let scan = RangeScan::for_prefix(Family::State, keys::request_state_index_prefix(state));
         let mut found = 0;
         self.scan(scan, &mut PageBudget::for_items(limit), |_, _| {
             found += 1;
@@ -58,21 +59,27 @@ impl SnapshotView<'_> {
     }
 
     pub fn count_open_requests(&self, namespace: &NamespacePath, limit: usize) -> Result<usize, ReadError> {
-        let rows = self.0.keys(Family::State, &keys::open_requests(namespace), limit)?;
+        let rows = self
+            .0
+            .list_row_keys(Family::State, &keys::open_request_index_prefix(namespace), limit)?;
         Ok(rows.len())
     }
 
     /// Ordered by ID.
-    pub fn open_requests(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<PublishRequest>, ReadError> {
-        let prefix = keys::open_requests(namespace);
-        let rows = self.0.keys(Family::State, &prefix, limit)?;
-        let requests = rows.iter().map(|row| self.indexed_request(&row[prefix.len()..]));
+    pub fn list_open_requests(
+        &self,
+        namespace: &NamespacePath,
+        limit: usize,
+    ) -> Result<Vec<PublishRequest>, ReadError> {
+        let prefix = keys::open_request_index_prefix(namespace);
+        let rows = self.0.list_row_keys(Family::State, &prefix, limit)?;
+        let requests = rows.iter().map(|row| self.load_indexed_request(&row[prefix.len()..]));
         requests.map(|request| Ok(request?.0)).collect()
     }
 
     /// Returns a page of up to `limit` requests that `keep` maps to `Some`, newest first. Every scanned request is
     /// charged to `budget`, so a page may be short without being the last.
-    pub fn requests_below<T>(
+    pub fn list_requests_in_subtree<T>(
         &self,
         range: RequestRange<'_>,
         limit: usize,
@@ -84,13 +91,13 @@ impl SnapshotView<'_> {
             only_open,
             before,
         } = range;
-        let prefix = keys::requests_of_subtree(below, only_open);
+        let prefix = keys::request_subtree_index_prefix(below, only_open);
         let id_at = prefix.len() + size_of::<u64>();
-        let end = before.map(|(submitted, id)| keys::request_of_subtree(below, only_open, (*submitted, id)));
-        let scan = Scan::prefix(Family::State, prefix).backwards_from(end);
+        let end = before.map(|(submitted, id)| keys::request_subtree_index_key(below, only_open, (*submitted, id)));
+        let scan = RangeScan::for_prefix(Family::State, prefix).backwards_from(end);
         let (mut items, mut last) = (Vec::new(), None);
         let more = self.scan(scan, budget, |row_key, _| {
-            let (request, bytes) = self.indexed_request(&row_key[id_at..])?;
+            let (request, bytes) = self.load_indexed_request(&row_key[id_at..])?;
             let submitted = request.steps.first().map_or(0, |step| step.position.index);
             last = Some((submitted, request.id.clone()));
             items.extend(keep(request));
@@ -101,8 +108,8 @@ impl SnapshotView<'_> {
     }
 
     /// Loads the request that an index row names, and estimates its size in bytes.
-    fn indexed_request(&self, id: &[u8]) -> Result<(PublishRequest, usize), ReadError> {
-        let request = self.request(&parse_request_id(id)?)?.ok_or(MISSING_REQUEST)?;
+    fn load_indexed_request(&self, id: &[u8]) -> Result<(PublishRequest, usize), ReadError> {
+        let request = self.request(&parse_request_id(id)?)?.ok_or(MISSING_REQUEST_ERROR)?;
         let sizes = request
             .changes()
             .map(|change| 64 + change.value.map_or(0, |value| value.canonical_bytes().len()));
@@ -111,11 +118,13 @@ impl SnapshotView<'_> {
     }
 }
 
-const MISSING_REQUEST: ReadError = ReadError::Missing { prefix: keys::REQUESTS };
+const MISSING_REQUEST_ERROR: ReadError = ReadError::Missing {
+    prefix: keys::REQUESTS_PREFIX,
+};
 
 fn parse_request_id(bytes: &[u8]) -> Result<RequestId, ReadError> {
     let id = std::str::from_utf8(bytes).ok().and_then(|id| RequestId::parse(id).ok());
-    id.ok_or(MISSING_REQUEST)
+    id.ok_or(MISSING_REQUEST_ERROR)
 }
 
 #[cfg(test)]
@@ -152,7 +161,7 @@ mod tests {
         };
         let mut budget = PageBudget::for_items(scan_limit);
         let page = store.reader.read(|view| {
-            view.requests_below(range, limit, &mut budget, |request| {
+            view.list_requests_in_subtree(range, limit, &mut budget, |request| {
                 (request.id.as_str() != "hidden").then(|| request.id.to_string())
             })
         });

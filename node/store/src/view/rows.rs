@@ -21,22 +21,22 @@ use crate::keys::{self, Family};
 use crate::state::NamespaceMap;
 
 /// A source of database rows and in-memory namespaces for a [`View`].
-pub trait Rows {
-    fn record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError>;
+pub trait RowSource {
+    fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError>;
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>>;
     /// Namespaces strictly below `path`, in path order.
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>>;
     fn cluster(&self) -> Option<Arc<ClusterRecord>>;
     /// `None` before the first event.
     fn audit_head(&self) -> Result<Option<AuditHead>, ReadError> {
-        self.record(Family::State, keys::AUDIT_HEAD)
+        self.get_record(Family::State, keys::AUDIT_HEAD_KEY)
     }
     /// Returns the first `limit` row keys that start with `prefix`.
-    fn keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError>;
+    fn list_row_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError>;
 }
 
 /// Iterates over the namespaces in `map` that are strictly below `path`.
-pub(crate) fn descendants<'m>(
+pub(crate) fn descendant_namespaces<'m>(
     map: &'m NamespaceMap,
     path: &'m NamespacePath,
 ) -> impl Iterator<Item = (&'m NamespacePath, &'m Arc<ConfigNamespace>)> {
@@ -47,19 +47,23 @@ pub(crate) fn descendants<'m>(
 }
 
 pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> Result<ConfigKey, ReadError> {
-    let prefix = keys::live_prefix(namespace, "").len();
+    let prefix = keys::live_values_prefix(namespace, "").len();
     let text = row_key.get(prefix..).and_then(|key| std::str::from_utf8(key).ok());
     text.and_then(|text| ConfigKey::parse(text).ok())
-        .ok_or(ReadError::Missing { prefix: keys::LIVE })
+        .ok_or(ReadError::Missing {
+            prefix: keys::LIVE_VALUES_PREFIX,
+        })
 }
 
 /// Typed access to the replicated state, on top of the row source `R`.
 pub struct View<R>(pub(crate) R);
 
-impl<R: Rows> View<R> {
+impl<R: RowSource> View<R> {
     /// `None` if the key is deleted or never existed. One lookup, or two for a large value.
-    pub fn live(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, ReadError> {
-        let row: Option<LiveRow> = self.0.record(Family::State, &keys::live(namespace, key))?;
+    pub fn get_live_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, ReadError> {
+        let row: Option<LiveRow> = self
+            .0
+            .get_record(Family::State, &keys::live_value_key(namespace, key))?;
         row.map(|row| self.resolve_live_row(namespace, key, row)).transpose()
     }
 
@@ -69,8 +73,8 @@ impl<R: Rows> View<R> {
         prefix: &str,
         limit: usize,
     ) -> Result<Vec<ConfigKey>, ReadError> {
-        let row_prefix = keys::live_prefix(namespace, prefix);
-        let rows = self.0.keys(Family::State, &row_prefix, limit)?;
+        let row_prefix = keys::live_values_prefix(namespace, prefix);
+        let rows = self.0.list_row_keys(Family::State, &row_prefix, limit)?;
         rows.iter().map(|row| config_key_from_row(namespace, row)).collect()
     }
 
@@ -82,15 +86,15 @@ impl<R: Rows> View<R> {
     ) -> Result<Version, ReadError> {
         match row {
             LiveRow::Inline(version) => Ok(*version),
-            LiveRow::Stored(number) => self
-                .version(namespace, key, number)?
-                .ok_or(ReadError::Missing { prefix: keys::VERSIONS }),
+            LiveRow::Stored(number) => self.version(namespace, key, number)?.ok_or(ReadError::Missing {
+                prefix: keys::VERSIONS_PREFIX,
+            }),
         }
     }
 
     /// Includes expired and revoked keys.
     pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<ApiKeyRecord>, ReadError> {
-        match self.first_key_suffix(&keys::api_keys_by_hash(hash))? {
+        match self.first_key_suffix(&keys::api_key_hash_index_prefix(hash))? {
             Some(name) => self.api_key(&name),
             None => Ok(None),
         }
@@ -98,13 +102,13 @@ impl<R: Rows> View<R> {
 
     /// Returns the rest of the first row key that starts with `prefix`.
     fn first_key_suffix(&self, prefix: &[u8]) -> Result<Option<String>, ReadError> {
-        let first = self.0.keys(Family::State, prefix, 1)?;
+        let first = self.0.list_row_keys(Family::State, prefix, 1)?;
         let rest = first.first().and_then(|key| key.get(prefix.len()..));
         Ok(rest.map(|rest| String::from_utf8_lossy(rest).into_owned()))
     }
 }
 
-impl<R: Rows> StateView for View<R> {
+impl<R: RowSource> StateView for View<R> {
     type Error = ReadError;
 
     fn cluster(&self) -> Result<Option<Arc<ClusterRecord>>, ReadError> {
@@ -112,11 +116,11 @@ impl<R: Rows> StateView for View<R> {
     }
 
     fn stamp_key(&self, key_id: &str) -> Result<Option<StampKey>, ReadError> {
-        self.0.record(Family::State, &keys::stamp_key(key_id))
+        self.0.get_record(Family::State, &keys::stamp_key_row_key(key_id))
     }
 
     fn nonce(&self, nonce: &str) -> Result<Option<RequestId>, ReadError> {
-        let used: Option<NonceUse> = self.0.record(Family::State, &keys::nonce(nonce))?;
+        let used: Option<NonceUse> = self.0.get_record(Family::State, &keys::nonce_key(nonce))?;
         Ok(used.map(|used| used.request_id))
     }
 
@@ -126,8 +130,8 @@ impl<R: Rows> StateView for View<R> {
         name: &str,
         spec_digest: Digest,
     ) -> Result<Option<RequestId>, ReadError> {
-        let key = keys::applied_spec(kubernetes_namespace, name, spec_digest);
-        let applied: Option<AppliedSpec> = self.0.record(Family::State, &key)?;
+        let key = keys::applied_spec_key(kubernetes_namespace, name, spec_digest);
+        let applied: Option<AppliedSpec> = self.0.get_record(Family::State, &key)?;
         Ok(applied.map(|applied| applied.request_id))
     }
 
@@ -136,7 +140,9 @@ impl<R: Rows> StateView for View<R> {
     }
 
     fn claimed_path(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<NamespacePath>, ReadError> {
-        let claimed: Option<ClaimedPath> = self.0.record(Family::State, &keys::claim(kubernetes_namespace, name))?;
+        let claimed: Option<ClaimedPath> = self
+            .0
+            .get_record(Family::State, &keys::claim_key(kubernetes_namespace, name))?;
         Ok(claimed.map(|claimed| claimed.path))
     }
 
@@ -145,92 +151,109 @@ impl<R: Rows> StateView for View<R> {
     }
 
     fn open_requests(&self) -> Result<Vec<RequestId>, ReadError> {
-        let rows = self.0.keys(Family::State, &[keys::OPEN_REQUESTS], usize::MAX)?;
+        let rows = self
+            .0
+            .list_row_keys(Family::State, &[keys::OPEN_REQUESTS_PREFIX], usize::MAX)?;
         let missing = ReadError::Missing {
-            prefix: keys::OPEN_REQUESTS,
+            prefix: keys::OPEN_REQUESTS_PREFIX,
         };
-        let ids = rows.iter().map(|row| keys::id_of_open_request(row));
+        let ids = rows.iter().map(|row| keys::parse_open_request_id(row));
         ids.collect::<Option<Vec<_>>>().ok_or(missing)
     }
 
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, ReadError> {
-        let live = keys::live_prefix(path, "");
+        let live = keys::live_values_prefix(path, "");
         if let Some(key) = self.first_key_suffix(&live)? {
             return Ok(ConfigKey::parse(&key).ok().map(Occupant::Key));
         }
-        if let Some(key) = self.first_key_suffix(&keys::drafts(path))? {
+        if let Some(key) = self.first_key_suffix(&keys::drafts_prefix(path))? {
             return Ok(ConfigKey::parse(&key).ok().map(Occupant::Draft));
         }
-        let open = self.first_key_suffix(&keys::open_requests(path))?;
+        let open = self.first_key_suffix(&keys::open_request_index_prefix(path))?;
         Ok(open.and_then(|id| RequestId::parse(&id).ok()).map(Occupant::Request))
     }
 
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, ReadError> {
-        let has_entry_row = self.first_key_suffix(&keys::entries(path))?.is_some();
-        Ok(has_entry_row || self.first_key_suffix(&keys::live_prefix(path, ""))?.is_some())
+        let has_entry_row = self.first_key_suffix(&keys::entries_prefix(path))?.is_some();
+        Ok(has_entry_row || self.first_key_suffix(&keys::live_values_prefix(path, ""))?.is_some())
     }
 
     fn content_revision(&self, path: &NamespacePath) -> Result<u64, ReadError> {
-        let revision: Option<Revision> = self.0.record(Family::State, &keys::content_revision(path))?;
+        let revision: Option<Revision> = self.0.get_record(Family::State, &keys::content_revision_key(path))?;
         Ok(revision.map_or(0, |revision| revision.0))
     }
 
     fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Draft>, ReadError> {
-        self.0.record(Family::State, &keys::draft(namespace, key))
+        self.0.get_record(Family::State, &keys::draft_key(namespace, key))
     }
 
     fn schema(&self, reference: &SchemaReference) -> Result<Option<StoredSchema>, ReadError> {
-        self.0.record(Family::State, &keys::schema(reference))
+        self.0.get_record(Family::State, &keys::schema_key(reference))
     }
 
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, ReadError> {
-        let revision: Option<Revision> = self.0.record(Family::State, &keys::last_schema(path))?;
+        let revision: Option<Revision> = self
+            .0
+            .get_record(Family::State, &keys::latest_schema_revision_key(path))?;
         Ok(revision.map_or(0, |revision| revision.0))
     }
 
     fn api_key(&self, name: &str) -> Result<Option<ApiKeyRecord>, ReadError> {
-        self.0.record(Family::State, &keys::api_key(name))
+        self.0.get_record(Family::State, &keys::api_key_row_key(name))
     }
 
     fn delivery(&self, id: &str) -> Result<Option<Delivery>, ReadError> {
-        self.0.record(Family::State, &keys::delivery(id))
+        self.0.get_record(Family::State, &keys::delivery_key(id))
     }
 
     fn target_health(&self, namespace: &NamespacePath, target: &str) -> Result<Option<TargetHealth>, ReadError> {
-        self.0.record(Family::State, &keys::target_health(namespace, target))
+        self.0
+            .get_record(Family::State, &keys::target_health_key(namespace, target))
     }
 
     fn idempotency(&self, key: Digest) -> Result<Option<IdempotencyRecord>, ReadError> {
-        self.0.record(Family::State, &keys::idempotency(key))
+        self.0.get_record(Family::State, &keys::idempotency_record_key(key))
     }
 
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, ReadError> {
-        let rows = self.0.keys(Family::State, &[keys::IDEMPOTENCY_BY_END], limit)?;
-        let expired = rows.iter().filter_map(|row| keys::parse_idempotency_by_end(row));
+        let rows = self
+            .0
+            .list_row_keys(Family::State, &[keys::IDEMPOTENCY_BY_EXPIRY_PREFIX], limit)?;
+        let expired = rows
+            .iter()
+            .filter_map(|row| keys::parse_idempotency_expiry_index_key(row));
         Ok(expired.take_while(|(ends_at, _)| *ends_at < time).collect())
     }
 
     fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, ReadError> {
-        let described = self.described_entry(namespace, key)?;
-        if described.is_some() {
-            return Ok(described);
+        let stored_entry = self.described_entry(namespace, key)?;
+        if stored_entry.is_some() {
+            return Ok(stored_entry);
         }
-        let live: Option<LiveRowHead> = self.0.record(Family::State, &keys::live(namespace, key))?;
-        Ok(live.map(|live| ConfigEntry::plain(namespace, key, live.number())))
+        let live: Option<LiveRowHead> = self
+            .0
+            .get_record(Family::State, &keys::live_value_key(namespace, key))?;
+        Ok(live.map(|live| ConfigEntry::plain(namespace, key, live.version_number())))
     }
 
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, ReadError> {
-        self.0.record(Family::State, &keys::entry(namespace, key))
+        self.0.get_record(Family::State, &keys::entry_key(namespace, key))
     }
 
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, ReadError> {
-        match self.0.record(Family::State, &keys::live(namespace, key))? {
+        match self
+            .0
+            .get_record(Family::State, &keys::live_value_key(namespace, key))?
+        {
             None => Ok(None),
             Some(LiveRowHead::Inline(head)) => Ok(Some(head)),
             Some(LiveRowHead::Stored(number)) => {
-                let version: Option<VersionHead> =
-                    self.0.record(Family::History, &keys::version(namespace, key, number))?;
-                version.map(Some).ok_or(ReadError::Missing { prefix: keys::VERSIONS })
+                let version: Option<VersionHead> = self
+                    .0
+                    .get_record(Family::History, &keys::version_key(namespace, key, number))?;
+                version.map(Some).ok_or(ReadError::Missing {
+                    prefix: keys::VERSIONS_PREFIX,
+                })
             }
         }
     }
@@ -240,11 +263,12 @@ impl<R: Rows> StateView for View<R> {
     }
 
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, ReadError> {
-        self.0.record(Family::History, &keys::version(namespace, key, number))
+        self.0
+            .get_record(Family::History, &keys::version_key(namespace, key, number))
     }
 
     fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {
-        self.0.record(Family::State, &keys::request(id))
+        self.0.get_record(Family::State, &keys::request_key(id))
     }
 
     fn audit_head(&self) -> Result<AuditHead, ReadError> {
@@ -288,7 +312,7 @@ mod tests {
                 assert!(view.has_entries(&namespace).expect("a read"));
             });
             let rows = dump(&store);
-            let row = keys::entry(&namespace, &name);
+            let row = keys::entry_key(&namespace, &name);
             assert_eq!(rows.iter().any(|(_, key, _)| *key == row), has_row, "{entry:?}");
         }
     }

@@ -11,7 +11,7 @@ use confman_core::state::{Change, StateView as _};
 use confman_store_samples::{audit_event, key, namespace, path, request, request_id, stamp_key, version};
 
 use super::rows::View;
-use super::{AuditPosition, AuditRange, FilterAction, LiveRange, Order, PageBudget, SnapshotView};
+use super::{AuditPosition, AuditRange, FilterAction, LiveRange, PageBudget, ScanOrder, SnapshotView};
 use crate::Store;
 use crate::generation::{LARGE_VALUE_BYTES, ReadError};
 use crate::test_store::{open, temp_store, write};
@@ -56,12 +56,12 @@ fn api_keys_are_found_by_digest_and_listed() {
     };
     write(&store, 2, vec![Change::PutApiKey(Box::new(revoked.clone()))]);
     assert_eq!(found("writer"), Some(revoked.clone()), "revoked keys are found too");
-    let page = |after| read(&store, |view| view.api_keys(after, 2, |_| true));
+    let page = |after| read(&store, |view| view.list_api_keys(after, 2, |_| true));
     assert_eq!(page(None).items, [named("reader"), revoked]);
     assert_eq!(page(None).next.as_deref(), Some("writer"));
     assert_eq!(page(Some("writer")).items, [named("zebra")]);
     assert_eq!(page(Some("writer")).next, None);
-    let writers = read(&store, |view| view.api_keys(None, 1, |key| key.name != "reader"));
+    let writers = read(&store, |view| view.list_api_keys(None, 1, |key| key.name != "reader"));
     assert_eq!((writers.items.len(), writers.next.as_deref()), (1, Some("writer")));
 }
 
@@ -82,7 +82,7 @@ fn list_live(
         after: after.as_ref(),
     };
     let visit = |version| items.push(version);
-    let next = read(store, |view| view.live_versions(range, budget, visit));
+    let next = read(store, |view| view.visit_live_versions(range, budget, visit));
     (items, next.map(|key| key.to_string()))
 }
 
@@ -117,14 +117,17 @@ fn live_value_is_latest_version_of_any_size() {
     let large = "x".repeat(LARGE_VALUE_BYTES);
     for (number, value) in [(1, "small"), (2, large.as_str()), (3, "small again")] {
         write(&store, number, publish("/a", "K", number, value).to_vec());
-        let live = store.reader.live(&path("/a"), &key("K")).expect("a read");
+        let live = store.reader.get_live_version(&path("/a"), &key("K")).expect("a read");
         let live = live.expect("a version");
         assert_eq!(*live, version("/a", "K", number, value));
         let (listed, _) = list_live(&store, "", None, &mut PageBudget::for_items(9));
         assert_eq!(listed, [Version::clone(&live)]);
     }
     write(&store, 4, vec![delete("/a", "K", 3)]);
-    assert_eq!(store.reader.live(&path("/a"), &key("K")).expect("a read"), None);
+    assert_eq!(
+        store.reader.get_live_version(&path("/a"), &key("K")).expect("a read"),
+        None
+    );
 }
 
 #[test]
@@ -145,7 +148,7 @@ fn page_ends_when_byte_budget_is_exhausted() {
     let (listed, next) = list_live(&store, "", next.as_deref(), &mut budget);
     assert_eq!((listed.len(), next), (1, None));
     assert_eq!(budget.items, 8);
-    assert!((1..=PageBudget::BYTES - LARGE_VALUE_BYTES).contains(&budget.bytes));
+    assert!((1..=PageBudget::DEFAULT_BYTES - LARGE_VALUE_BYTES).contains(&budget.bytes));
 }
 
 #[test]
@@ -154,7 +157,7 @@ fn order_of_version_and_entry_changes_is_irrelevant() {
     let mut changes = publish("/a", "K", 1, "v").to_vec();
     changes.reverse();
     write(&store, 1, changes);
-    let live = store.reader.live(&path("/a"), &key("K")).expect("a read");
+    let live = store.reader.get_live_version(&path("/a"), &key("K")).expect("a read");
     assert_eq!(live.map(|version| version.number), Some(1));
 }
 
@@ -166,7 +169,7 @@ fn versions_are_listed_newest_first() {
     }
     write(&store, 301, publish("/a", "KK", 1, "v").to_vec());
     let numbers = |before, limit| {
-        let page = read(&store, |view| view.versions(&path("/a"), &key("K"), before, limit));
+        let page = read(&store, |view| view.list_versions(&path("/a"), &key("K"), before, limit));
         let numbers: Vec<u64> = page.items.iter().map(|version| version.number).collect();
         (numbers, page.next)
     };
@@ -184,16 +187,16 @@ fn request_is_listed_only_under_current_state() {
     let pending = request("r2", RequestState::PendingReview, 3);
     write(&store, 3, vec![Change::PutRequest(Box::new(pending))]);
     let listed = |state| {
-        let page = read(&store, |view| view.requests_by_state(state, None, 9));
+        let page = read(&store, |view| view.list_requests_by_state(state, None, 9));
         let ids: Vec<String> = page.items.iter().map(|request| request.id.to_string()).collect();
         ids
     };
     assert_eq!(listed(RequestState::PendingReview), ["r2"]);
     assert_eq!(listed(RequestState::Published), ["r1"]);
-    assert_eq!(store.reader.request(&request_id("r3")).expect("a read"), None);
+    assert_eq!(store.reader.get_request(&request_id("r3")).expect("a read"), None);
 }
 
-fn full_range(order: Order) -> AuditRange {
+fn full_range(order: ScanOrder) -> AuditRange {
     AuditRange {
         from: Bound::Unbounded,
         to: Bound::Unbounded,
@@ -204,7 +207,9 @@ fn full_range(order: Order) -> AuditRange {
 }
 
 fn audit_positions(store: &Store, at: &str, range: AuditRange) -> Vec<(u64, u32)> {
-    let page = read(store, |view| view.audit_below(&path(at), range, |_| FilterAction::Keep));
+    let page = read(store, |view| {
+        view.audit_in_subtree(&path(at), range, |_| FilterAction::Keep)
+    });
     let position = |event: &AuditEvent| (event.position.index, event.seq);
     page.items.iter().map(position).collect()
 }
@@ -223,7 +228,7 @@ fn namespace_audit_covers_subtree_in_time_order() {
         write(&store, index, vec![audit(at, index, 0), audit(at, index, 1)]);
     }
     let indexes = |at: &str| {
-        let positions = audit_positions(&store, at, full_range(Order::OldestFirst));
+        let positions = audit_positions(&store, at, full_range(ScanOrder::OldestFirst));
         let mut indexes: Vec<u64> = positions.iter().map(|at| at.0).collect();
         indexes.dedup();
         indexes
@@ -234,7 +239,7 @@ fn namespace_audit_covers_subtree_in_time_order() {
     assert_eq!(indexes("/a-b"), [300]);
     assert_eq!(indexes("/b"), [0_u64; 0]);
     assert_eq!(
-        audit_positions(&store, "/a/b", full_range(Order::NewestFirst)),
+        audit_positions(&store, "/a/b", full_range(ScanOrder::NewestFirst)),
         [(301, 1), (301, 0), (3, 1), (3, 0)]
     );
 }
@@ -249,11 +254,11 @@ fn audit_page_resumes_at_cursor() {
         let mut seen = Vec::new();
         let mut range = AuditRange {
             limit: 2,
-            ..full_range(Order::NewestFirst)
+            ..full_range(ScanOrder::NewestFirst)
         };
         loop {
             let page = read(&store, |view| {
-                view.audit_below(&path(at), range, |_| FilterAction::Keep)
+                view.audit_in_subtree(&path(at), range, |_| FilterAction::Keep)
             });
             seen.extend(page.items.iter().map(|event| event.position.index));
             match page.next {
@@ -265,7 +270,7 @@ fn audit_page_resumes_at_cursor() {
         let some = AuditRange {
             from: Bound::Excluded(AuditPosition { index: 2, seq: 0 }),
             to: Bound::Included(AuditPosition { index: 4, seq: 0 }),
-            ..full_range(Order::OldestFirst)
+            ..full_range(ScanOrder::OldestFirst)
         };
         assert_eq!(audit_positions(&store, at, some), [(3, 0), (4, 0)], "{at}");
     }
@@ -278,10 +283,10 @@ fn filtered_audit_page_stops_at_scan_limit() {
         write(&store, index, vec![audit("/a", index, 0)]);
     }
     for (at, order) in [
-        ("/", Order::OldestFirst),
-        ("/a", Order::OldestFirst),
-        ("/", Order::NewestFirst),
-        ("/a", Order::NewestFirst),
+        ("/", ScanOrder::OldestFirst),
+        ("/a", ScanOrder::OldestFirst),
+        ("/", ScanOrder::NewestFirst),
+        ("/a", ScanOrder::NewestFirst),
     ] {
         let mut range = AuditRange {
             walk: 3,
@@ -293,11 +298,11 @@ fn filtered_audit_page_stops_at_scan_limit() {
                 5 => FilterAction::Keep,
                 _ => FilterAction::PassOver,
             };
-            let page = read(&store, |view| view.audit_below(&path(at), range, filter));
+            let page = read(&store, |view| view.audit_in_subtree(&path(at), range, filter));
             pages.push(page.items.len());
             match (page.next, order) {
-                (Some(next), Order::OldestFirst) => range.from = Bound::Excluded(next),
-                (Some(next), Order::NewestFirst) => range.to = Bound::Excluded(next),
+                (Some(next), ScanOrder::OldestFirst) => range.from = Bound::Excluded(next),
+                (Some(next), ScanOrder::NewestFirst) => range.to = Bound::Excluded(next),
                 (None, _) => break,
             }
         }
@@ -307,8 +312,8 @@ fn filtered_audit_page_stops_at_scan_limit() {
         1..5 => FilterAction::Keep,
         _ => FilterAction::End,
     };
-    let range = full_range(Order::OldestFirst);
-    let page = read(&store, |view| view.audit_below(&path("/"), range, until_five));
+    let range = full_range(ScanOrder::OldestFirst);
+    let page = read(&store, |view| view.audit_in_subtree(&path("/"), range, until_five));
     assert_eq!((page.items.len(), page.next), (4, None));
 }
 
@@ -371,7 +376,7 @@ fn staged_changes_are_visible_only_within_batch() {
     let mut changes = publish("/a", "K", 1, "v").to_vec();
     changes.extend([put, Change::PutNamespace(Box::new(namespace("/a/b")))]);
     write(&store, 1, changes);
-    let mut batch = View::with_overlay(store.stats.state.visible());
+    let mut batch = View::with_overlay(store.stats.state.visible_state());
     let mut changes = publish("/a", "K", 2, "w").to_vec();
     let revised = ConfigNamespace {
         revision: 99,
@@ -423,7 +428,7 @@ fn stamp_keys_and_nonces_are_found() {
     };
     write(&store, 1, vec![Change::PutStampKey(stamp_key()), used]);
     store.reader.read(|view| {
-        assert_eq!(view.stamp_keys().expect("a list"), [stamp_key()]);
+        assert_eq!(view.list_stamp_keys().expect("a list"), [stamp_key()]);
         assert_eq!(view.stamp_key("key-1").expect("a read"), Some(stamp_key()));
         assert_eq!(view.nonce("n1").expect("a read"), Some(request_id("r1")));
         assert_eq!(view.nonce("n2").expect("a read"), None);

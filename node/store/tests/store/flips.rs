@@ -20,8 +20,8 @@ use confman_core::principal::Principal;
 use confman_core::proposal::{Command, InitialiseCluster, Proposal};
 use confman_store::types::{Entry, LogId, Membership, Vote};
 use confman_store::{
-    AuditRange, EncodedProposal, FilterAction, LiveRange, Member, Options, Order, PageBudget, ReadError, SnapshotView,
-    Store,
+    AuditRange, EncodedProposal, FilterAction, LiveRange, Member, Options, PageBudget, ReadError, ScanOrder,
+    SnapshotView, Store,
 };
 use confman_store_samples::{cluster_id, proposal, put};
 use openraft::storage::{RaftLogStorage as _, RaftStateMachine as _};
@@ -163,14 +163,14 @@ fn read_contents(view: &SnapshotView<'_>) -> Result<StateContents, ReadError> {
         prefix: "",
         after: None,
     };
-    view.live_versions(range, &mut PageBudget::for_items(1000), |version| live.push(version))?;
+    view.visit_live_versions(range, &mut PageBudget::for_items(1000), |version| live.push(version))?;
     for version in &live {
-        versions.extend(view.versions(&root, &version.key, None, 1000)?.items);
+        versions.extend(view.list_versions(&root, &version.key, None, 1000)?.items);
     }
     let everything = AuditRange {
         from: Bound::Unbounded,
         to: Bound::Unbounded,
-        order: Order::OldestFirst,
+        order: ScanOrder::OldestFirst,
         limit: 10_000,
         walk: 10_000,
     };
@@ -179,7 +179,7 @@ fn read_contents(view: &SnapshotView<'_>) -> Result<StateContents, ReadError> {
         namespaces: view.namespaces().values().cloned().collect(),
         live,
         versions,
-        audit: view.audit_below(&root, everything, |_| FilterAction::Keep)?.items,
+        audit: view.audit_in_subtree(&root, everything, |_| FilterAction::Keep)?.items,
     })
 }
 

@@ -28,7 +28,7 @@ use confman_store::types::{
     TransferRequest, Vote, VoteRequest, VoteResponse,
 };
 use confman_store::{
-    EncodedProposal, EntryResult, Identity, Member, ReplicaHash, SnapshotChunk, SnapshotFile, SnapshotManifest,
+    EncodedProposal, EntryResult, Member, NodeIdentity, ReplicaHash, SnapshotChunk, SnapshotFile, SnapshotManifest,
 };
 use confman_store_samples::commands::commands;
 use confman_store_samples::{
@@ -375,7 +375,7 @@ fn manifest() -> SnapshotManifest {
 
 fn check_files(golden: &mut Golden) {
     golden.check("", &manifest());
-    let node_identity = Identity {
+    let node_identity = NodeIdentity {
         node_id: (1 << 53) - 1,
         incarnation: 3,
         cluster_id: Some(cluster_id()),

@@ -47,7 +47,7 @@ async fn newer_command_stops_node_and_is_not_skipped() {
         let fault = store.fault.current().expect("a storage fault").to_string();
         assert!(fault.contains("at index 2"), "{fault}");
         assert!(fault.contains("Run the same Confman version"), "{fault}");
-        assert_eq!(store.reader.applied().map(|position| position.index), Some(1));
+        assert_eq!(store.reader.applied_position().map(|position| position.index), Some(1));
         apply(&mut store, vec![command_entry(3, put("/", "K", "after"))])
             .await
             .expect_err("nothing more is applied");
@@ -113,10 +113,10 @@ async fn volume_with_newer_format_is_rejected_unchanged() {
     let (log, state) = (dir.path().join("log"), dir.path().join("state/gen-1"));
     let state_family = Family::State.name();
     let rows = [
-        (&log, keys::META, keys::LOG_FORMAT, "the log has format 3"),
-        (&log, keys::LOG, &keys::log_entry(1), "entry 1 of the log"),
-        (&state, state_family, keys::STATE_FORMAT, "the state has format 3"),
-        (&state, state_family, keys::APPLIED, "envelope format 2"),
+        (&log, keys::META_FAMILY, keys::LOG_FORMAT_KEY, "the log has format 3"),
+        (&log, keys::LOG_FAMILY, &keys::log_entry_key(1), "entry 1 of the log"),
+        (&state, state_family, keys::STATE_FORMAT_KEY, "the state has format 3"),
+        (&state, state_family, keys::APPLIED_ROW_KEY, "envelope format 2"),
     ];
     for (database, family, key, expected) in rows {
         let before = replace_row(database, family, key, in_next_format);
@@ -140,7 +140,7 @@ async fn unreadable_newer_state_keeps_its_snapshot() {
     let newer = in_next_format(&std::fs::read(&snapshot).expect("it is there"));
     std::fs::write(&snapshot, &newer).expect("it can be written");
     let state = dir.path().join("state/gen-1");
-    replace_row(&state, Family::State.name(), keys::STATE_FORMAT, in_next_format);
+    replace_row(&state, Family::State.name(), keys::STATE_FORMAT_KEY, in_next_format);
     expect_open_error(dir.path());
     assert_eq!(std::fs::read(&snapshot).ok(), Some(newer), "the newer binary needs it");
 }

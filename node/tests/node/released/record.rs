@@ -110,7 +110,7 @@ async fn write_http_requests(cluster: &Cluster, people: &DevUsers) -> String {
     let manual = json!({"governance": {"workflow": {"publish": "manual"}}});
     create(cluster, "/manual", manual).await;
 
-    let (ada, bob) = (people.token("ada"), people.token("bob"));
+    let (ada, bob) = (people.issue_token("ada"), people.issue_token("bob"));
     let submit = async |namespace: &str, key: &str, value: &str| {
         let body = json!({"namespace": namespace, "key": key, "value": value, "reason": "recorded"});
         post_as(cluster, &ada, "/publish-requests", &body).await

@@ -24,8 +24,8 @@ struct Team {
 
 impl Team {
     fn new(cluster: &Cluster, people: &DevUsers) -> Self {
-        let [ada, bob] =
-            ["ada", "bob"].map(|name| ApiClient::anonymous(cluster.http_address(0)).with_token(&people.token(name)));
+        let [ada, bob] = ["ada", "bob"]
+            .map(|name| ApiClient::anonymous(cluster.http_address(0)).with_token(&people.issue_token(name)));
         Self { ada, bob }
     }
 

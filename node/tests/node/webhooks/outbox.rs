@@ -79,7 +79,7 @@ async fn wait_first_request(receiver: &Receiver) -> ReceivedRequest {
 fn pending_deliveries(node: &Node) -> Vec<Delivery> {
     let mut found = Vec::new();
     let state = node.app().reader.state();
-    let read = state.read(|view| view.deliveries(|delivery| found.push(delivery)));
+    let read = state.read(|view| view.visit_deliveries(|delivery| found.push(delivery)));
     read.expect("the state can be read");
     found
 }

@@ -55,7 +55,7 @@ async fn overdue_value_is_flagged_and_notified_once() {
     let exposed = get(&url, None).await.expect("an answer").text;
     assert!(exposed.contains("confman_rotation_due_keys 1\n"), "{exposed}");
     let state = node.app().reader.state();
-    let live = state.live(&teams(), &ConfigKey::parse("motto").expect("a key"));
+    let live = state.get_live_version(&teams(), &ConfigKey::parse("motto").expect("a key"));
     let live = live.expect("the state can be read").expect("it is live");
     let mut version = Version::clone(&live);
     assert!(node.app().rotation.due_since(&version).is_some());

@@ -12,7 +12,7 @@ use crate::connection::Options;
 use crate::failure::{Failure, FailureKind};
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
-use crate::request::print_effective;
+use crate::request::print_effective_changes;
 use crate::request_view::status_line;
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::text::{comma_separated, sanitize};
@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<PublishRequestView, Failure> {
     let id = RequestId::parse(name).map_err(|error| FailureKind::Usage.with_message(format!("{name}: {error}")))?;
-    let found = nodes.client.publish_request(&id).await;
+    let found = nodes.client.get_publish_request(&id).await;
     let found = found.map_err(|error| nodes.to_failure(&format!("read request {name}"), &error))?;
     found.ok_or_else(|| {
         FailureKind::NotFound.with_message(format!(
@@ -39,7 +39,7 @@ pub(crate) async fn list_open(
     let mut items = Vec::new();
     for state in [RequestState::PendingReview, RequestState::Approved] {
         filter.state = Some(state);
-        let found = collect_pages(async |paging| nodes.client.publish_requests(&filter, &paging).await).await;
+        let found = collect_pages(async |paging| nodes.client.list_publish_requests(&filter, &paging).await).await;
         items.extend(found.map_err(|error| nodes.to_failure("list the requests", &error))?);
     }
     items.sort_by_key(|item| item.submitted_at);
@@ -66,7 +66,7 @@ pub(crate) async fn report_submission(
 ) -> Result<(), Failure> {
     // Only a read returns the eligible approvers. The request is open even if this read fails.
     let mut request = get_request(nodes, opened.id.as_str()).await.unwrap_or(opened);
-    print_effective(&inheritance::effective_lines(&request));
+    print_effective_changes(&inheritance::effective_lines(&request));
     warnings::print_all(&warnings::from_response(&request.warnings));
     with_progress(wait.timeout, "", async |progress| {
         while wait.wait.is_some() && !request.state.is_final() {
@@ -119,7 +119,7 @@ pub(crate) async fn send_decision(
     print_outcome(options, &decided, Some(decision))
 }
 
-pub(crate) async fn only_candidate(nodes: &NodeConnection, decision: Decision) -> Result<String, Failure> {
+pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decision) -> Result<String, Failure> {
     if decision == Decision::Undo {
         return Err(FailureKind::Usage.with_message("without Kubernetes, name the request to undo, such as pr-12"));
     }

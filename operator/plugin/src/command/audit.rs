@@ -1,7 +1,7 @@
 //! `audit`: lists audit events, or verifies the audit log's hash chain.
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::audit::{AuditEnd, AuditEventView, AuditLine, Chain};
+use confman_api::audit::{AuditEnd, AuditEventView, AuditLine, VerifiedChain};
 use confman_api::client::{AuditOrder, AuditQuery};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::listing::Paging;
@@ -12,7 +12,7 @@ use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::location::ConfigLocation;
 use crate::nodes::NodeConnection;
-use crate::table::{Cell, DIM, GOOD, Table};
+use crate::table::{Cell, DIM, SUCCESS, Table};
 use crate::text::excerpt;
 
 /// Arguments of `audit`.
@@ -33,14 +33,14 @@ pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Fai
     let location = ConfigLocation::find_or_default(connection, args.location.as_deref()).await?;
     let nodes = NodeConnection::for_location(connection, &location).await?;
     if args.verify {
-        return verify(connection, &nodes, &location).await;
+        return verify_chain(connection, &nodes, &location).await;
     }
     let limit = usize::from(args.limit);
-    let mut events = newest_events(&nodes, &location.namespace, location.key.as_ref(), limit).await?;
+    let mut events = fetch_newest_events(&nodes, &location.namespace, location.key.as_ref(), limit).await?;
     if let (true, Some(_), Ok(namespace)) = (events.is_empty(), &location.key, location.as_namespace()) {
         // The apparent key may be a namespace without a `ConfigNamespace` here. If it is neither, the nodes report
         // that.
-        events = newest_events(&nodes, &namespace, None, limit).await?;
+        events = fetch_newest_events(&nodes, &namespace, None, limit).await?;
     }
     if events.is_empty() {
         return Err(
@@ -48,11 +48,11 @@ pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Fai
         );
     }
     let wide = connection.options.output.is_wide();
-    connection.print(&json!({"items": events}), || table(&events, wide))
+    connection.print(&json!({"items": events}), || format_table(&events, wide))
 }
 
 /// Fetches the newest events of one key, or of a namespace and its descendants.
-async fn newest_events(
+async fn fetch_newest_events(
     nodes: &NodeConnection,
     namespace: &NamespacePath,
     key: Option<&ConfigKey>,
@@ -71,7 +71,7 @@ async fn newest_events(
     while let Some(next) = paging.filter(|_| events.len() < limit) {
         let page = nodes
             .client
-            .audit(namespace, &query, AuditOrder::NewestFirst, &next)
+            .list_audit_events(namespace, &query, AuditOrder::NewestFirst, &next)
             .await;
         let what = || match key {
             Some(key) => namespace.join(key),
@@ -86,14 +86,18 @@ async fn newest_events(
 }
 
 /// Verifies the hash chain on the client, so a lying node would have to break SHA-256.
-async fn verify(connection: &Connection, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
+async fn verify_chain(
+    connection: &Connection,
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+) -> Result<(), Failure> {
     let what = "read the audit log";
     let export = nodes
         .client
         .export_audit(&location.namespace, &AuditQuery::default())
         .await;
     let mut export = export.map_err(|error| nodes.to_failure(what, &error))?;
-    let mut chain = Chain::default();
+    let mut chain = VerifiedChain::default();
     let broken = |error: &dyn std::error::Error| {
         FailureKind::Integrity.with_message(format!("the audit log failed verification: {error}"))
     };
@@ -112,7 +116,7 @@ async fn verify(connection: &Connection, nodes: &NodeConnection, location: &Conf
     Err(FailureKind::Runtime.with_message("the audit log download was interrupted: try again"))
 }
 
-fn check_chain_end(connection: &Connection, chain: &Chain, end: &AuditEnd) -> Result<(), Failure> {
+fn check_chain_end(connection: &Connection, chain: &VerifiedChain, end: &AuditEnd) -> Result<(), Failure> {
     if (chain.count(), chain.hash()) != (end.count, end.hash) {
         let message = format!(
             "the audit log ends after {} events, the cluster has {}",
@@ -123,14 +127,14 @@ fn check_chain_end(connection: &Connection, chain: &Chain, end: &AuditEnd) -> Re
     }
     connection.print(end, || {
         format!(
-            "{GOOD}The audit log is intact:{GOOD:#} {} events, {} of them not shown to you.\nIt ends with {}\n\
+            "{SUCCESS}The audit log is intact:{SUCCESS:#} {} events, {} of them not shown to you.\nIt ends with {}\n\
              {DIM}Save this hash: if a later log verifies but no longer contains it, the log was rewritten.{DIM:#}\n",
             end.count, end.hidden, end.hash
         )
     })
 }
 
-fn table(events: &[AuditEventView], wide: bool) -> String {
+fn format_table(events: &[AuditEventView], wide: bool) -> String {
     let mut headings = vec!["TIME", "WHAT", "WHO", "WHERE", "VERSION", "COMMENT"];
     headings.extend(wide.then_some(["REQUEST", "EVENT"]).into_iter().flatten());
     let mut table = Table::new(&headings);

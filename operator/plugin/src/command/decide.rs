@@ -18,14 +18,14 @@ use serde_json::json;
 
 use super::review::awaits_user;
 use crate::backend::{self, Target, http_api};
-use crate::connection::{Connection, Object, Options};
+use crate::connection::{Connection, NamespacedObject, Options};
 use crate::difference::status_effective_lines;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::GovernedRef;
 use crate::nodes::NodeConnection;
 use crate::outcome::{self, Decision, TimeoutArgs};
 use crate::output::{print_notice, write};
-use crate::request::{DigestCheck, is_final, print_effective, state, state_name, status_digest, verify_digest};
+use crate::request::{DigestCheck, is_final, print_effective_changes, state, state_name, status_digest, verify_digest};
 use crate::request_view::{self, RequestView};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::table::BOLD;
@@ -37,7 +37,7 @@ use crate::{candidates, select, warnings};
 pub(crate) struct DecisionArgs {
     /// Name of the publish request, or namespace/NAME or cluster/NAME for a governance change. Default: the only one
     /// that awaits you.
-    #[arg(add = ArgValueCandidates::new(candidates::reviewable))]
+    #[arg(add = ArgValueCandidates::new(candidates::review_targets))]
     name: Option<String>,
     /// Do not prompt. Requires --digest, which `kubectl confman review NAME` shows.
     #[arg(short, long, requires = "digest")]
@@ -106,7 +106,7 @@ impl DecisionInput<'_> {
                 "the diff above is truncated. Read all of it first ({hint}), then confirm:\n  {KUBECTL_CONFMAN} {verb} {name} --digest {digest}"
             )));
         }
-        if !prompt(self.decision, name, digest)? {
+        if !prompt_yes_no(self.decision, name, digest)? {
             return Err(FailureKind::Rejected.with_message("no review was submitted"));
         }
         Ok(())
@@ -114,7 +114,7 @@ impl DecisionInput<'_> {
 }
 
 pub(super) async fn run(options: &Options, input: DecisionInput<'_>) -> Result<(), Failure> {
-    if backend::is_direct(options, input.name.map_or(Target::Any, Target::Request)).await {
+    if backend::is_direct_mode(options, input.name.map_or(Target::Any, Target::Request)).await {
         return Box::pin(run_direct(options, &input)).await;
     }
     let connection = Connection::open(options)?;
@@ -141,7 +141,7 @@ async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Resu
         let is_approved = state(request) == Some(RequestState::Approved);
         awaits_user(request, user) && is_approved == (input.decision == Decision::Publish)
     };
-    let object = select::open_request(connection, input.name, "awaits your review", is_candidate).await?;
+    let object = select::find_open_request(connection, input.name, "awaits your review", is_candidate).await?;
     let (name, digest) = (object.name_any(), status_digest(&object));
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     if is_final(&object) {
@@ -156,17 +156,17 @@ async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Resu
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new value if the request has");
         input.confirm(&name, &digest, is_truncated.then_some(hint))?;
     } else {
-        print_effective(status_effective_lines(&object));
+        print_effective_changes(status_effective_lines(&object));
         warnings::print_all(&warnings::from_object(&object));
     }
     submit_decision(connection, &object, &digest, input).await
 }
 
 async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), Failure> {
-    let (nodes, decision) = (NodeConnection::direct(options)?, input.decision);
+    let (nodes, decision) = (NodeConnection::connect_direct(options)?, input.decision);
     let name = match input.name {
         Some(name) => name.to_owned(),
-        None => http_api::only_candidate(&nodes, decision).await?,
+        None => http_api::find_only_candidate(&nodes, decision).await?,
     };
     let request = http_api::get_request(&nodes, &name).await?;
     let (digest, review) = (request.digest.to_string(), request.review.as_ref());
@@ -187,7 +187,7 @@ async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), 
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
         input.confirm(&name, &digest, diff.is_none_or(|diff| diff.truncated).then_some(hint))?;
     } else if decision != Decision::Withdraw {
-        print_effective(&view.diff.effective);
+        print_effective_changes(&view.diff.effective);
         warnings::print_all(&view.warnings);
     }
     http_api::send_decision(options, &nodes, &request, decision, input.comment).await
@@ -198,20 +198,20 @@ fn closed_error(name: &str, state: &str) -> Failure {
 }
 
 /// Asks a yes-or-no question. Fails if standard input is not a terminal.
-fn prompt(decision: Decision, name: &str, digest: &str) -> Result<bool, Failure> {
+fn prompt_yes_no(decision: Decision, name: &str, digest: &str) -> Result<bool, Failure> {
     let verb = decision.verb();
     if !io::stdin().is_terminal() {
         return Err(FailureKind::Usage.with_message(format!(
             "cannot prompt without a terminal. Read the change above, then confirm:\n  {KUBECTL_CONFMAN} {verb} {name} --yes --digest {digest}"
         )));
     }
-    let mut answer = String::new();
+    let mut reply = String::new();
     let mut out = anstream::stderr().lock();
     let prompted = write!(out, "{BOLD}{} this?{BOLD:#} [y/N] ", decision.name()).and_then(|()| out.flush());
     prompted
-        .and_then(|()| io::stdin().lock().read_line(&mut answer))
+        .and_then(|()| io::stdin().lock().read_line(&mut reply))
         .map_err(|error| FailureKind::Runtime.with_message(format!("cannot prompt: {error}")))?;
-    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+    Ok(matches!(reply.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
 /// Writes the caller's review to the request's status, then waits for the cluster's response and prints it.
@@ -249,7 +249,7 @@ fn recorded_step_count(object: &PublishRequest) -> usize {
 
 /// Adds the review to the status of object `name` by JSON patch (RFC 6902), replacing the reviewer's earlier one, and
 /// returns the updated object. The patch fails unless `digest_path` still holds the reviewed digest.
-async fn write_review<K: Object>(
+async fn write_review<K: NamespacedObject>(
     connection: &Connection,
     name: &str,
     digest_path: &str,

@@ -48,12 +48,12 @@ impl Diff {
 }
 
 async fn diff_manifests(connection: &Connection, args: &Diff) -> Result<(), Failure> {
-    let plans = Box::pin(plan::plan(&connection.options, &args.filename)).await?;
+    let plans = Box::pin(plan::plan_manifests(&connection.options, &args.filename)).await?;
     connection.print(&json!({"items": plans}), || {
         if connection.options.output == Format::Markdown {
-            report::markdown(&plans)
+            report::render_markdown(&plans)
         } else {
-            report::text(&plans)
+            report::render_text(&plans)
         }
     })?;
     match plans.iter().filter(|it| !it.errors.is_empty()).count() {
@@ -83,7 +83,7 @@ pub(crate) async fn run(connection: &Connection, args: &Diff) -> Result<(), Fail
     let versions = (args.from, args.to);
     let found = nodes
         .client
-        .version_diff(&location.namespace, location.key()?, versions)
+        .diff_versions(&location.namespace, location.require_key()?, versions)
         .await;
     let found = found.map_err(|error| nodes.to_failure(&format!("compare versions of {}", location.path()), &error))?;
     let found = found.ok_or_else(|| {

@@ -20,7 +20,7 @@ use crate::user::KubernetesUser;
 pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     // Without the API server nothing else can be checked.
     let user = KubernetesUser::current(connection).await?;
-    let cluster = connection.cluster(None).await;
+    let cluster = connection.select_cluster(None).await;
     let found = cluster.as_ref().ok();
     let (install, rbac, admission, (identity, inheritance)) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),

@@ -30,22 +30,22 @@ type Values = BTreeMap<ConfigKey, ConfigValue>;
 /// Keeps the edited file if the submission fails.
 pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Failure> {
     let view = EffectiveView::read(connection, &args.name).await?;
-    view.object_name()?;
-    let (mut before, mut withheld) = (Values::new(), BTreeSet::new());
+    view.require_object_name()?;
+    let (mut before, mut hidden_keys) = (Values::new(), BTreeSet::new());
     for value in view.own_values() {
         if value.sensitive || value.value_type == ValueType::Binary {
-            withheld.insert(value.key.clone());
+            hidden_keys.insert(value.key.clone());
         } else {
             before.insert(value.key.clone(), parse_value(value.value.get(), value.value_type)?);
         }
     }
-    let file = write_temp_file(&render_document(&view, &withheld)?)?;
+    let file = write_temp_file(&render_document(&view, &hidden_keys)?)?;
     let submitted = async {
         open_editor(&file)?;
         let text =
             std::fs::read_to_string(&file).map_err(|error| FailureKind::Usage.with_message(error.to_string()))?;
         let changes =
-            parse_changes(&before, &text, &withheld).map_err(|error| FailureKind::Usage.with_message(error))?;
+            parse_changes(&before, &text, &hidden_keys).map_err(|error| FailureKind::Usage.with_message(error))?;
         if changes.is_empty() {
             print_notice("nothing was changed");
             return Ok(());
@@ -64,13 +64,13 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
     Ok(())
 }
 
-fn render_document(view: &EffectiveView, withheld: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
-    let shown = view.own_values().filter(|value| !withheld.contains(&value.key));
+fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
+    let shown = view.own_values().filter(|value| !hidden_keys.contains(&value.key));
     let shown: BTreeMap<_, &RawValue> = shown.map(|value| (&value.key, &*value.value)).collect();
     let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
     let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
     let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
-    let notes: Vec<_> = withheld
+    let notes: Vec<_> = hidden_keys
         .iter()
         .map(|key| format!("# Not shown, sensitive or binary: {key}\n"))
         .collect();
@@ -130,7 +130,7 @@ fn is_json_compatible(value: &serde_yaml::Value) -> bool {
 fn parse_changes(
     before: &Values,
     text: &str,
-    withheld: &BTreeSet<ConfigKey>,
+    hidden_keys: &BTreeSet<ConfigKey>,
 ) -> Result<BTreeMap<ConfigKey, Option<ConfigValue>>, String> {
     // Parse as a YAML value first: unlike a JSON value, it rejects duplicate keys.
     let document = serde_yaml::from_str::<serde_yaml::Value>(text).map_err(|error| error.to_string())?;
@@ -146,7 +146,7 @@ fn parse_changes(
     for (name, json) in after.map_err(|_| "the file must be a map of keys to values".to_owned())? {
         let invalid = |error: &dyn std::error::Error| format!("{name}: {error}");
         let key = ConfigKey::parse(&name).map_err(|error| invalid(&error))?;
-        if withheld.contains(&key) {
+        if hidden_keys.contains(&key) {
             return Err(format!("{key} is sensitive or binary; change it with `submit`"));
         }
         let (old, mut new) = (

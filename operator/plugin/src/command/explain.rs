@@ -15,7 +15,7 @@ use crate::request::{
     admin_clause, format_approvals, hold_reason, is_undoable, outdated_message, requester, stalled_message, state,
     state_name,
 };
-use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_others};
+use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_other_user};
 use crate::table::BOLD;
 use crate::text::sanitize;
 use crate::{candidates, delivery, select};
@@ -39,12 +39,12 @@ struct Explanation {
 }
 
 pub(crate) async fn run(connection: &Connection, args: &Explain) -> Result<(), Failure> {
-    let object = select::open_request(connection, args.name.as_deref(), "is open", |_, _| true).await?;
-    let explanation = explain(&object);
+    let object = select::find_open_request(connection, args.name.as_deref(), "is open", |_, _| true).await?;
+    let explanation = build_explanation(&object);
     connection.print(&explanation, || render(&explanation))
 }
 
-fn explain(object: &PublishRequest) -> Explanation {
+fn build_explanation(object: &PublishRequest) -> Explanation {
     let name = object.name_any();
     let status = object.status.clone().unwrap_or_default();
     let stalled = stalled_message(&status);
@@ -56,12 +56,12 @@ fn explain(object: &PublishRequest) -> Explanation {
             format!(
                 "To cancel it, {}: {} withdraw {name}",
                 requester(object),
-                prefix_for_others(object)
+                prefix_for_other_user(object)
             ),
         ),
         (Some(Approved), _) => (
             format!("{name} is approved and not live: its namespace leaves that to a publisher."),
-            format!("A publisher or admin: {} publish {name}", prefix_for_others(object)),
+            format!("A publisher or admin: {} publish {name}", prefix_for_other_user(object)),
         ),
         (Some(Published), Some(undone)) => (
             format!("{name} was published, and {undone}."),
@@ -72,7 +72,7 @@ fn explain(object: &PublishRequest) -> Explanation {
             let undo = |until| {
                 format!(
                     "Until {until}, its requester or a publisher: {} undo {name}",
-                    prefix_for_others(object)
+                    prefix_for_other_user(object)
                 )
             };
             (
@@ -115,13 +115,17 @@ fn explain_pending(object: &PublishRequest, status: &PublishRequestStatus) -> (S
             format!(
                 "{}: {} withdraw {name}, then submit it again",
                 requester(object),
-                prefix_for_others(object)
+                prefix_for_other_user(object)
             ),
         );
     }
     let who = match status.eligible_approvers.as_slice() {
         [] => "Nobody holds the role to approve it: grant publisher to someone other than the requester".to_owned(),
-        subjects => format!("{}: {} approve {name}", subjects.join(", "), prefix_for_others(object)),
+        subjects => format!(
+            "{}: {} approve {name}",
+            subjects.join(", "),
+            prefix_for_other_user(object)
+        ),
     };
     (
         format!(
@@ -189,9 +193,9 @@ mod tests {
         let status =
             json!({"state": "PendingReview", "requiredApprovals": 1, "countedApprovals": 1, "needsAdmin": true});
         let (request, _) = example(&status);
-        let why = explain(&request).why;
+        let why = build_explanation(&request).why;
         assert!(why.contains("1 of 1 approvals; an admin of the namespace"), "{why}");
-        let table = crate::request_view::object_table(&[request], jiff::Timestamp::UNIX_EPOCH);
+        let table = crate::request_view::format_object_table(&[request], jiff::Timestamp::UNIX_EPOCH);
         assert!(table.contains("1 of 1, with an admin"), "{table}");
     }
 
@@ -201,7 +205,7 @@ mod tests {
             let stalled = json!({"type": "Stalled", "status": "True", "reason": "Rejected", "message": comment,
                 "lastTransitionTime": "2026-01-02T03:04:05Z"});
             let (request, _) = example(&json!({"state": "Rejected", "conditions": [stalled]}));
-            let text = render(&explain(&request));
+            let text = render(&build_explanation(&request));
             assert!(text.contains(&format!("has ended: {shown}{BOLD:#}\n")), "{text}");
         }
     }
@@ -231,7 +235,7 @@ mod tests {
             json!({"state": "Rejected", "conditions": stalled("Rejected", "rejected by user:bob: not on a Friday")}),
             json!({"state": "Superseded"}),
         ];
-        let texts = cases.map(|status| render(&explain(&example(&status).0)));
+        let texts = cases.map(|status| render(&build_explanation(&example(&status).0)));
         insta::assert_snapshot!(anstream::adapter::strip_str(&texts.join("\n")).to_string());
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::export::{self, Values};
-use confman_formats::options::{Arrays, separator};
+use confman_formats::options::{ArrayStyle, parse_separator};
 use confman_formats::write::dotenv::{self, Dialect};
 use confman_formats::write::properties;
 use confman_formats::{Flattening, Format};
@@ -40,11 +40,11 @@ pub(crate) struct Export {
     #[arg(long, value_parser = ConfigKey::parse, conflicts_with = "flatten")]
     key: Option<ConfigKey>,
     /// The separator that the keys were flattened with: they are nested again.
-    #[arg(long, value_name = "SEPARATOR", value_parser = separator)]
+    #[arg(long, value_name = "SEPARATOR", value_parser = parse_separator)]
     flatten: Option<String>,
     /// How arrays were flattened.
-    #[arg(long, value_parser = enum_parser::<Arrays>(), requires = "flatten")]
-    arrays: Option<Arrays>,
+    #[arg(long, value_parser = enum_parser::<ArrayStyle>(), requires = "flatten")]
+    arrays: Option<ArrayStyle>,
     /// The Consul folder to put the keys in.
     #[arg(long, value_name = "FOLDER")]
     prefix: Option<String>,
@@ -57,8 +57,12 @@ pub(crate) struct Export {
 }
 
 pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure> {
-    let view = if backend::is_direct(options, Target::Namespace(&args.name)).await {
-        EffectiveView::from_nodes(&NodeConnection::direct(options)?, backend::parse_namespace(&args.name)?).await?
+    let view = if backend::is_direct_mode(options, Target::Namespace(&args.name)).await {
+        EffectiveView::from_nodes(
+            &NodeConnection::connect_direct(options)?,
+            backend::parse_namespace(&args.name)?,
+        )
+        .await?
     } else {
         EffectiveView::read(&Connection::open(options)?, &args.name).await?
     };
@@ -155,14 +159,16 @@ fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePat
         Format::Toml => export::to_toml(&object()?).map_err(|error| rejected(&error))?,
         Format::Ini => export::to_ini(&object()?).map_err(|error| rejected(&error))?,
         Format::Dotenv => {
-            let mut names = values.keys().map(|key| (key.as_str(), dotenv::name_of(key.as_str())));
+            let mut names = values
+                .keys()
+                .map(|key| (key.as_str(), dotenv::variable_name(key.as_str())));
             if let Some((key, name)) = names.find(|(key, name)| key != name) {
                 print_notice(&format!(
                     "warning: keys are renamed to be variables, such as {key} to {name}"
                 ));
             }
             let rendered = dotenv::render(values, args.dialect.unwrap_or_default());
-            rendered.complete().map_err(|error| rejected(&error))?
+            rendered.into_complete().map_err(|error| rejected(&error))?
         }
         Format::Properties => properties::render(values),
         Format::Consul => {
@@ -212,8 +218,8 @@ fn write_error(path: &Path, error: &io::Error) -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use confman_formats::options::{Credentials, Options};
-    use confman_formats::{Source, import};
+    use confman_formats::options::{CredentialPolicy, Options};
+    use confman_formats::{SourceFile, import};
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
 
@@ -256,9 +262,9 @@ mod tests {
     }
 
     fn imported(format: Format, bytes: &[u8], mut options: Options) -> Values {
-        (options.format, options.credentials) = (Some(format), Some(Credentials::Allow));
+        (options.format, options.credentials) = (Some(format), Some(CredentialPolicy::Allow));
         let (name, key) = ("file", None);
-        let imported = import(&[Source { name, bytes, key }], &options);
+        let imported = import(&[SourceFile { name, bytes, key }], &options);
         assert!(!imported.has_errors(), "{}\n{imported:?}", bytes.escape_ascii());
         let entries = imported.entries.into_iter();
         entries.map(|(key, entry)| (key, entry.value)).collect()
@@ -333,7 +339,7 @@ mod tests {
         #[test]
         fn nesting_undoes_flattening(
             values in arb_values("[a-c]{1,2}", arb_json("[a-c_]{1,2}")),
-            arrays in prop::sample::select(&[Arrays::Keep, Arrays::Brackets, Arrays::Index][..]),
+            arrays in prop::sample::select(&[ArrayStyle::Keep, ArrayStyle::Brackets, ArrayStyle::Index][..]),
         ) {
             let (file, flatten) = (exported(Format::Json, &values, &Export::default()), Some(".".to_owned()));
             let args = Export { flatten: flatten.clone(), arrays: Some(arrays), ..Export::default() };

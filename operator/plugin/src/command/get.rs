@@ -33,25 +33,25 @@ pub(crate) struct Get {
 /// Prints only the value, so that scripts can use it. `-o wide` also shows its origin.
 pub(crate) async fn run(options: &Options, args: &Get) -> Result<(), Failure> {
     let path = args.location.as_deref();
-    if backend::is_direct(options, path.map_or(Target::Any, Target::Location)).await {
-        let nodes = NodeConnection::direct(options)?;
-        return show(options, &nodes, &backend::parse_location(path.unwrap_or("/"))?).await;
+    if backend::is_direct_mode(options, path.map_or(Target::Any, Target::Location)).await {
+        let nodes = NodeConnection::connect_direct(options)?;
+        return print_location(options, &nodes, &backend::parse_location(path.unwrap_or("/"))?).await;
     }
     let connection = Connection::open(options)?;
     let location = ConfigLocation::find_or_default(&connection, path).await?;
     let nodes = NodeConnection::for_location(&connection, &location).await?;
-    show(options, &nodes, &location).await
+    print_location(options, &nodes, &location).await
 }
 
-async fn show(options: &Options, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
+async fn print_location(options: &Options, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let what = format!("read {}", location.path());
     let Some(key) = &location.key else {
-        return list(options, nodes, &location.namespace).await;
+        return print_namespace(options, nodes, &location.namespace).await;
     };
-    let value = nodes.client.effective_value(&location.namespace, key).await;
+    let value = nodes.client.get_effective_value(&location.namespace, key).await;
     if let (Err(ClientError::Unreadable(_)), Ok(namespace)) = (&value, location.as_namespace()) {
         // The path is a namespace without a `ConfigNamespace` here, so the response was a page of its effective view.
-        return list(options, nodes, &namespace).await;
+        return print_namespace(options, nodes, &namespace).await;
     }
     let Some(value) = value.map_err(|error| nodes.to_failure(&what, &error))? else {
         return Err(FailureKind::NotFound.with_message(format!(
@@ -62,19 +62,19 @@ async fn show(options: &Options, nodes: &NodeConnection, location: &ConfigLocati
     };
     let output = options.output;
     if output.is_wide() || output.is_machine_readable() {
-        return output.print(&value, || table(std::slice::from_ref(&value)));
+        return output.print(&value, || format_table(std::slice::from_ref(&value)));
     }
     write_value(&value)
 }
 
-async fn list(options: &Options, nodes: &NodeConnection, namespace: &NamespacePath) -> Result<(), Failure> {
-    let values = collect_pages(async |paging| nodes.client.effective(namespace, &paging).await).await;
+async fn print_namespace(options: &Options, nodes: &NodeConnection, namespace: &NamespacePath) -> Result<(), Failure> {
+    let values = collect_pages(async |paging| nodes.client.list_effective_values(namespace, &paging).await).await;
     let values = values.map_err(|error| nodes.to_failure(&format!("read {namespace}"), &error))?;
     options
         .output
         .print(&json!({"items": values}), || match values.as_slice() {
             [] => format!("{namespace} has no values.\n"),
-            values => table(values),
+            values => format_table(values),
         })
 }
 
@@ -95,7 +95,7 @@ fn write_value(value: &EffectiveValueView) -> Result<(), Failure> {
     write(&(sanitize(&text) + end))
 }
 
-fn table(values: &[EffectiveValueView]) -> String {
+fn format_table(values: &[EffectiveValueView]) -> String {
     let mut table = Table::new(&["KEY", "VALUE", "TYPE", "VERSION", "FROM", "PUBLISHED"]);
     for value in values {
         table.add_row([

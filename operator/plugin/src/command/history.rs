@@ -17,7 +17,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::location::ConfigLocation;
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::output::write;
-use crate::table::{Cell, GOOD, Table};
+use crate::table::{Cell, SUCCESS, Table};
 use crate::text::excerpt;
 
 /// Arguments of `history`.
@@ -30,10 +30,13 @@ pub(crate) struct History {
 
 pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), Failure> {
     let location = ConfigLocation::find(connection, &args.key).await?;
-    let key = location.key()?;
+    let key = location.require_key()?;
     let nodes = NodeConnection::for_location(connection, &location).await?;
     let versions = collect_pages(async |paging| {
-        let page = nodes.client.history(&location.namespace, key, true, &paging).await?;
+        let page = nodes
+            .client
+            .list_versions(&location.namespace, key, true, &paging)
+            .await?;
         Ok(page.unwrap_or_else(|| Page::new(Vec::new(), 0, None)))
     })
     .await;
@@ -50,7 +53,7 @@ pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), F
     let requesters = find_requesters(&nodes, &location.namespace, key, &versions).await;
     let requesters =
         requesters.map_err(|error| nodes.to_failure(&format!("read the requesters of {}", location.path()), &error))?;
-    write(&table(&versions, &requesters, output.is_wide()))
+    write(&format_table(&versions, &requesters, output.is_wide()))
 }
 
 /// Looks up in the audit log who submitted the request behind each of `versions`.
@@ -90,7 +93,7 @@ async fn query_submitters(
     let events = collect_pages(async |paging| {
         let client = &nodes.client;
         client
-            .audit(namespace, &submitted, AuditOrder::NewestFirst, &paging)
+            .list_audit_events(namespace, &submitted, AuditOrder::NewestFirst, &paging)
             .await
     });
     let events = events.await?.into_iter();
@@ -99,13 +102,13 @@ async fn query_submitters(
         .collect())
 }
 
-fn table(versions: &[VersionView], requesters: &BTreeMap<RequestId, Principal>, wide: bool) -> String {
+fn format_table(versions: &[VersionView], requesters: &BTreeMap<RequestId, Principal>, wide: bool) -> String {
     let mut headings = vec!["VERSION", "VALUE", "PUBLISHED", "REQUESTED BY", "APPROVED BY"];
     headings.extend(wide.then_some(["REQUEST", "DIGEST"]).into_iter().flatten());
     let mut table = Table::new(&headings);
     for version in versions {
         let number = if version.live {
-            Cell::styled(format!("{} (live)", version.version), GOOD)
+            Cell::styled(format!("{} (live)", version.version), SUCCESS)
         } else {
             version.version.to_string().into()
         };

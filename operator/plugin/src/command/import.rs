@@ -19,7 +19,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::files::Files;
 use crate::nodes::{NodeConnection, parse_value};
 use crate::output::{print_notice, write};
-use crate::request::{colorize_diff, effective_text};
+use crate::request::{colorize_diff, format_effective_changes};
 use crate::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::text::sanitize;
 use crate::view::EffectiveView;
@@ -54,11 +54,11 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         return Err(FailureKind::Usage.with_message("there are no keys to import, so --prune would delete all keys"));
     }
     let request_args = args.change_set.to_request_args(None);
-    if !backend::is_direct(options, Target::Namespace(&args.name)).await {
+    if !backend::is_direct_mode(options, Target::Namespace(&args.name)).await {
         let connection = Connection::open(options)?;
         let view = EffectiveView::read(&connection, &args.name).await?;
-        view.object_name()?;
-        let Some(changes) = plan(options, args, &view, &imported).await? else {
+        view.require_object_name()?;
+        let Some(changes) = plan_changes(options, args, &view, &imported).await? else {
             return Ok(());
         };
         check_sizes(&view.path, &changes)?;
@@ -74,7 +74,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         return submit(&connection, request, args.change_set.wait).await;
     }
     http_api::check_wait(args.change_set.wait)?;
-    let nodes = NodeConnection::direct(options)?;
+    let nodes = NodeConnection::connect_direct(options)?;
     let view = EffectiveView::from_nodes(&nodes, backend::parse_namespace(&args.name)?).await;
     let view = view.map_err(|mut failure| {
         if failure.kind == FailureKind::NotFound {
@@ -83,19 +83,19 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         }
         failure
     })?;
-    let Some(changes) = plan(options, args, &view, &imported).await? else {
+    let Some(changes) = plan_changes(options, args, &view, &imported).await? else {
         return Ok(());
     };
     let body = ChangeSetBody {
         reason: request_args.reason,
-        ..change_set(&view, &changes).with_terms(request_args.terms.into())
+        ..to_change_set_body(&view, &changes).with_terms(request_args.terms.into())
     };
     let opened = nodes.client.open_change_set(&body).await;
     let opened = opened.map_err(|error| nodes.to_failure(&format!("import into {}", view.path), &error))?;
     http_api::report_submission(options, &nodes, opened, args.change_set.wait).await
 }
 
-fn change_set(view: &EffectiveView, changes: &Changes) -> ChangeSetBody {
+fn to_change_set_body(view: &EffectiveView, changes: &Changes) -> ChangeSetBody {
     let changes = changes.iter().map(|(key, value)| KeyChangeBody {
         expected_version: Some(view.own_value(key).map_or(0, |live| live.version)),
         ..KeyChangeBody::put_or_delete(key.clone(), value.as_ref())
@@ -113,12 +113,17 @@ async fn preview_effective(view: &EffectiveView, imported: &ImportResult, change
     if !changes.iter().any(|(key, value)| value.is_none() || is_inherited(key)) {
         return Vec::new();
     }
-    match view.nodes.client.plan_change_set(&change_set(view, changes)).await {
+    match view
+        .nodes
+        .client
+        .plan_change_set(&to_change_set_body(view, changes))
+        .await
+    {
         Ok(mut planned) => {
             if let Some(review) = &mut planned.review {
                 review
                     .effective
-                    .retain(|change| !is_secret(view, imported, &change.key));
+                    .retain(|change| !is_sensitive_or_credential(view, imported, &change.key));
             }
             inheritance::effective_lines(&planned)
         }
@@ -155,13 +160,13 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
 }
 
 /// Prints the changes, and returns them if they are to be submitted.
-async fn plan(
+async fn plan_changes(
     options: &Options,
     args: &Import,
     view: &EffectiveView,
     imported: &ImportResult,
 ) -> Result<Option<Changes>, Failure> {
-    let live = |key: &ConfigKey| view.own_value(key).map(live_value).transpose();
+    let live = |key: &ConfigKey| view.own_value(key).map(parse_live_value).transpose();
     let mut changes = Changes::new();
     for (key, entry) in &imported.entries {
         if !live(key)?.is_some_and(|live| is_unchanged(&live, entry)) {
@@ -177,10 +182,10 @@ async fn plan(
     let (mut diff, mut keys) = (String::new(), BTreeMap::<&str, Vec<&ConfigKey>>::new());
     for (key, after) in &changes {
         let before = live(key)?;
-        let lines = if is_secret(view, imported, key) {
+        let lines = if is_sensitive_or_credential(view, imported, key) {
             " a secret value, which is not shown here\n".to_owned()
         } else {
-            let effective = view.values.get(key).map(live_value).transpose()?;
+            let effective = view.values.get(key).map(parse_live_value).transpose()?;
             // Overriding an inherited value with the same one adds a key.
             let replaced = effective.filter(|effective| Some(effective) != after.as_ref());
             changes::render_between(replaced.as_ref(), after.as_ref())
@@ -201,7 +206,7 @@ async fn plan(
         Vec::new()
     };
     if !options.output.is_machine_readable() {
-        write(&(colorize_diff(&diff) + &effective_text(&effective)))?;
+        write(&(colorize_diff(&diff) + &format_effective_changes(&effective)))?;
     } else if !is_submitted {
         let summary = json!({"namespace": view.path, "keys": keys, "diff": diff, "effective": effective});
         options.output.print(&summary, String::new)?;
@@ -218,7 +223,7 @@ async fn plan(
     Ok(is_submitted.then_some(changes))
 }
 
-fn live_value(live: &EffectiveValueView) -> Result<ConfigValue, Failure> {
+fn parse_live_value(live: &EffectiveValueView) -> Result<ConfigValue, Failure> {
     parse_value(live.value.get(), live.value_type)
 }
 
@@ -227,7 +232,7 @@ fn is_sensitive(view: &EffectiveView, key: &ConfigKey) -> bool {
 }
 
 /// Returns whether the schema marks `key` as sensitive, or the import detected a credential in it.
-fn is_secret(view: &EffectiveView, imported: &ImportResult, key: &ConfigKey) -> bool {
+fn is_sensitive_or_credential(view: &EffectiveView, imported: &ImportResult, key: &ConfigKey) -> bool {
     is_sensitive(view, key) || imported.entries.get(key).is_some_and(|it| it.is_credential)
 }
 

@@ -14,7 +14,7 @@ use crate::files::Files;
 use crate::location::ConfigLocation;
 use crate::output::{Format, to_yaml_file, write_raw};
 use crate::terms;
-use crate::value::{ChangeArgs, survives_kubectl};
+use crate::value::{ChangeArgs, is_preserved_by_kubectl};
 
 const SOURCE_ARGS: [&str; 2] = ["from_file", "from_configmap"];
 
@@ -38,14 +38,14 @@ pub(crate) struct Render {
 /// Contacts Kubernetes only to resolve an absolute path or read a `ConfigMap`.
 pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure> {
     if args.files.has_source() {
-        return print(options, &build_config_set(options, args).await?);
+        return print_manifest(options, &build_config_set(options, args).await?);
     }
     let mut request = args.change.build_request(options).await?;
     request.metadata.namespace.clone_from(&options.namespace);
-    print(options, &request)
+    print_manifest(options, &request)
 }
 
-fn print(options: &Options, manifest: &impl Serialize) -> Result<(), Failure> {
+fn print_manifest(options: &Options, manifest: &impl Serialize) -> Result<(), Failure> {
     match options.output {
         Format::Json => Format::Json.print(manifest, String::new),
         Format::Table | Format::Wide | Format::Markdown | Format::Yaml => write_raw(to_yaml_file(manifest)?.as_bytes()),
@@ -56,7 +56,7 @@ async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet,
     let object = resolve_config_namespace(options, &args.change.key).await?;
     let request_args = &args.change.request;
     let mut spec = json!({"namespaceRef": {"name": object}, "reason": request_args.reason, "onBehalfOf": request_args.on_behalf_of});
-    request_args.terms.add_to(&mut spec);
+    request_args.terms.add_to_spec(&mut spec);
     let invalid =
         |error: &dyn std::fmt::Display| FailureKind::Usage.with_message(format!("the ConfigSet is not valid: {error}"));
     let mut spec: ConfigSetSpec = serde_json::from_value(spec).map_err(|error| invalid(&error))?;
@@ -65,7 +65,7 @@ async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet,
         if entry.value.value_type() == ValueType::Binary {
             spec.binary_values
                 .insert(key, json.as_str().unwrap_or_default().to_owned());
-        } else if survives_kubectl(&json) {
+        } else if is_preserved_by_kubectl(&json) {
             spec.values.insert(key, json);
         } else {
             spec.json_values.insert(key, format!("{json:#}"));

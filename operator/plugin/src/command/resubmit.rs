@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use confman_crds::{ConfigSet, RESUBMIT};
+use confman_crds::{ConfigSet, RESUBMIT_ANNOTATION};
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
@@ -24,7 +24,7 @@ pub(crate) struct Resubmit {
 /// Annotates the `ConfigSet`, which makes the caller its editor, and waits for the cluster's response.
 pub(crate) async fn run(connection: &Connection, args: &Resubmit) -> Result<(), Failure> {
     let name = &args.name;
-    let patch = json!({"metadata": {"annotations": {RESUBMIT: jiff::Timestamp::now().to_string()}}});
+    let patch = json!({"metadata": {"annotations": {RESUBMIT_ANNOTATION: jiff::Timestamp::now().to_string()}}});
     let api = connection.api::<ConfigSet>();
     let patched = api.patch(name, &PatchParams::default(), &Patch::Merge(patch)).await;
     let patched = patched.map_err(|error| kube_failure(&format!("resubmit {name}"), &error))?;
@@ -39,11 +39,11 @@ fn resubmit_outcome(set: &ConfigSet, generation: Option<i64>) -> WaitStep {
         .iter()
         .filter(|status| status.observed_generation >= generation);
     let conditions: Vec<_> = status.flat_map(|status| &status.conditions).collect();
-    let has = |type_: &str| conditions.iter().find(|condition| condition.type_ == type_);
-    match has("Ready") {
+    let find_condition = |type_: &str| conditions.iter().find(|condition| condition.type_ == type_);
+    match find_condition("Ready") {
         None => ControlFlow::Continue("waiting for the operator".to_owned()),
-        Some(ready) if has("Reconciling").is_some() => ControlFlow::Continue(sanitize(&ready.message)),
-        Some(ready) if has("Stalled").is_some() => {
+        Some(ready) if find_condition("Reconciling").is_some() => ControlFlow::Continue(sanitize(&ready.message)),
+        Some(ready) if find_condition("Stalled").is_some() => {
             ControlFlow::Break(Err(FailureKind::Rejected.with_message(&ready.message)))
         }
         Some(ready) => ControlFlow::Break(Ok(ready.message.clone())),

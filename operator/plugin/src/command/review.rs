@@ -26,7 +26,7 @@ use crate::user::KubernetesUser;
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Review {
     /// The request to show, or namespace/NAME or cluster/NAME for a governance change.
-    #[arg(add = ArgValueCandidates::new(candidates::reviewable))]
+    #[arg(add = ArgValueCandidates::new(candidates::review_targets))]
     name: Option<String>,
     /// List all open requests, including those that await others.
     #[arg(short, long, conflicts_with = "name")]
@@ -34,13 +34,13 @@ pub(crate) struct Review {
 }
 
 pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure> {
-    if backend::is_direct(options, args.name.as_deref().map_or(Target::Any, Target::Request)).await {
+    if backend::is_direct_mode(options, args.name.as_deref().map_or(Target::Any, Target::Request)).await {
         return run_direct(options, args).await;
     }
     let connection = &Connection::open(options)?;
     if let Some(name) = &args.name {
         return match GovernedRef::parse(name)? {
-            None => show(connection, name).await,
+            None => show_request(connection, name).await,
             Some(GovernedRef::Namespace(name)) => show_governance::<ConfigNamespace>(connection, &name).await,
             Some(GovernedRef::Cluster(name)) => show_governance::<ConfmanCluster>(connection, &name).await,
         };
@@ -53,9 +53,9 @@ pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure>
     let namespaces = connection.list::<ConfigNamespace>().await?;
     governance.extend(pending_loosenings(&namespaces, &user, args.all));
     connection.print(&json!({"items": requests, "governance": governance}), || {
-        let mut parts = vec![governance::table(&governance)];
+        let mut parts = vec![governance::format_table(&governance)];
         if !requests.is_empty() || governance.is_empty() {
-            parts.insert(0, list(&requests, args.all, Timestamp::now()));
+            parts.insert(0, format_request_list(&requests, args.all, Timestamp::now()));
         }
         parts.retain(|part| !part.is_empty());
         parts.join("\n")
@@ -63,7 +63,7 @@ pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure>
 }
 
 async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
-    let (nodes, output) = (NodeConnection::direct(options)?, options.output);
+    let (nodes, output) = (NodeConnection::connect_direct(options)?, options.output);
     if let Some(name) = &args.name {
         let request = http_api::get_request(&nodes, name).await?;
         return output.print(&request, || RequestView::from_response(&request).render());
@@ -76,7 +76,7 @@ async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
     output.print(&json!({"items": items}), || match (items.is_empty(), args.all) {
         (true, true) => "No request is open.\n".to_owned(),
         (true, false) => "No request awaits your review. --all lists all open requests.\n".to_owned(),
-        (false, _) => with_read_hint(&request_view::response_table(&items)),
+        (false, _) => with_read_hint(&request_view::format_response_table(&items)),
     })
 }
 
@@ -88,7 +88,7 @@ async fn show_governance<K: Governed>(connection: &Connection, name: &str) -> Re
     connection.print(&object, || change.describe(&object.qualified_name(), path, pending))
 }
 
-async fn show(connection: &Connection, name: &str) -> Result<(), Failure> {
+async fn show_request(connection: &Connection, name: &str) -> Result<(), Failure> {
     let object = connection.get_request(name).await?;
     match connection.options.output {
         format @ (Format::Json | Format::Yaml) => return format.print(&object, String::new),
@@ -122,14 +122,14 @@ pub(crate) fn awaits_user(request: &PublishRequest, user: &KubernetesUser) -> bo
     }
 }
 
-fn list(requests: &[PublishRequest], all: bool, now: Timestamp) -> String {
+fn format_request_list(requests: &[PublishRequest], all: bool, now: Timestamp) -> String {
     match (requests.is_empty(), all) {
         (true, true) => "No request is open here.\n".to_owned(),
         (true, false) => {
             "No request awaits your review here. --all lists all open requests; -n chooses another namespace.\n"
                 .to_owned()
         }
-        (false, _) => with_read_hint(&request_view::object_table(requests, now)),
+        (false, _) => with_read_hint(&request_view::format_object_table(requests, now)),
     }
 }
 
@@ -160,7 +160,7 @@ mod tests {
             let outdated = json!({"type": "Approved", "status": "Unknown", "reason": "Outdated",
                 "message": "version 2 is live", "lastTransitionTime": "2026-01-02T03:04:05Z"});
             let (request, _) = example(&json!({"state": state, "conditions": [outdated]}));
-            list(&[request], true, Timestamp::UNIX_EPOCH)
+            format_request_list(&[request], true, Timestamp::UNIX_EPOCH)
         };
         assert!(listed("PendingReview").contains("Outdated"));
         assert!(!listed("Withdrawn").contains("Outdated"));

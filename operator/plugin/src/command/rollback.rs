@@ -9,7 +9,7 @@ use crate::connection::Connection;
 use crate::failure::Failure;
 use crate::location::ConfigLocation;
 use crate::outcome::WaitArgs;
-use crate::value::{RequestArgs, object_and_key};
+use crate::value::{RequestArgs, object_name_and_key};
 
 /// Arguments of `rollback`.
 #[derive(Clone, Debug, clap::Args)]
@@ -27,7 +27,7 @@ pub(crate) struct Rollback {
 }
 
 pub(crate) async fn run(connection: &Connection, args: &Rollback) -> Result<(), Failure> {
-    let (object, key) = object_and_key(&ConfigLocation::find(connection, &args.key).await?)?;
+    let (object, key) = object_name_and_key(&ConfigLocation::find(connection, &args.key).await?)?;
     let spec =
         json!({"namespaceRef": {"name": object}, "key": key, "operation": "Rollback", "toVersion": args.to_version});
     submit(connection, args.request.build_request(spec)?, args.wait).await

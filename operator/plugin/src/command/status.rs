@@ -14,9 +14,9 @@ use crate::failure::{Failure, FailureKind};
 use crate::location::ConfigLocation;
 use crate::nodes::NodeConnection;
 use crate::request::is_final;
-use crate::request_view::object_table;
+use crate::request_view::format_object_table;
 use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{BAD, Cell, DIM, GOOD, Table, WAITING};
+use crate::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 use crate::text::{format_bytes, sanitize};
 
 #[derive(Serialize)]
@@ -39,10 +39,10 @@ struct ClusterReport {
 pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     let namespaces = connection.list::<ConfigNamespace>().await?;
     let objects = if connection.options.confman.is_some() {
-        vec![connection.cluster(None).await?]
+        vec![connection.select_cluster(None).await?]
     } else {
         let mut here = connection.list::<ConfmanCluster>().await?;
-        here.extend(connection.external_clusters(&namespaces).await);
+        here.extend(connection.fetch_external_clusters(&namespaces).await);
         here
     };
     let mut clusters = Vec::new();
@@ -67,7 +67,7 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
         namespaces,
         open_requests,
     };
-    connection.print(&status, || render(&status, Timestamp::now()))
+    connection.print(&status, || render_report(&status, Timestamp::now()))
 }
 
 /// Fetches the nodes' status, which only root admins may read. The error is a note to display with the rest of the
@@ -81,7 +81,7 @@ async fn fetch_node_status(connection: &Connection, cluster: &ConfmanCluster) ->
     };
     let nodes = NodeConnection::for_cluster(connection, cluster, Some(&root)).await;
     let nodes = nodes.map_err(unavailable)?;
-    let response = nodes.client.cluster_status().await;
+    let response = nodes.client.get_cluster_status().await;
     response.map_err(
         |error: ClientError| match error.problem().map(|problem| problem.status) {
             Some(403 | 404) => "lag and disks are shown to admins of /".to_owned(),
@@ -90,7 +90,7 @@ async fn fetch_node_status(connection: &Connection, cluster: &ConfmanCluster) ->
     )
 }
 
-fn render(status: &StatusReport, now: Timestamp) -> String {
+fn render_report(status: &StatusReport, now: Timestamp) -> String {
     let mut parts = Vec::new();
     for cluster in &status.clusters {
         parts.push(cluster_table(&cluster.object));
@@ -101,7 +101,7 @@ fn render(status: &StatusReport, now: Timestamp) -> String {
     }
     parts.push(match status.open_requests.as_slice() {
         [] => "No request is open.\n".to_owned(),
-        open => object_table(open, now),
+        open => format_object_table(open, now),
     });
     parts.join("\n")
 }
@@ -132,14 +132,14 @@ fn ready_cells(conditions: &[Condition]) -> [Cell; 2] {
             let frozen = conditions.iter().find(|it| it.type_ == "Frozen");
             let frozen = frozen.map(|it| it.message.as_str());
             let notes: Vec<_> = frozen.into_iter().chain(pending).collect();
-            [Cell::styled("True", GOOD), notes.join("; ").into()]
+            [Cell::styled("True", SUCCESS), notes.join("; ").into()]
         }
         Some(condition) => [
-            Cell::styled(&condition.status, BAD),
+            Cell::styled(&condition.status, ERROR),
             format!("{}: {}", condition.reason, condition.message).into(),
         ],
         None => [
-            Cell::styled(if pending.is_some() { "Pending" } else { "Unknown" }, WAITING),
+            Cell::styled(if pending.is_some() { "Pending" } else { "Unknown" }, WARNING),
             pending.unwrap_or("the operator has not reported a status yet").into(),
         ],
     }
@@ -153,9 +153,9 @@ fn node_table(cluster: &ClusterReport) -> String {
         let view = views.find(|view| view.node_id == member.id);
         let report = view.and_then(|view| view.report.as_ref());
         let lag = match report.map(|report| report.lag) {
-            Some(0) => Cell::styled("0", GOOD),
-            Some(lag) => Cell::styled(lag.to_string(), WAITING),
-            None if view.is_some() => Cell::styled("does not answer", BAD),
+            Some(0) => Cell::styled("0", SUCCESS),
+            Some(lag) => Cell::styled(lag.to_string(), WARNING),
+            None if view.is_some() => Cell::styled("does not answer", ERROR),
             None => "".into(),
         };
         table.add_row([
@@ -232,7 +232,7 @@ mod tests {
             namespaces: vec![namespace, loosened],
             open_requests: vec![request],
         };
-        let text = render(&status, "2026-01-02T05:04:05Z".parse().expect("a time"));
+        let text = render_report(&status, "2026-01-02T05:04:05Z".parse().expect("a time"));
         insta::assert_snapshot!(anstream::adapter::strip_str(&text).to_string());
     }
 }

@@ -16,7 +16,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::nodes::NodeConnection;
 use crate::outcome::{self, WaitArgs, WaitOutcome, WaitUntil};
 use crate::output::print_notice;
-use crate::request::{is_duplicate, is_final, is_submission_rejected, pending_message, print_effective};
+use crate::request::{is_duplicate, is_final, is_submission_rejected, pending_message, print_effective_changes};
 use crate::terms::TermOptions;
 use crate::value::{ChangeArgs, RequestArgs};
 use crate::{delivery, draft, warnings};
@@ -62,12 +62,12 @@ impl ChangeSetArgs {
 }
 
 pub(crate) async fn run(options: &Options, args: &Submit) -> Result<(), Failure> {
-    if backend::is_direct(options, Target::Location(&args.change.key)).await {
+    if backend::is_direct_mode(options, Target::Location(&args.change.key)).await {
         return Box::pin(run_direct(options, args)).await;
     }
     let connection = &Connection::open(options)?;
     let request = if args.draft {
-        draft::request(connection, &args.change).await?
+        draft::upload_and_build_request(connection, &args.change).await?
     } else {
         args.change.build_request(options).await?
     };
@@ -83,8 +83,11 @@ async fn run_direct(options: &Options, args: &Submit) -> Result<(), Failure> {
             "without Kubernetes, --on-behalf-of takes a subject as `whoami` prints it, such as user:corp/{name}"
         )));
     }
-    let (value, nodes) = (args.change.read_value(!args.draft)?, NodeConnection::direct(options)?);
-    let change = KeyChangeBody::put_or_delete(location.key()?.clone(), value.as_ref());
+    let (value, nodes) = (
+        args.change.read_value(!args.draft)?,
+        NodeConnection::connect_direct(options)?,
+    );
+    let change = KeyChangeBody::put_or_delete(location.require_key()?.clone(), value.as_ref());
     let mut body = OpenRequestBody {
         expected_version: request_args.expected_version,
         reason: request_args.reason.clone(),
@@ -93,7 +96,7 @@ async fn run_direct(options: &Options, args: &Submit) -> Result<(), Failure> {
             .with_terms(request_args.terms.into())
     };
     match value.filter(|_| args.draft) {
-        Some(value) => body.draft = Some(draft::write(&nodes, &location, &value).await?),
+        Some(value) => body.draft = Some(draft::upload(&nodes, &location, &value).await?),
         None => {
             (body.value, body.text, body.binary, body.secret_ref) =
                 (change.value, change.text, change.binary, change.secret_ref);
@@ -108,11 +111,11 @@ async fn run_direct(options: &Options, args: &Submit) -> Result<(), Failure> {
 /// delivered.
 pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wait: WaitArgs) -> Result<(), Failure> {
     if wait.wait == Some(WaitUntil::Delivered) {
-        delivery::check_rollout(connection, &request).await?;
+        delivery::require_rollout_or_watch(connection, &request).await?;
     }
-    let accepted = Box::pin(open(connection, request)).await?;
+    let accepted = Box::pin(create_and_await_acceptance(connection, request)).await?;
     let name = accepted.object.name_any();
-    print_effective(status_effective_lines(&accepted.object));
+    print_effective_changes(status_effective_lines(&accepted.object));
     warnings::print_all(&warnings::from_object(&accepted.object));
     let is_open = !is_final(&accepted.object);
     if wait.wait.is_some() && is_open {
@@ -132,11 +135,11 @@ pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wai
 }
 
 /// Creates the `PublishRequest` and waits until the cluster accepts it. A new object that is rejected is deleted again.
-pub(super) async fn open(
+pub(super) async fn create_and_await_acceptance(
     connection: &Connection,
     request: PublishRequest,
 ) -> Result<WaitOutcome<PublishRequest>, Failure> {
-    let (mut name, mut is_new) = create(connection, request.clone()).await?;
+    let (mut name, mut is_new) = create_or_reuse(connection, request.clone()).await?;
     let mut accepted = wait_until_accepted(connection, &name).await;
     // The cluster treats a re-applied manifest as a duplicate. A user who repeats the command wants a new request, even
     // if the earlier object is gone, so retry under the next name.
@@ -146,7 +149,7 @@ pub(super) async fn open(
         && is_duplicate(&outcome.object)
     {
         duplicates.push(outcome.object.clone());
-        match create(connection, request.clone()).await {
+        match create_or_reuse(connection, request.clone()).await {
             Ok(next) => {
                 (name, is_new) = next;
                 accepted = wait_until_accepted(connection, &name).await;
@@ -195,7 +198,7 @@ async fn delete_if_rejected(connection: &Connection, name: &str) {
 
 /// Creates the object under its content-derived name, and returns the name and whether the object is new. An open
 /// request with that name is reused; a finished or rejected one leads to a numbered name.
-async fn create(connection: &Connection, mut request: PublishRequest) -> Result<(String, bool), Failure> {
+async fn create_or_reuse(connection: &Connection, mut request: PublishRequest) -> Result<(String, bool), Failure> {
     let api = connection.api::<PublishRequest>();
     let base_name = request.name_any();
     for number in 2..=MAX_IDENTICAL_REQUESTS {

@@ -32,10 +32,10 @@ pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Fail
         prefix: None,
         recursive: true,
     };
-    let keys = collect_pages(async |paging| nodes.client.keys(&root, &below, &paging).await)
+    let keys = collect_pages(async |paging| nodes.client.list_keys(&root, &below, &paging).await)
         .await
         .map_err(failed)?;
-    let namespaces = collect_pages(async |paging| nodes.client.namespaces(&paging).await)
+    let namespaces = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await)
         .await
         .map_err(failed)?;
     let paths = namespaces.iter().map(|namespace| &namespace.path);
@@ -46,21 +46,21 @@ pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Fail
         branches.entry(key.namespace.to_string()).or_default().push(key);
     }
     let data = json!({"namespaces": paths, "keys": keys});
-    connection.print(&data, || draw(root.as_str(), &branches))
+    connection.print(&data, || render_tree(root.as_str(), &branches))
 }
 
 /// Draws namespace `root`: its keys first, then its child namespaces.
-fn draw(root: &str, branches: &BTreeMap<String, Vec<&KeyView>>) -> String {
+fn render_tree(root: &str, branches: &BTreeMap<String, Vec<&KeyView>>) -> String {
     let mut text = format!("{BOLD}{root}{BOLD:#}\n");
-    draw_below(root, "", branches, &mut text);
+    render_subtree(root, "", branches, &mut text);
     text
 }
 
-fn draw_below(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&KeyView>>, text: &mut String) {
+fn render_subtree(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&KeyView>>, text: &mut String) {
     let keys = branches.get(path).map(Vec::as_slice).unwrap_or_default();
     let children: Vec<_> = branches
         .keys()
-        .filter(|child| parent(child, branches) == Some(path))
+        .filter(|child| nearest_ancestor(child, branches) == Some(path))
         .collect();
     let count = keys.len() + children.len();
     let width = keys.iter().map(|key| key.key.as_str().len()).max().unwrap_or_default();
@@ -79,12 +79,12 @@ fn draw_below(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&KeyView
         let name = child.strip_prefix(path).unwrap_or(child).trim_start_matches('/');
         let _ = writeln!(text, "{indent}{}{BOLD}{name}/{BOLD:#}", connector(index));
         let deeper = if index + 1 == count { "    " } else { "│   " };
-        draw_below(child, &format!("{indent}{deeper}"), branches, text);
+        render_subtree(child, &format!("{indent}{deeper}"), branches, text);
     }
 }
 
 /// Returns the nearest ancestor of `path` that is in `branches`.
-fn parent<'a>(path: &str, branches: &'a BTreeMap<String, Vec<&KeyView>>) -> Option<&'a str> {
+fn nearest_ancestor<'a>(path: &str, branches: &'a BTreeMap<String, Vec<&KeyView>>) -> Option<&'a str> {
     let above = |candidate: &&String| {
         let candidate = candidate.trim_end_matches('/');
         path != "/"
@@ -122,6 +122,6 @@ mod tests {
         for key in &keys {
             branches.entry(key.namespace.to_string()).or_default().push(key);
         }
-        insta::assert_snapshot!(anstream::adapter::strip_str(&draw("/", &branches)).to_string());
+        insta::assert_snapshot!(anstream::adapter::strip_str(&render_tree("/", &branches)).to_string());
     }
 }

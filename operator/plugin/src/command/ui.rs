@@ -78,7 +78,7 @@ pub(crate) async fn run(connection: Connection, args: &Ui) -> Result<(), Failure
             context: context.unwrap_or_default(),
         },
     });
-    write(&format!("{origin}{}\n", server.guard.link()))?;
+    write(&format!("{origin}{}\n", server.guard.console_link()))?;
     print_notice(&crate::text::sanitize(&format!(
         "Whoever has this link acts as {} until you press Ctrl-C.",
         caller.principal
@@ -86,7 +86,7 @@ pub(crate) async fn run(connection: Connection, args: &Ui) -> Result<(), Failure
     if !args.no_browser {
         open_browser(&format!("{origin}{}", server.guard.launch_path()));
     }
-    LocalSet::new().run_until(accept(listener, server)).await
+    LocalSet::new().run_until(accept_connections(listener, server)).await
 }
 
 /// Errors are ignored, because the printed link still works.
@@ -101,7 +101,7 @@ fn open_browser(url: &str) {
     std::thread::spawn(move || command.status());
 }
 
-async fn accept(listener: TcpListener, server: Rc<Server>) -> Result<(), Failure> {
+async fn accept_connections(listener: TcpListener, server: Rc<Server>) -> Result<(), Failure> {
     loop {
         let Ok((stream, _)) = listener.accept().await else {
             // Probably out of file descriptors; wait for a connection to close.
@@ -113,7 +113,7 @@ async fn accept(listener: TcpListener, server: Rc<Server>) -> Result<(), Failure
             let server = Rc::clone(&server);
             async move {
                 let reply = Box::pin(server.handle(request)).await;
-                Ok::<_, Infallible>(reply.unwrap_or_else(|problem| reply::problem(&problem)))
+                Ok::<_, Infallible>(reply.unwrap_or_else(|problem| reply::problem_response(&problem)))
             }
         });
         let mut http = http1::Builder::new();
@@ -138,10 +138,11 @@ impl Server {
         }
         self.guard.check_secret(&head.headers)?;
         let body = Limited::new(body, limits::BODY.value).collect().await;
-        let too_large = |_| Problem::new(ProblemType::TooLarge, "the body is too large").limit(limits::BODY.text());
+        let too_large =
+            |_| Problem::new(ProblemType::TooLarge, "the body is too large").limit(limits::BODY.format_value());
         let request: Request<Bytes> = Request::from_parts(head, body.map_err(too_large)?.to_bytes());
         if request.uri().path() == CONFIG_SETS_PATH {
-            return kubernetes::config_sets(&self.backend, request.uri()).await;
+            return kubernetes::list_config_sets(&self.backend, request.uri()).await;
         }
         if request.uri().path().starts_with(PREFIX) {
             return Err(Problem::new(
@@ -151,7 +152,7 @@ impl Server {
         }
         match kubernetes::handle_write(&self.backend, &request).await? {
             Some(reply) => Ok(reply),
-            None if delivery::applies_to(&request) => {
+            None if delivery::is_publish_request_read(&request) => {
                 delivery::add_to_response(&self.backend, self.backend.relay(&request).await?).await
             }
             None => self.backend.relay(&request).await,

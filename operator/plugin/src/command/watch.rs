@@ -11,7 +11,7 @@ use crate::location::ConfigLocation;
 use crate::nodes::NodeConnection;
 use crate::output::{print_notice, write};
 use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{DIM, GOOD, WAITING};
+use crate::table::{DIM, SUCCESS, WARNING};
 use crate::text::{excerpt, sanitize};
 
 /// Arguments of `watch`.
@@ -64,10 +64,10 @@ fn format_change(change: &ChangeView) -> String {
     let location = location.unwrap_or_else(|| change.namespace.to_string());
     let action = serde_json::to_value(change.action).unwrap_or_default();
     let action = action.as_str().unwrap_or_default();
-    let style = if ChangeKind::of(change.action) == ChangeKind::Values {
-        GOOD
+    let style = if ChangeKind::from_action(change.action) == ChangeKind::Values {
+        SUCCESS
     } else {
-        WAITING
+        WARNING
     };
     let version = change.version.map(|version| format!(" version {version}"));
     let value = change.value.as_ref();

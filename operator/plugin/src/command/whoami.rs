@@ -12,8 +12,8 @@ use crate::text::sanitize;
 
 /// Prints subject, kind and roles, or with `-o json` or `-o yaml` the node's response.
 pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
-    let nodes = if backend::is_direct(options, Target::Any).await {
-        NodeConnection::direct(options)?
+    let nodes = if backend::is_direct_mode(options, Target::Any).await {
+        NodeConnection::connect_direct(options)?
     } else {
         NodeConnection::connect(&Connection::open(options)?, None).await?
     };

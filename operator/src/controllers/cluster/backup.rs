@@ -49,16 +49,17 @@ pub(super) async fn start_if_requested(observed: &Observed, context: &Context) {
 
 /// Whether the annotation requests a backup newer than the latest attempt. A failed attempt also satisfies the request.
 fn is_backup_requested(cluster: &ConfmanCluster, statuses: &[Option<NodeStatus>], now: Timestamp) -> bool {
-    let after = cluster.annotations().get(BACKUP_AFTER_ANNOTATION);
-    let after = after.and_then(|text| Timestamp::parse(text).ok());
-    let (Some(after), Some(_)) = (after, &cluster.spec.backup) else {
+    let requested_after = cluster.annotations().get(BACKUP_AFTER_ANNOTATION);
+    let requested_after = requested_after.and_then(|text| Timestamp::parse(text).ok());
+    let (Some(requested_after), Some(_)) = (requested_after, &cluster.spec.backup) else {
         return false;
     };
     let since = |at: Timestamp| u64::try_from(now.as_millis() - at.as_millis()).map(Duration::from_millis);
     let backups = statuses.iter().flatten().map(|status| &status.backup);
     let attempts = backups.flat_map(|backup| [backup.last_at, backup.failed.as_ref().map(|failed| failed.at)]);
-    let satisfies_request = |at: Timestamp| at >= after || since(at).is_ok_and(|since| since < MIN_BACKUP_INTERVAL);
-    since(after).is_ok_and(|age| age < BACKUP_REQUEST_TTL) && !attempts.flatten().any(satisfies_request)
+    let satisfies_request =
+        |at: Timestamp| at >= requested_after || since(at).is_ok_and(|since| since < MIN_BACKUP_INTERVAL);
+    since(requested_after).is_ok_and(|age| age < BACKUP_REQUEST_TTL) && !attempts.flatten().any(satisfies_request)
 }
 
 /// Returns the `BackupSucceeded` condition, or `None` if the spec configures no backups.
@@ -68,9 +69,9 @@ pub(super) fn succeeded_condition(
     now: Timestamp,
 ) -> Option<ConditionSpec> {
     let interval = cluster.spec.backup.as_ref()?.interval_seconds;
-    let after = cluster.annotations().get(BACKUP_AFTER_ANNOTATION);
-    let after = after.map(|text| Timestamp::parse(text));
-    if let Some(Err(error)) = &after {
+    let requested_after = cluster.annotations().get(BACKUP_AFTER_ANNOTATION);
+    let requested_after = requested_after.map(|text| Timestamp::parse(text));
+    if let Some(Err(error)) = &requested_after {
         let message = format!("annotation {BACKUP_AFTER_ANNOTATION}: {error}");
         return Some(Reason::InvalidTime.with(message).condition(BACKUP_SUCCEEDED, "False"));
     }
@@ -81,18 +82,19 @@ pub(super) fn succeeded_condition(
         .max_by_key(|failed| failed.at);
     let condition = |status, reason, message| Some(Cause { reason, message }.condition(BACKUP_SUCCEEDED, status));
     if let Some(failed) = failed.filter(|failed| Some(failed.at) > newest) {
-        let before = newest.map_or_else(|| "there is none".to_owned(), |at| format!("the newest one is of {at}"));
-        return condition("False", Reason::Failed, format!("{}; {before}", failed.error));
+        let previous_backup =
+            newest.map_or_else(|| "there is none".to_owned(), |at| format!("the newest one is of {at}"));
+        return condition("False", Reason::Failed, format!("{}; {previous_backup}", failed.error));
     }
     let Some(newest) = newest else {
         let message = "the nodes know of none since they started".to_owned();
         return condition("Unknown", Reason::NoneYet, message);
     };
-    if let Some(Ok(after)) = after
-        && newest < after
-        && is_pending(after, now)
+    if let Some(Ok(requested_after)) = requested_after
+        && newest < requested_after
+        && is_backup_request_open(requested_after, now)
     {
-        let message = format!("a backup after {after} is requested; the newest backup is of {newest}");
+        let message = format!("a backup after {requested_after} is requested; the newest backup is of {newest}");
         return condition("Unknown", Reason::Pending, message);
     }
     let age = Duration::from_millis(u64::try_from(now.as_millis() - newest.as_millis()).unwrap_or(0));
@@ -104,9 +106,9 @@ pub(super) fn succeeded_condition(
 }
 
 /// Whether a backup request for the time `after` is still open. The requester's clock may be slightly ahead.
-fn is_pending(after: Timestamp, now: Timestamp) -> bool {
-    let apart = Duration::from_millis(now.as_millis().abs_diff(after.as_millis()));
-    apart < MIN_BACKUP_INTERVAL || (after <= now && apart < BACKUP_REQUEST_TTL)
+fn is_backup_request_open(requested_after: Timestamp, now: Timestamp) -> bool {
+    let time_difference = Duration::from_millis(now.as_millis().abs_diff(requested_after.as_millis()));
+    time_difference < MIN_BACKUP_INTERVAL || (requested_after <= now && time_difference < BACKUP_REQUEST_TTL)
 }
 
 /// `BackupsPruned=False` while old backups cannot be deleted. Never `True`, as 0.1.0 nodes do not report pruning.

@@ -48,9 +48,12 @@ pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context)
             Step::RegisterStampKey(key) => register_stamp_key(key, observed, context).await?,
             Step::RetireStampKey(order) => retire_stamp_key(order, observed, context).await?,
             Step::DeleteBootstrapToken => secrets.delete_bootstrap_token().await?,
-            Step::Recover { recovery, next } => {
-                secrets.record_recovery(recovery, next).await?;
-                result.events.push(recovery::started_event(recovery, next));
+            Step::Recover {
+                recovery,
+                new_cluster_id,
+            } => {
+                secrets.record_recovery(recovery, new_cluster_id).await?;
+                result.events.push(recovery::started_event(recovery, new_cluster_id));
             }
             Step::Change(operation) => change::execute(operation, observed, context, &mut result).await?,
         }
@@ -70,17 +73,17 @@ async fn apply_resources(objects: &[DynamicObject], observed: &Observed, context
 }
 
 async fn bootstrap(
-    body: &InitialiseRequest,
+    request: &InitialiseRequest,
     observed: &Observed,
     context: &Context,
     result: &mut ExecutionResult,
 ) -> Result<(), Error> {
     let client = context.node_clients().get(&observed.cluster).await?;
-    match client.initialise(body).await {
+    match client.initialise(request).await {
         Ok(recorded) => {
             let (term, index) = (recorded.position.term, recorded.position.index);
-            tracing::info!(cluster = body.name, id = %body.cluster_id, term, index, "bootstrapped");
-            result.initialised = true;
+            tracing::info!(cluster = request.name, id = %request.cluster_id, term, index, "bootstrapped");
+            result.bootstrapped = true;
         }
         Err(error) => result.node_error = Some(with_causes(&error)),
     }
@@ -128,7 +131,7 @@ struct ClusterSecrets {
     api: Api<Secret>,
     names: ClusterNames,
     labels: metadata::Labels,
-    id: String,
+    cluster_id: String,
 }
 
 impl ClusterSecrets {
@@ -138,7 +141,7 @@ impl ClusterSecrets {
             api: context.namespaced_api(&names.namespace),
             labels: prune_protection::secret_labels(metadata::labels(&observed.cluster, &names)),
             names,
-            id: observed.id.clone(),
+            cluster_id: observed.id.clone(),
         }
     }
 
@@ -147,21 +150,21 @@ impl ClusterSecrets {
     }
 
     async fn create_ca(&self) -> Result<(), Error> {
-        let authority = Authority::new(&self.ca_common_name())?;
+        let ca = Authority::new(&self.ca_common_name())?;
         let data = vec![
-            (CA_ENTRY.to_owned(), authority.certificate_pem().to_owned()),
-            (CA_KEY_ENTRY.to_owned(), authority.key_pem()),
+            (CA_ENTRY.to_owned(), ca.certificate_pem().to_owned()),
+            (CA_KEY_ENTRY.to_owned(), ca.key_pem()),
         ];
         // If another replica created the Secret meanwhile, its CA is kept.
-        self.create_if_absent(self.build_secret(self.names.authority_secret(), data))
+        self.create_if_absent(self.build_secret(self.names.ca_secret(), data))
             .await
     }
 
     async fn load_ca(&self) -> Result<Authority, Error> {
-        let name = self.names.authority_secret();
+        let name = self.names.ca_secret();
         let secret = self.api.get(&name).await.map_err(Error::kubernetes("read the CA"))?;
         let entry = |entry: &str| {
-            secret::text(&secret, entry).ok_or_else(|| Error::DamagedSecret {
+            secret::entry_text(&secret, entry).ok_or_else(|| Error::DamagedSecret {
                 name: name.clone(),
                 detail: format!("it has no entry {entry}"),
             })
@@ -170,14 +173,19 @@ impl ClusterSecrets {
         Ok(Authority::load(&self.ca_common_name(), certificate, key)?)
     }
 
-    fn cluster_id(&self) -> Result<ClusterId, Error> {
-        ClusterId::parse(&self.id).map_err(|_| Error::Incomplete("usable uid"))
+    fn parse_cluster_id(&self) -> Result<ClusterId, Error> {
+        ClusterId::parse(&self.cluster_id).map_err(|_| Error::Incomplete("usable uid"))
     }
 
     async fn issue_node_certificates(&self, observed: &Observed) -> Result<(), Error> {
         let hosts = tls::managed_hosts(&observed.cluster);
-        let data = secrets::issue_node_entries(&self.load_ca().await?, &self.cluster_id()?, &observed.nodes, &hosts)?;
-        let mut secret = self.certificate_secret(self.names.nodes_secret(), data);
+        let data = secrets::issue_node_entries(
+            &self.load_ca().await?,
+            &self.parse_cluster_id()?,
+            &observed.nodes,
+            &hosts,
+        )?;
+        let mut secret = self.build_certificate_secret(self.names.nodes_secret(), data);
         if !hosts.is_empty() {
             let annotations = secret.annotations_mut();
             annotations.insert(secrets::HOSTS_ANNOTATION.to_owned(), secrets::hosts_annotation(&hosts));
@@ -187,8 +195,8 @@ impl ClusterSecrets {
     }
 
     async fn issue_client_certificate(&self) -> Result<(), Error> {
-        let data = secrets::issue_client_entries(&self.load_ca().await?, &self.cluster_id()?)?;
-        self.apply(self.certificate_secret(self.names.operator_client_secret(), data))
+        let data = secrets::issue_client_entries(&self.load_ca().await?, &self.parse_cluster_id()?)?;
+        self.apply(self.build_certificate_secret(self.names.operator_client_secret(), data))
             .await
     }
 
@@ -196,7 +204,7 @@ impl ClusterSecrets {
         let mut bytes = [0; TOKEN_BYTES];
         getrandom::fill(&mut bytes).map_err(|_| Error::Randomness)?;
         let token = hex::encode(bytes);
-        let stamp_keys = json!(observed.stamp_key.iter().flatten().collect::<Vec<_>>());
+        let stamp_keys = json!(observed.bootstrap_stamp_key.iter().flatten().collect::<Vec<_>>());
         let entries = vec![
             (TOKEN_ENTRY.to_owned(), token),
             (STAMP_KEYS_ENTRY.to_owned(), stamp_keys.to_string()),
@@ -212,18 +220,18 @@ impl ClusterSecrets {
     }
 
     /// Records on the CA Secret that the cluster is recovered from a surviving volume and continues with the ID `next`.
-    async fn record_recovery(&self, recovery: &Recovery, next: &str) -> Result<(), Error> {
-        let annotations = json!({CLUSTER_ID_ANNOTATION: next, LOST_CLUSTER_ID_ANNOTATION: recovery.lost_cluster_id, RECOVERED_FROM_ANNOTATION: recovery.pod});
+    async fn record_recovery(&self, recovery: &Recovery, new_cluster_id: &str) -> Result<(), Error> {
+        let annotations = json!({CLUSTER_ID_ANNOTATION: new_cluster_id, LOST_CLUSTER_ID_ANNOTATION: recovery.lost_cluster_id, RECOVERED_FROM_ANNOTATION: recovery.pod});
         let patch = Patch::Merge(json!({"metadata": {"annotations": annotations}}));
         let params = PatchParams::apply(FIELD_MANAGER);
-        let written = self.api.patch(&self.names.authority_secret(), &params, &patch).await;
+        let written = self.api.patch(&self.names.ca_secret(), &params, &patch).await;
         written
             .map(drop)
             .map_err(Error::kubernetes("record the cluster's settings"))
     }
 
     /// Builds a Secret for leaf certificates, annotated with their renewal time.
-    fn certificate_secret(&self, name: String, data: Vec<(String, String)>) -> Secret {
+    fn build_certificate_secret(&self, name: String, data: Vec<(String, String)>) -> Secret {
         let mut secret = self.build_secret(name, data);
         secret
             .annotations_mut()
@@ -240,7 +248,7 @@ impl ClusterSecrets {
                 name: Some(name),
                 namespace: Some(self.names.namespace.clone()),
                 labels: Some(self.labels.clone()),
-                annotations: Some([(CLUSTER_ID_ANNOTATION.to_owned(), self.id.clone())].into()),
+                annotations: Some([(CLUSTER_ID_ANNOTATION.to_owned(), self.cluster_id.clone())].into()),
                 ..ObjectMeta::default()
             },
             data: Some(data.collect()),
@@ -269,10 +277,10 @@ impl ClusterSecrets {
 }
 
 /// Patches an ownerless Secret or claim so that Argo CD does not prune it. A failure is logged and retried next time.
-pub(crate) async fn protect_from_pruning(tracked: &PrunableObject, names: &ClusterNames, context: &Context) {
+pub(crate) async fn protect_from_pruning(object: &PrunableObject, names: &ClusterNames, context: &Context) {
     let params = PatchParams::apply(FIELD_MANAGER);
-    let patch = Patch::Merge(protection_patch(tracked));
-    let written = match tracked {
+    let patch = Patch::Merge(protection_patch(object));
+    let written = match object {
         PrunableObject::Secret(name) => {
             let api = context.namespaced_api::<Secret>(&names.namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)
@@ -286,7 +294,7 @@ pub(crate) async fn protect_from_pruning(tracked: &PrunableObject, names: &Clust
         let (cluster, error) = (&names.cluster, with_causes(&error));
         tracing::warn!(
             cluster,
-            ?tracked,
+            tracked = ?object,
             error,
             "an object of the cluster could be pruned by Argo CD"
         );

@@ -99,7 +99,7 @@ async fn reconcile_with_client(
 }
 
 async fn read_live_governance(client: &OperatorClient) -> Result<ClusterGovernanceStatus, Error> {
-    let live = client.governance_status().await;
+    let live = client.get_governance_status().await;
     live.map_err(Error::node("read the cluster's governance"))
 }
 
@@ -139,9 +139,17 @@ async fn relay_spec_and_reviews(
         }
     }
     if let Some(pending) = &result.live.pending {
-        let relayed = relay_reviews(&uid, None, reviews(cluster), pending, client, cache, Some(&signer));
+        let relayed = relay_reviews(
+            &uid,
+            None,
+            stored_reviews(cluster),
+            pending,
+            client,
+            cache,
+            Some(&signer),
+        );
         result.refused_reviews = relayed.await?;
-        result.approvers = collect_approvers(pending, reviews(cluster), &result.refused_reviews);
+        result.approvers = collect_approvers(pending, stored_reviews(cluster), &result.refused_reviews);
         result.live = read_live_governance(client).await?;
     }
     Ok(())
@@ -158,7 +166,7 @@ fn collect_approvers(
     pending.approved_by.iter().cloned().chain(approvals).collect()
 }
 
-fn reviews(cluster: &ConfmanCluster) -> &[Review] {
+fn stored_reviews(cluster: &ConfmanCluster) -> &[Review] {
     cluster.status.as_ref().map_or(&[][..], |status| &status.reviews)
 }
 
@@ -167,7 +175,7 @@ fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
     let Ok(governance) = translate::cluster_governance(&cluster.spec) else {
         return Plan::NoChange;
     };
-    let (needed, version) = (governance.identity.cluster_version(), live.cluster_version);
+    let (needed, version) = (governance.identity.min_cluster_version(), live.cluster_version);
     if needed > version {
         return Plan::NeedsNewerVersion(Rejection::NewerClusterVersion { needed, version });
     }
@@ -183,7 +191,7 @@ fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
 fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> String {
     let admins: Vec<_> = live.root_admins.iter().map(ToString::to_string).collect();
     let admins = format!("rootAdmins ({} in force)", admins.join(", "));
-    let identity = desired.identity.replacing(&live.identity);
+    let identity = desired.identity.resolve_against(&live.identity);
     let fields = [
         (desired.root_admins != live.root_admins, admins),
         (identity != live.identity, "identity".to_owned()),
@@ -196,8 +204,8 @@ fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> St
 impl GovernanceResult {
     fn record_rejection(&mut self, command: &GovernCluster, cause: Cause) {
         // A stamp that follows the active one can be stale only because governance was changed elsewhere since.
-        let follows_active = command.stamp.statement.previous == self.live.governance_stamp;
-        if cause.reason == Reason::StaleGovernanceStamp && follows_active {
+        let chains_to_active_stamp = command.stamp.statement.previous == self.live.governance_stamp;
+        if cause.reason == Reason::StaleGovernanceStamp && chains_to_active_stamp {
             self.drifted_fields = Some(differing_fields(&command.governance, &self.live.governance));
         } else {
             self.rejection = Some(cause);
@@ -207,12 +215,12 @@ impl GovernanceResult {
     /// Writes the pending change, the stamp digests, the cluster version and the rejected reviews into `status`.
     pub(super) fn apply_to_status(&self, cluster: &ConfmanCluster, status: &mut ConfmanClusterStatus) {
         let pending = self.live.pending.as_ref();
-        let relayed = if self.signing_failure.is_none() {
+        let relayed_reviews = if self.signing_failure.is_none() {
             status.reviews.as_slice()
         } else {
             &[]
         };
-        status.governance = pending.map(|pending| to_status(pending, relayed, &self.refused_reviews));
+        status.governance = pending.map(|pending| to_status(pending, relayed_reviews, &self.refused_reviews));
         (status.governance_stamp, status.signed_governance_stamp) =
             status_digests(cluster.annotations(), self.live.governance_stamp);
         status.cluster_version = Some(self.live.cluster_version.into());
@@ -228,15 +236,15 @@ impl GovernanceResult {
         let pending = self.live.pending.as_ref();
         let pending = pending.filter(|pending| reported_digest != Some(pending.digest.to_string()));
         let pending = pending.map(|pending| {
-            let (requester, request, loosens) = (&pending.requested_by, &pending.request_id, &pending.loosens);
-            let note = format!("{requester} requests looser governance, publish request {request}: {loosens}");
-            EventSpec::normal(GOVERNANCE_PENDING, format!("Ask for {request} as {requester}"), note)
+            let (requester, request_id, loosens) = (&pending.requested_by, &pending.request_id, &pending.loosens);
+            let note = format!("{requester} requests looser governance, publish request {request_id}: {loosens}");
+            EventSpec::normal(GOVERNANCE_PENDING, format!("Ask for {request_id} as {requester}"), note)
         });
         let active_stamp = self.live.governance_stamp;
         let is_new =
             active_stamp.map(|digest| digest.to_string()) != old.signed_governance_stamp.or(old.governance_stamp);
         let stamp = stored_stamp(cluster).filter(|stamp| is_new && active_stamp == Some(signed_digest(stamp)));
-        let applied = stamp.map(|stamp| {
+        let applied_event = stamp.map(|stamp| {
             let author = Principal::from_kubernetes_username(&stamp.statement.user.username);
             let approvers: Vec<_> = self.approvers.iter().map(ToString::to_string).collect();
             let approvers = if approvers.is_empty() {
@@ -248,12 +256,14 @@ impl GovernanceResult {
             let action = format!("Govern as {author} at {}", stamp.statement.time);
             EventSpec::normal("Governed", action, note)
         });
-        pending.into_iter().chain(applied).collect()
+        pending.into_iter().chain(applied_event).collect()
     }
 
     pub(super) fn conditions(&self, cluster: &ConfmanCluster) -> impl Iterator<Item = ConditionSpec> {
-        let rules = identity::condition(cluster, &self.live);
-        self.pending_or_differs_condition(cluster).into_iter().chain([rules])
+        let identity_rules = identity::rules_condition(cluster, &self.live);
+        self.pending_or_differs_condition(cluster)
+            .into_iter()
+            .chain([identity_rules])
     }
 
     fn pending_or_differs_condition(&self, cluster: &ConfmanCluster) -> Option<ConditionSpec> {
@@ -283,7 +293,7 @@ impl GovernanceResult {
 }
 
 fn stored_stamp(cluster: &ConfmanCluster) -> Option<Signed<GovernanceStatement>> {
-    translate::mac::governance_stamp(cluster.annotations())
+    translate::mac::parse_governance_stamp(cluster.annotations())
 }
 
 #[cfg(test)]
@@ -291,7 +301,7 @@ mod tests {
     use confman_api::ids::{ClusterId, NamespacePath, Timestamp};
     use confman_api::internal::{Delegations, Identity};
     use confman_api::stamp::{StampedUser, stamp_digest};
-    use confman_crds::GOVERNANCE_STAMP;
+    use confman_crds::GOVERNANCE_STAMP_ANNOTATION;
 
     use super::*;
 
@@ -348,7 +358,7 @@ mod tests {
         let digest = stamp_digest(&stamp);
         let cluster = |status: serde_json::Value| {
             let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster", "metadata": {"name": "demo",
-                "annotations": {GOVERNANCE_STAMP: json!(stamp).to_string()}}, "spec": {"image": "node", "rootAdmins": []},
+                "annotations": {GOVERNANCE_STAMP_ANNOTATION: json!(stamp).to_string()}}, "spec": {"image": "node", "rootAdmins": []},
                 "status": status});
             serde_json::from_value::<ConfmanCluster>(object).expect("a cluster")
         };

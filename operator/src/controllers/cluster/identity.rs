@@ -10,16 +10,16 @@ use crate::runtime::conditions::ConditionSpec;
 
 pub(super) const IDENTITY_RULES: &str = "IdentityRules";
 
-pub(super) fn condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> ConditionSpec {
+pub(super) fn rules_condition(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> ConditionSpec {
     let Some(preset) = live.governance.identity.preset else {
-        let first = if live.cluster_version < 2 {
+        let upgrade_hint = if live.cluster_version < 2 {
             "upgrade the nodes, wait until status.clusterVersion is 2, then "
         } else {
             ""
         };
         let message = format!(
             "AWS role sessions, cloud service accounts and shared admin credentials count as people, so one person or two \
-             pipelines can publish alone. To fix this, {first}choose a preset (Generic, EKS, GKE, AKS or OpenShift) and have a \
+             pipelines can publish alone. To fix this, {upgrade_hint}choose a preset (Generic, EKS, GKE, AKS or OpenShift) and have a \
              second root admin approve it: {}",
             set_preset_command(cluster, "PRESET")
         );

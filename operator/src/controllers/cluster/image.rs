@@ -10,7 +10,11 @@ use kube::ResourceExt as _;
 use super::resources::settings;
 
 /// Returns `cluster` with `spec.image` filled in: its own value, else the image in use, else `default`.
-pub(super) fn resolve(cluster: &ConfmanCluster, set: Option<&StatefulSet>, default: &str) -> ConfmanCluster {
+pub(super) fn with_resolved_image(
+    cluster: &ConfmanCluster,
+    set: Option<&StatefulSet>,
+    default: &str,
+) -> ConfmanCluster {
     let mut resolved = cluster.clone();
     if resolved.spec.image.is_empty() {
         // The status comes first: a mutating webhook may have rewritten the registry in the pod template.
@@ -75,7 +79,7 @@ mod tests {
             ("StatefulSet recreated", None, Some("status"), None, "status"),
             ("not recorded yet", None, None, Some(&own), "deployed"),
         ] {
-            let resolved = resolve(&cluster(spec, status), set, "default");
+            let resolved = with_resolved_image(&cluster(spec, status), set, "default");
             assert_eq!(resolved.spec.image, expected, "{case}");
         }
     }
@@ -83,10 +87,10 @@ mod tests {
     #[test]
     fn operator_upgrade_keeps_image_and_settings_digest() {
         let (set, explicit) = (stateful_set("node:1", "own"), cluster(Some("node:1"), None));
-        let created = resolve(&cluster(None, None), None, "node:1");
+        let created = with_resolved_image(&cluster(None, None), None, "node:1");
         let status = status_image(&created, Some(&set));
         assert_eq!(status.as_deref(), Some("node:1"));
-        let upgraded = resolve(&cluster(None, status.as_deref()), Some(&set), "node:2");
+        let upgraded = with_resolved_image(&cluster(None, status.as_deref()), Some(&set), "node:2");
         assert_eq!(settings::digest(&upgraded.spec), settings::digest(&explicit.spec));
     }
 

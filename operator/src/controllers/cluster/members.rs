@@ -19,7 +19,7 @@ impl<'a> Membership<'a> {
         let statuses = observed.node_statuses.iter().flatten();
         let leaders = statuses.filter(|status| status.role == MemberRole::Leader);
         let leader = leaders.max_by_key(|status| status.term)?;
-        quorum_follows(&observed.node_statuses, leader, &leader.node_id).then_some(Self { leader, observed })
+        is_followed_by_quorum(&observed.node_statuses, leader, &leader.node_id).then_some(Self { leader, observed })
     }
 
     pub(crate) fn member_at(&self, ordinal: usize) -> Option<&'a MemberStatus> {
@@ -57,15 +57,15 @@ impl<'a> Membership<'a> {
 
     /// Whether no member is joining or leaving, and the cluster is not waiting to grow to three members.
     pub(crate) fn is_stable(&self) -> bool {
-        let mut surplus = desired_members(self.observed)..self.observed.nodes.len();
+        let mut surplus_ordinals = desired_member_count(self.observed)..self.observed.nodes.len();
         // With one or two voters a restart loses quorum, so wait for the third to join.
-        let is_too_small = self.leader.members.len() < desired_members(self.observed).min(3);
-        !is_too_small && self.learner().is_none() && surplus.all(|ordinal| self.member_at(ordinal).is_none())
+        let is_too_small = self.leader.members.len() < desired_member_count(self.observed).min(3);
+        !is_too_small && self.learner().is_none() && surplus_ordinals.all(|ordinal| self.member_at(ordinal).is_none())
     }
 
     /// Whether a volume can be discarded safely: at least three replicas are desired, and all are healthy voters.
     pub(crate) fn can_lose_one_volume(&self) -> bool {
-        let desired = desired_members(self.observed);
+        let desired = desired_member_count(self.observed);
         desired > 2 && (0..desired).all(|ordinal| self.is_voter(ordinal) && self.is_healthy(ordinal))
     }
 
@@ -85,7 +85,7 @@ pub(crate) fn voters(status: &NodeStatus) -> impl Iterator<Item = &MemberStatus>
 }
 
 /// Whether a majority of the voters in `view` report `leader` as their leader.
-fn quorum_follows(statuses: &[Option<NodeStatus>], view: &NodeStatus, leader: &str) -> bool {
+fn is_followed_by_quorum(statuses: &[Option<NodeStatus>], view: &NodeStatus, leader: &str) -> bool {
     let follows_leader = |member: &&MemberStatus| {
         let mut reports = statuses.iter().flatten();
         reports.any(|status| status.node_id == member.node_id && status.leader.as_deref() == Some(leader))
@@ -95,12 +95,13 @@ fn quorum_follows(statuses: &[Option<NodeStatus>], view: &NodeStatus, leader: &s
 
 /// Whether a majority of the voters follows one leader. That leader need not be reachable by the operator.
 pub(crate) fn has_quorum(statuses: &[Option<NodeStatus>]) -> bool {
-    let Some(best) = most_current_status(statuses) else {
+    let Some(most_current) = most_current_status(statuses) else {
         return false;
     };
-    best.leader
+    most_current
+        .leader
         .as_deref()
-        .is_some_and(|leader| quorum_follows(statuses, best, leader))
+        .is_some_and(|leader| is_followed_by_quorum(statuses, most_current, leader))
 }
 
 /// Returns the member status with the most recent view: highest term, then the leader, then most entries applied.
@@ -115,14 +116,14 @@ pub(crate) fn most_current_status(statuses: &[Option<NodeStatus>]) -> Option<&No
     statuses.iter().flatten().filter(is_member).max_by_key(recency)
 }
 
-pub(crate) fn desired_members(observed: &Observed) -> usize {
+pub(crate) fn desired_member_count(observed: &Observed) -> usize {
     let replicas = usize::try_from(observed.cluster.spec.replicas).unwrap_or(1);
     replicas.min(observed.nodes.len())
 }
 
 /// Returns the replicas of the `StatefulSet`: `spec.replicas`, or more while surplus pods are still members.
 pub(crate) fn required_pod_count(observed: &Observed) -> i32 {
-    let desired = desired_members(observed);
+    let desired = desired_member_count(observed);
     if !observed.is_bootstrapped() && observed.recovery.is_none() {
         return observed.cluster.spec.replicas;
     }
@@ -130,7 +131,7 @@ pub(crate) fn required_pod_count(observed: &Observed) -> i32 {
         Some(members) => (0..observed.nodes.len())
             .rev()
             .find(|ordinal| members.member_at(*ordinal).is_some())
-            .map_or(desired, |last| desired.max(last + 1)),
+            .map_or(desired, |last_ordinal| desired.max(last_ordinal + 1)),
         // Membership is unknown, so do not scale down.
         None => desired.max(observed.nodes.len()),
     };

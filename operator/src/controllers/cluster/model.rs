@@ -53,7 +53,7 @@ pub(crate) struct Observed {
     /// Objects that the cluster does not own but whose names it needs, each as `Kind name`.
     pub name_conflicts: Vec<String>,
     /// The stamp key to bootstrap with, or why it cannot be read. `None` once the cluster is bootstrapped.
-    pub stamp_key: Option<Result<StampKey, String>>,
+    pub bootstrap_stamp_key: Option<Result<StampKey, String>>,
     /// When the cluster's newest stamp key expires; `None` if the nodes could not be queried.
     pub stamp_keys_expiry: Option<Timestamp>,
     /// Vouchers for admission's new stamp keys that the cluster has not registered yet.
@@ -61,7 +61,7 @@ pub(crate) struct Observed {
     /// Signed orders to retire keys that the cluster still accepts.
     pub stamp_keys_to_retire: Vec<Signed<KeyRetirementStatement>>,
     /// Whether admission is enforced, or why not; `None` if that is not checked.
-    pub admission: Option<Result<(), String>>,
+    pub admission_enforcement: Option<Result<(), String>>,
     pub is_eks: bool,
     pub missing_secrets: Vec<MissingSecret>,
     pub serving_certificate: ServingCertificate,
@@ -75,7 +75,7 @@ pub(crate) struct Observed {
     /// How long each node has been unreachable, by pod ordinal; `None` if it responds.
     pub unreachable_for: Vec<Option<Duration>>,
     /// Why each unreachable node cannot come back by itself, if known, by pod ordinal.
-    pub losses: Vec<Option<NodeLoss>>,
+    pub node_losses: Vec<Option<NodeLoss>>,
     /// The status that each node reports, by pod ordinal; `None` if it is unreachable.
     pub node_statuses: Vec<Option<NodeStatus>>,
 }
@@ -89,9 +89,14 @@ impl Observed {
     pub(crate) fn is_bootstrapped(&self) -> bool {
         let id = &self.id;
         let status = self.cluster.status.as_ref();
-        let recorded = status.and_then(|status| status.cluster_id.as_deref());
-        let has_our_id = |status: &NodeStatus| status.cluster_id.as_ref().is_some_and(|own| own.as_str() == id);
-        recorded == Some(id.as_str()) || self.node_statuses.iter().flatten().any(has_our_id)
+        let recorded_id = status.and_then(|status| status.cluster_id.as_deref());
+        let has_our_id = |status: &NodeStatus| {
+            status
+                .cluster_id
+                .as_ref()
+                .is_some_and(|reported| reported.as_str() == id)
+        };
+        recorded_id == Some(id.as_str()) || self.node_statuses.iter().flatten().any(has_our_id)
     }
 
     /// Returns the names of the pods whose node status (`None` if unreachable) satisfies `predicate`.
@@ -198,7 +203,7 @@ pub(crate) struct StartupProblem {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ObservedClaim {
     /// A Kubernetes quantity.
-    pub requested: String,
+    pub requested_size: String,
     pub storage_class: Option<String>,
     /// The provisioned size; `None` until the claim is bound.
     pub capacity: Option<String>,
@@ -225,10 +230,10 @@ impl NodeLoss {
     pub(crate) fn describe(&self, pod: &str) -> String {
         match self {
             Self::VolumeLost => format!("the volume of {pod} is lost"),
-            Self::HostMissing(machine) => {
-                format!("{pod} has its volume on the machine {machine} alone, which is not in this Kubernetes cluster")
+            Self::HostMissing(host) => {
+                format!("{pod} has its volume on the machine {host} alone, which is not in this Kubernetes cluster")
             }
-            Self::HostNotReady(machine) => format!("{pod} is on the Kubernetes node {machine}, which is not ready"),
+            Self::HostNotReady(host) => format!("{pod} is on the Kubernetes node {host}, which is not ready"),
         }
     }
 }
@@ -278,7 +283,7 @@ pub(crate) enum Step {
     /// Begin a quorum recovery, which creates the cluster with the ID `next` from a surviving volume.
     Recover {
         recovery: Recovery,
-        next: String,
+        new_cluster_id: String,
     },
     Change(Operation),
 }
@@ -349,7 +354,7 @@ impl PendingChange {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExecutionResult {
     /// Whether this reconcile bootstrapped the cluster.
-    pub initialised: bool,
+    pub bootstrapped: bool,
     /// The error from a node command that failed; the next reconcile retries it.
     pub node_error: Option<String>,
     /// Set if a step cannot succeed until a user intervenes.
@@ -357,7 +362,7 @@ pub(crate) struct ExecutionResult {
     pub events: Vec<EventSpec>,
 }
 
-pub(crate) fn replicas(set: &StatefulSet) -> usize {
+pub(crate) fn spec_replicas(set: &StatefulSet) -> usize {
     let replicas = set.spec.as_ref().and_then(|spec| spec.replicas);
     replicas
         .and_then(|replicas| usize::try_from(replicas).ok())

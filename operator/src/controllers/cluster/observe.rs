@@ -22,7 +22,7 @@ use kube::api::DynamicObject;
 use super::image;
 use super::members::{self, has_quorum};
 use super::model::{
-    CLUSTER_ID_ANNOTATION, Observed, ResourceInputs, SecretState, ServingCertificate, TOKEN_ENTRY, replicas,
+    CLUSTER_ID_ANNOTATION, Observed, ResourceInputs, SecretState, ServingCertificate, TOKEN_ENTRY, spec_replicas,
 };
 use super::resources::metadata::STATEFUL_SET_KIND;
 use super::resources::{self, desired_resources, prune_protection, statefulset, tls};
@@ -35,7 +35,7 @@ use crate::uid_map::Forget as _;
 use crate::{secret, stamp_keys};
 
 /// Short, because a node serves its status from memory.
-const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
+const NODE_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Unreachable nodes are part of the result, not an error.
 pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Result<Observed, Error> {
@@ -45,18 +45,18 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         let found = secrets.get_opt(&name).await;
         found.map_err(Error::kubernetes("read a Secret of the cluster"))
     };
-    let (authority, nodes, client_secret, bootstrap) = (
-        secret(names.authority_secret()).await?,
+    let (stored_ca, nodes, client_secret, bootstrap_secret) = (
+        secret(names.ca_secret()).await?,
         secret(names.nodes_secret()).await?,
         secret(names.operator_client_secret()).await?,
         secret(names.bootstrap_secret()).await?,
     );
     let (uid, original_uid) = (cluster.uid().unwrap_or_default(), names::original_uid(cluster));
-    let ca_secret = authority.as_ref();
+    let ca_secret = stored_ca.as_ref();
     let id = resolve_cluster_id(cluster, ca_secret);
     let stateful_set = get_stateful_set(&names, context).await?;
-    let count = node_count(cluster).max(stateful_set.as_ref().map_or(0, replicas));
-    let addresses = context.node_clients().addresses(cluster, count);
+    let pod_count = node_count(cluster).max(stateful_set.as_ref().map_or(0, spec_replicas));
+    let addresses = context.node_clients().addresses(cluster, pod_count);
     let certificate_state = |secret: Option<&Secret>, nodes, hosts| {
         let subjects = resources::secrets::CertificateSubjects {
             cluster_id: &id,
@@ -65,7 +65,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         };
         resources::secrets::check_renewal(secret_state(secret, ca_secret, &original_uid), secret, &subjects)
     };
-    let mut resolved = image::resolve(cluster, stateful_set.as_ref(), &context.node_image);
+    let mut resolved = image::with_resolved_image(cluster, stateful_set.as_ref(), &context.node_image);
     let (serving_certificate, deferred_tls) =
         certificate::observe(&mut resolved, stateful_set.as_ref(), ca_secret, nodes.as_ref(), context).await?;
     let hosts = tls::managed_hosts(&resolved);
@@ -75,15 +75,17 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         ca_secret: secret_state(ca_secret, None, &original_uid),
         node_certificates: certificate_state(nodes.as_ref(), &addresses, &hosts),
         client_certificate: certificate_state(client_secret.as_ref(), &[], &[]),
-        prunable_secrets: prune_protection::prunable_secrets([&authority, &client_secret]),
-        bootstrap_token: bootstrap.as_ref().and_then(|secret| bootstrap_token(secret, &id)),
-        name_conflicts: conflicting_secrets([&authority, &nodes, &client_secret, &bootstrap]),
+        prunable_secrets: prune_protection::prunable_secrets([&stored_ca, &client_secret]),
+        bootstrap_token: bootstrap_secret
+            .as_ref()
+            .and_then(|secret| read_bootstrap_token(secret, &id)),
+        name_conflicts: conflicting_secrets([&stored_ca, &nodes, &client_secret, &bootstrap_secret]),
         resources_to_apply: None,
-        stamp_key: None,
+        bootstrap_stamp_key: None,
         stamp_keys_expiry: None,
         new_stamp_keys: Vec::new(),
         stamp_keys_to_retire: Vec::new(),
-        admission: context.guards.enforcement_in(&names.namespace),
+        admission_enforcement: context.guards.enforcement_in(&names.namespace),
         is_eks: false,
         missing_secrets: secrets::find_missing(cluster, &secrets).await?,
         serving_certificate,
@@ -92,14 +94,14 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         pods: pods::observe(&names, addresses.len(), context).await?,
         claims: volumes::observe(&names, addresses.len(), context).await?,
         unreachable_for: Vec::new(),
-        losses: Vec::new(),
+        node_losses: Vec::new(),
         node_statuses: Vec::new(),
         nodes: addresses,
         id,
     };
     observed.node_statuses = fetch_node_statuses(&observed, context).await?;
     observed.unreachable_for = context.unreachable_nodes().record(&uid, &observed.node_statuses);
-    observed.losses = node_loss::observe(&observed, context).await?;
+    observed.node_losses = node_loss::observe(&observed, context).await?;
     let issuer = context.token_issuers.get(&context.client).await;
     observed.is_eks = issuer.as_ref().is_some_and(TokenIssuer::is_eks);
     let assigns_ids = context.platform_assigns_pod_ids().await?;
@@ -108,7 +110,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     observed.name_conflicts.extend(conflicts);
     if !observed.is_bootstrapped() {
         let key = stamp_keys::current_key(&context.client, &context.namespace).await;
-        observed.stamp_key = Some(key.map_err(|error| with_causes(&error)));
+        observed.bootstrap_stamp_key = Some(key.map_err(|error| with_causes(&error)));
     } else if has_quorum(&observed.node_statuses) {
         observe_stamp_keys(&mut observed, context).await;
     }
@@ -116,10 +118,10 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
 }
 
 /// Returns the cluster ID, preferring the one on the CA Secret, which lasts as long as any part of the cluster.
-fn resolve_cluster_id(cluster: &ConfmanCluster, authority: Option<&Secret>) -> String {
+fn resolve_cluster_id(cluster: &ConfmanCluster, ca_secret: Option<&Secret>) -> String {
     let original_uid = names::original_uid(cluster);
-    let recorded = authority.and_then(|secret| secret.annotations().get(CLUSTER_ID_ANNOTATION));
-    let recorded = recorded.filter(|id| names::incarnation(id, &original_uid).is_some());
+    let recorded = ca_secret.and_then(|secret| secret.annotations().get(CLUSTER_ID_ANNOTATION));
+    let recorded = recorded.filter(|id| names::incarnation_number(id, &original_uid).is_some());
     recorded.cloned().unwrap_or_else(|| names::cluster_id(cluster))
 }
 
@@ -169,18 +171,20 @@ fn secret_state(secret: Option<&Secret>, ca_secret: Option<&Secret>, original_ui
     let Some(secret) = secret else {
         return SecretState::Missing;
     };
-    let authority = |secret: &Secret| secret.data.as_ref().and_then(|data| data.get(CA_ENTRY).cloned());
+    let ca = |secret: &Secret| secret.data.as_ref().and_then(|data| data.get(CA_ENTRY).cloned());
     match secret.annotations().get(CLUSTER_ID_ANNOTATION) {
         None => SecretState::Unmanaged,
-        Some(other) if names::incarnation(other, original_uid).is_none() => SecretState::OtherCluster(other.clone()),
-        Some(_) if ca_secret.is_some_and(|ca_secret| authority(ca_secret) != authority(secret)) => SecretState::WrongCa,
+        Some(other) if names::incarnation_number(other, original_uid).is_none() => {
+            SecretState::OtherCluster(other.clone())
+        }
+        Some(_) if ca_secret.is_some_and(|ca_secret| ca(ca_secret) != ca(secret)) => SecretState::WrongCa,
         Some(_) => SecretState::Current,
     }
 }
 
 fn conflicting_secrets(secrets: [&Option<Secret>; 4]) -> Vec<String> {
-    let foreign = secrets.into_iter().flatten();
-    foreign
+    let existing = secrets.into_iter().flatten();
+    existing
         .filter(|secret| !secret.annotations().contains_key(CLUSTER_ID_ANNOTATION))
         .map(|secret| format!("Secret {}", secret.name_any()))
         .collect()
@@ -188,7 +192,7 @@ fn conflicting_secrets(secrets: [&Option<Secret>; 4]) -> Vec<String> {
 
 /// Returns the existing objects that have the name of a resource to apply, but are not controlled by this cluster.
 async fn conflicting_resources(observed: &Observed, context: &Context) -> Result<Vec<String>, Error> {
-    let mut foreign = Vec::new();
+    let mut conflicts = Vec::new();
     for object in observed.resources_to_apply.iter().flatten() {
         let api = resources::api_for(object, &context.client)?;
         let found = api.get_metadata_opt(&object.name_any()).await;
@@ -198,10 +202,10 @@ async fn conflicting_resources(observed: &Observed, context: &Context) -> Result
         let is_ours = |owner: &OwnerReference| owner.controller == Some(true) && owner.uid == observed.uid();
         if !found.owner_references().iter().any(is_ours) {
             let kind = object.types.as_ref().map_or("", |types| types.kind.as_str());
-            foreign.push(format!("{kind} {}", object.name_any()));
+            conflicts.push(format!("{kind} {}", object.name_any()));
         }
     }
-    Ok(foreign)
+    Ok(conflicts)
 }
 
 /// Reads the cluster's stamp keys and the pending key updates. Best effort with a short timeout, so that the status is
@@ -210,7 +214,7 @@ async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
     let Ok(client) = context.node_clients().get(&observed.cluster).await else {
         return;
     };
-    let response = tokio::time::timeout(STATUS_TIMEOUT, client.stamp_keys()).await;
+    let response = tokio::time::timeout(NODE_QUERY_TIMEOUT, client.list_stamp_keys()).await;
     let (Ok(Ok(keys)), Ok(id)) = (response, ClusterId::parse(&observed.id)) else {
         return;
     };
@@ -230,14 +234,14 @@ async fn observe_stamp_keys(observed: &mut Observed, context: &Context) {
 }
 
 async fn can_retire_keys(client: &OperatorClient) -> bool {
-    let response = tokio::time::timeout(STATUS_TIMEOUT, client.governance_status()).await;
-    matches!(response, Ok(Ok(live)) if live.cluster_version >= RetireStampKey::CLUSTER_VERSION)
+    let response = tokio::time::timeout(NODE_QUERY_TIMEOUT, client.get_governance_status()).await;
+    matches!(response, Ok(Ok(live)) if live.cluster_version >= RetireStampKey::MIN_CLUSTER_VERSION)
 }
 
 /// Returns the bootstrap token, unless the Secret belongs to an earlier cluster and awaits garbage collection.
-fn bootstrap_token(secret: &Secret, id: &str) -> Option<String> {
+fn read_bootstrap_token(secret: &Secret, id: &str) -> Option<String> {
     let owner_id = secret.annotations().get(CLUSTER_ID_ANNOTATION)?;
-    secret::text(secret, TOKEN_ENTRY)
+    secret::entry_text(secret, TOKEN_ENTRY)
         .filter(|_| owner_id == id)
         .map(str::to_owned)
 }
@@ -270,7 +274,7 @@ async fn fetch_node_statuses(observed: &Observed, context: &Context) -> Result<V
 
 async fn fetch_node_status(client: &OperatorClient, node: &NodeAddress) -> Option<NodeStatus> {
     let node_client = client.for_endpoint(node.internal_url()).ok()?;
-    let response = tokio::time::timeout(STATUS_TIMEOUT, node_client.status()).await;
+    let response = tokio::time::timeout(NODE_QUERY_TIMEOUT, node_client.get_status()).await;
     match response {
         Ok(Ok(status)) => Some(status),
         Ok(Err(error)) => {

@@ -8,7 +8,7 @@ use crate::reason::{Cause, Reason};
 use crate::runtime::context::{CLUSTER_HOST_ROLE, missing_rbac_message};
 
 /// Returns the cause for `error`, or `None` if a retry may resolve it.
-pub(super) fn stall_reason(error: &Error, cluster: &ConfmanCluster, operator_namespace: &str) -> Option<Cause> {
+pub(super) fn stall_cause(error: &Error, cluster: &ConfmanCluster, operator_namespace: &str) -> Option<Cause> {
     // `Error::Courier`, a released name, means that no client for the nodes could be built.
     match error {
         Error::Kubernetes { doing: _, source } | Error::Courier(NodeClientError::Read(source)) => {
@@ -37,7 +37,7 @@ pub(super) fn stall_reason(error: &Error, cluster: &ConfmanCluster, operator_nam
             let message = format!(
                 "{}; restore Secret {} in Kubernetes namespace {} from a backup",
                 with_causes(error),
-                names.authority_secret(),
+                names.ca_secret(),
                 names.namespace
             );
             Some(Reason::DamagedSecret.with(message))

@@ -31,22 +31,23 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     if observed.cluster.meta().deletion_timestamp.is_some() {
         return no_steps(ClusterPhase::Deleting);
     }
-    if let Some(other) = other_cluster_secrets_message(observed) {
-        return no_steps(ClusterPhase::Stalled(Reason::SecretsOfAnotherCluster.with(other)));
+    if let Some(message) = other_cluster_secrets_message(observed) {
+        return no_steps(ClusterPhase::Stalled(Reason::SecretsOfAnotherCluster.with(message)));
     }
     // Certificates and stamp keys expire, so they are renewed even while the cluster is stalled.
-    let stamp_keys = observed.new_stamp_keys.iter().cloned().map(Step::RegisterStampKey);
-    let stamp_keys = stamp_keys.chain(observed.stamp_keys_to_retire.iter().cloned().map(Step::RetireStampKey));
+    let stamp_key_steps = observed.new_stamp_keys.iter().cloned().map(Step::RegisterStampKey);
+    let stamp_key_steps =
+        stamp_key_steps.chain(observed.stamp_keys_to_retire.iter().cloned().map(Step::RetireStampKey));
     let only_renewals = |phase| Plan {
-        steps: certificate_renewals(observed)
+        steps: certificate_renewal_steps(observed)
             .into_iter()
-            .chain(stamp_keys.clone())
-            .chain(refresh_token_issuer(observed))
+            .chain(stamp_key_steps.clone())
+            .chain(token_issuer_refresh_step(observed))
             .collect(),
         phase,
     };
-    let initialise = match prepare_bootstrap(observed) {
-        Ok(initialise) => initialise,
+    let build_bootstrap_request = match prepare_bootstrap(observed) {
+        Ok(build_bootstrap_request) => build_bootstrap_request,
         Err(error) => return only_renewals(ClusterPhase::Stalled(Reason::InvalidSpec.with(error))),
     };
     if !observed.name_conflicts.is_empty() {
@@ -55,12 +56,12 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         ));
     }
     if let Some(phase) = check_ca(observed) {
-        let steps = refresh_token_issuer(observed).into_iter().collect();
+        let steps = token_issuer_refresh_step(observed).into_iter().collect();
         return Plan { steps, phase };
     }
     let mut steps = secret_steps(observed);
     steps.extend(prunable_objects(observed).into_iter().map(Step::ProtectFromPruning));
-    steps.extend(stamp_keys);
+    steps.extend(stamp_key_steps);
     // Wait for the token: a node that starts without it would skip the restore.
     if can_create_pods(observed) {
         steps.extend(observed.resources_to_apply.clone().map(Step::Apply));
@@ -77,22 +78,22 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         }
         plan_running_cluster(observed, &mut steps)
     } else {
-        plan_new_cluster(observed, initialise, &mut steps)
+        plan_new_cluster(observed, build_bootstrap_request, &mut steps)
     };
     Plan { steps, phase }
 }
 
 /// Returns the step that refreshes the `ServiceAccount` issuer's keys, which a stalled cluster needs too.
-fn refresh_token_issuer(observed: &Observed) -> Option<Step> {
-    let name = ClusterNames::for_cluster(&observed.cluster).service_accounts();
+fn token_issuer_refresh_step(observed: &Observed) -> Option<Step> {
+    let name = ClusterNames::for_cluster(&observed.cluster).token_issuer_config_map();
     let mut resources = observed.resources_to_apply.iter().flatten();
-    let keys = resources.find(|object| object.name_any() == name)?;
-    let is_taken = observed.name_conflicts.contains(&format!("ConfigMap {name}"));
-    (observed.is_bootstrapped() && !is_taken).then(|| Step::Apply(vec![keys.clone()]))
+    let config_map = resources.find(|object| object.name_any() == name)?;
+    let has_name_conflict = observed.name_conflicts.contains(&format!("ConfigMap {name}"));
+    (observed.is_bootstrapped() && !has_name_conflict).then(|| Step::Apply(vec![config_map.clone()]))
 }
 
 /// Returns the steps that reissue certificates which are due, provided that the CA is in order.
-fn certificate_renewals(observed: &Observed) -> Vec<Step> {
+fn certificate_renewal_steps(observed: &Observed) -> Vec<Step> {
     let mut steps = Vec::new();
     if observed.ca_secret == SecretState::Current && observed.node_certificates == SecretState::RenewalDue {
         steps.push(Step::IssueNodeCertificates);
@@ -107,26 +108,26 @@ fn certificate_renewals(observed: &Observed) -> Vec<Step> {
 /// their object, and a new one must not take them over implicitly.
 fn other_cluster_secrets_message(observed: &Observed) -> Option<String> {
     let names = ClusterNames::for_cluster(&observed.cluster);
-    let ((SecretState::OtherCluster(other), _) | (_, SecretState::OtherCluster(other))) =
+    let ((SecretState::OtherCluster(other_id), _) | (_, SecretState::OtherCluster(other_id))) =
         (&observed.ca_secret, &observed.client_certificate)
     else {
         return None;
     };
     let (cluster, namespace) = (&names.cluster, &names.namespace);
     Some(format!(
-        "cluster {other} had this name, and its Secrets and volumes are kept. To adopt it: kubectl -n {namespace} patch \
-         confmancluster {cluster} --type=merge -p '{{\"spec\":{{\"adoptClusterId\":\"{other}\"}}}}'. To start over, losing its data: kubectl -n \
+        "cluster {other_id} had this name, and its Secrets and volumes are kept. To adopt it: kubectl -n {namespace} patch \
+         confmancluster {cluster} --type=merge -p '{{\"spec\":{{\"adoptClusterId\":\"{other_id}\"}}}}'. To start over, losing its data: kubectl -n \
          {namespace} delete pvc -l {} && kubectl -n {namespace} delete secret {cluster}-ca {cluster}-courier \
          --ignore-not-found",
-        names.pod_labels()
+        names.pod_label_selector()
     ))
 }
 
 fn name_conflict_message(observed: &Observed) -> String {
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
-    let taken = observed.name_conflicts.join(", ");
+    let conflicts = observed.name_conflicts.join(", ");
     format!(
-        "objects in Kubernetes namespace {namespace} have names that this cluster needs, but are not owned by it: {taken}. Nothing \
+        "objects in Kubernetes namespace {namespace} have names that this cluster needs, but are not owned by it: {conflicts}. Nothing \
          is changed while they exist. Remove them, or give the ConfmanCluster a name other than {cluster}; a Secret of this \
          cluster that was restored needs its annotation {CLUSTER_ID_ANNOTATION}: {} back",
         observed.id
@@ -139,7 +140,7 @@ fn check_ca(observed: &Observed) -> Option<ClusterPhase> {
         return None;
     }
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
-    let restore = format!(
+    let restore_hint = format!(
         "the node certificates expire within a day, and the nodes will then reject each other. Restore Secret {cluster}-ca in Kubernetes namespace \
          {namespace} from a backup: entries ca.crt (the one in Secret {cluster}-nodes) and ca.key, annotation {CLUSTER_ID_ANNOTATION}: {}",
         observed.id
@@ -153,11 +154,11 @@ fn check_ca(observed: &Observed) -> Option<ClusterPhase> {
     };
     match observed.ca_secret {
         SecretState::Missing => {
-            let message = format!("the CA of the cluster is gone; {restore}");
+            let message = format!("the CA of the cluster is gone; {restore_hint}");
             Some(ClusterPhase::Stalled(Reason::AuthorityMissing.with(message)))
         }
         SecretState::Current if is_ca_replaced => {
-            let message = format!("the CA did not issue the nodes' certificate; {restore}");
+            let message = format!("the CA did not issue the nodes' certificate; {restore_hint}");
             Some(ClusterPhase::Stalled(Reason::AuthorityMismatch.with(message)))
         }
         SecretState::Current
@@ -193,7 +194,7 @@ fn can_create_pods(observed: &Observed) -> bool {
     observed.is_bootstrapped()
         || observed.bootstrap_token.is_some()
         || observed.cluster.spec.restore_from.is_none()
-        || matches!(observed.stamp_key, Some(Ok(_)))
+        || matches!(observed.bootstrap_stamp_key, Some(Ok(_)))
 }
 
 fn plan_running_cluster(observed: &Observed, steps: &mut Vec<Step>) -> ClusterPhase {
@@ -211,8 +212,12 @@ fn plan_running_cluster(observed: &Observed, steps: &mut Vec<Step>) -> ClusterPh
 
 /// Plans for a cluster that is not bootstrapped yet: adopts, restores or bootstraps it. Bootstrap waits for every node
 /// to respond, because the first node needs the consent of all the others.
-fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &mut Vec<Step>) -> ClusterPhase {
-    let change = pods::replace_idle_pods(observed).or_else(|| volumes::recreate_unused(observed));
+fn plan_new_cluster(
+    observed: &Observed,
+    build_bootstrap_request: BootstrapRequestBuilder,
+    steps: &mut Vec<Step>,
+) -> ClusterPhase {
+    let change = pods::replace_idle_pods(observed).or_else(|| volumes::recreate_unused_claims(observed));
     if let Some(change) = change {
         steps.extend(change.clone().into_steps());
         return ClusterPhase::Forming(change.cause);
@@ -221,10 +226,10 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
         return phase;
     }
     // The first stamp key can be trusted only while the admission policies protect its `ConfigMap`.
-    if let Some(Err(why)) = &observed.admission {
+    if let Some(Err(why)) = &observed.admission_enforcement {
         return ClusterPhase::Forming(Reason::AdmissionNotEnforced.with(why.clone()));
     }
-    let stamp_key = match &observed.stamp_key {
+    let stamp_key = match &observed.bootstrap_stamp_key {
         Some(Ok(key)) => key,
         Some(Err(why)) => return ClusterPhase::Forming(Reason::StampKeysMissing.with(why.clone())),
         None => return ClusterPhase::Forming(Reason::StampKeysMissing.with("there is no stamp key")),
@@ -234,7 +239,7 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
         let names = ClusterNames::for_cluster(&observed.cluster);
         let (namespace, pod) = (&names.namespace, names.pod(0));
         // The backup may not fit into the current volume.
-        let expansion = volumes::expand(observed);
+        let expansion = volumes::plan_expansion(observed);
         steps.extend(expansion.into_iter().flat_map(PendingChange::into_steps));
         // The node started before the spec named a backup, and never restores into a used volume, so replace that.
         if matches!(observed.node_statuses.first(), Some(Some(status)) if status.cluster_id.is_none()) {
@@ -246,19 +251,22 @@ fn plan_new_cluster(observed: &Observed, initialise: BootstrapBuilder, steps: &m
     if let Some(message) = identity::missing_preset_message(&observed.cluster).filter(|_| observed.is_eks) {
         return ClusterPhase::Stalled(Reason::PresetRequired.with(message));
     }
-    let missing = observed.pods_where(|status| status.is_none());
-    let Some(token) = observed.bootstrap_token.clone().filter(|_| missing.is_empty()) else {
-        let (all, up) = (observed.nodes.len(), observed.nodes.len() - missing.len());
-        let waiting = if missing.is_empty() {
+    let unreachable_pods = observed.pods_where(|status| status.is_none());
+    let Some(token) = observed.bootstrap_token.clone().filter(|_| unreachable_pods.is_empty()) else {
+        let (node_count, reachable_count) = (observed.nodes.len(), observed.nodes.len() - unreachable_pods.len());
+        let waiting_for = if unreachable_pods.is_empty() {
             "the bootstrap token".to_owned()
         } else {
-            missing.join(", ")
+            unreachable_pods.join(", ")
         };
-        return ClusterPhase::Forming(
-            Reason::NodesStarting.with(format!("{up} of {all} nodes answer; waiting for {waiting}")),
-        );
+        return ClusterPhase::Forming(Reason::NodesStarting.with(format!(
+            "{reachable_count} of {node_count} nodes answer; waiting for {waiting_for}"
+        )));
     };
-    steps.push(Step::Initialise(Box::new(initialise(token, stamp_key.clone()))));
+    steps.push(Step::Initialise(Box::new(build_bootstrap_request(
+        token,
+        stamp_key.clone(),
+    ))));
     ClusterPhase::Forming(Reason::Bootstrapping.with("all nodes answer; the cluster is bootstrapped"))
 }
 
@@ -279,10 +287,10 @@ fn adoption_phase(observed: &Observed) -> Option<ClusterPhase> {
     Some(ClusterPhase::Stalled(Reason::NothingToAdopt.with(message)))
 }
 
-type BootstrapBuilder = Box<dyn FnOnce(String, confman_api::internal::StampKey) -> InitialiseRequest>;
+type BootstrapRequestBuilder = Box<dyn FnOnce(String, confman_api::internal::StampKey) -> InitialiseRequest>;
 
 /// Validates the spec, and returns a function that builds the bootstrap command from the token and the stamp key.
-fn prepare_bootstrap(observed: &Observed) -> Result<BootstrapBuilder, String> {
+fn prepare_bootstrap(observed: &Observed) -> Result<BootstrapRequestBuilder, String> {
     let (cluster, names) = (&observed.cluster, ClusterNames::for_cluster(&observed.cluster));
     let governance = translate::cluster_governance(&cluster.spec).map_err(|error| error.to_string())?;
     let (workflow, history_retention) =

@@ -82,7 +82,7 @@ pub(crate) fn token_issuer_resource(cluster: &ConfmanCluster, issuer: &TokenIssu
 
 fn token_issuer_config_map(names: &ClusterNames, TokenIssuer { issuer, jwks }: &TokenIssuer) -> ConfigMap {
     ConfigMap {
-        metadata: metadata_with_name(&names.service_accounts()),
+        metadata: metadata_with_name(&names.token_issuer_config_map()),
         data: Some([("issuer".to_owned(), issuer.clone()), ("jwks".to_owned(), jwks.clone())].into()),
         ..ConfigMap::default()
     }

@@ -35,8 +35,8 @@ pub(super) fn stalled_status(cluster: &ConfmanCluster, cause: &Cause, now: &Time
     let generation = cluster.meta().generation;
     let desired = cause.stalled();
     let mut conditions = conditions::merge(&old.conditions, &desired, generation, now);
-    let is_kept = |found: &&Condition| !SUMMARY_CONDITIONS.contains(&found.type_.as_str());
-    conditions.extend(old.conditions.iter().filter(is_kept).cloned());
+    let is_preserved = |condition: &&Condition| !SUMMARY_CONDITIONS.contains(&condition.type_.as_str());
+    conditions.extend(old.conditions.iter().filter(is_preserved).cloned());
     ConfmanClusterStatus {
         observed_generation: generation,
         conditions,
@@ -52,13 +52,13 @@ pub(super) fn compute_status(
     now: &Time,
 ) -> ConfmanClusterStatus {
     let old = observed.cluster.status.clone().unwrap_or_default();
-    let is_bootstrapped = observed.is_bootstrapped() || result.initialised;
+    let is_bootstrapped = observed.is_bootstrapped() || result.bootstrapped;
     let (cluster, statuses) = (&observed.cluster, &observed.node_statuses);
     let leader = leader_id(statuses);
     let rejection = governance.and_then(|governance| governance.rejection.as_ref());
     let mut desired = desired_conditions(observed, plan, result, rejection);
-    let at = Timestamp::from_millis(now.0.as_millisecond());
-    desired.extend(backup::succeeded_condition(cluster, statuses, at));
+    let timestamp = Timestamp::from_millis(now.0.as_millisecond());
+    desired.extend(backup::succeeded_condition(cluster, statuses, timestamp));
     desired.extend(backup::pruning_condition(statuses));
     desired.extend(recovery::rejection_condition(observed));
     desired.extend(stamp_key_condition(observed.stamp_keys_expiry, &old, now));
@@ -67,8 +67,8 @@ pub(super) fn compute_status(
     let mut conditions = conditions::merge(&old.conditions, &desired, generation, now);
     if governance.is_none() {
         // Governance could not be read, so keep its previous conditions.
-        let is_governance = |found: &&Condition| {
-            [GOVERNANCE_PENDING, GOVERNANCE_DIFFERS, IDENTITY_RULES].contains(&found.type_.as_str())
+        let is_governance = |condition: &&Condition| {
+            [GOVERNANCE_PENDING, GOVERNANCE_DIFFERS, IDENTITY_RULES].contains(&condition.type_.as_str())
         };
         conditions.extend(old.conditions.iter().filter(is_governance).cloned());
     }
@@ -86,7 +86,7 @@ pub(super) fn compute_status(
         term: highest_term(statuses).and_then(|term| i64::try_from(term).ok()),
         members: member_statuses(observed, &old.members),
         ready_replicas: set.and_then(|set| Some(set.status.as_ref()?.ready_replicas.unwrap_or(0))),
-        endpoint: tls::endpoint(cluster),
+        endpoint: tls::client_url(cluster),
         ..old
     };
     if let Some(governance) = governance {
@@ -103,7 +103,7 @@ pub(super) async fn write(
 ) -> Result<(), Error> {
     let names = ClusterNames::for_cluster(cluster);
     let api = context.namespaced_api::<ConfmanCluster>(&names.namespace);
-    patch::status(&api, cluster, cluster.status.as_ref(), status).await
+    patch::patch_status(&api, cluster, cluster.status.as_ref(), status).await
 }
 
 fn desired_conditions(
@@ -148,7 +148,7 @@ fn desired_conditions(
 
 /// Returns `Reconciling` with any pod startup problems appended, or `Stalled` if one of them is permanent.
 fn progress_conditions(observed: &Observed, reason: &Reason, message: &str) -> Vec<ConditionSpec> {
-    match obstacles::summarise(observed) {
+    match obstacles::summarise_startup_problems(observed) {
         None => reason.with(message).reconciling(),
         Some((problems, false)) => reason.with(format!("{message}; {problems}")).reconciling(),
         Some((problems, true)) => Reason::NodesCannotStart
@@ -181,7 +181,7 @@ fn available_condition(observed: &Observed) -> ConditionSpec {
 }
 
 fn admission_condition(observed: &Observed) -> Option<ConditionSpec> {
-    Some(match observed.admission.as_ref()? {
+    Some(match observed.admission_enforcement.as_ref()? {
         Ok(()) => {
             let message = "admission policies, webhook and CRDs are as installed";
             Reason::AsInstalled.with(message).condition("AdmissionEnforced", "True")
@@ -191,23 +191,23 @@ fn admission_condition(observed: &Observed) -> Option<ConditionSpec> {
 }
 
 /// `StampKeyExpires`, from two weeks before the newest key expires. Keeps the old condition if the expiry is unknown.
-fn stamp_key_condition(end: Option<Timestamp>, old: &ConfmanClusterStatus, now: &Time) -> Option<ConditionSpec> {
-    let Some(end) = end else {
+fn stamp_key_condition(expiry: Option<Timestamp>, old: &ConfmanClusterStatus, now: &Time) -> Option<ConditionSpec> {
+    let Some(expiry) = expiry else {
         let mut conditions = old.conditions.iter();
         let found = conditions.find(|condition| condition.type_ == STAMP_KEY_EXPIRES)?;
         return Some(Cause::from_code(&found.reason, &found.message).condition(STAMP_KEY_EXPIRES, "True"));
     };
-    let remaining_ms = end.as_millis() - now.0.as_millisecond();
+    let remaining_ms = expiry.as_millis() - now.0.as_millisecond();
     let consequence = "no declaration, request or review made through Kubernetes counts in this cluster";
     let advice = "See why admission makes no new one, in the log of deployment confman-admission";
     let cause = if remaining_ms <= 0 {
         Reason::Expired.with(format!(
-                "the last stamp key expired at {end}: {consequence}. Published values can still be read. Two admins of / can add a new \
+                "the last stamp key expired at {expiry}: {consequence}. Published values can still be read. Two admins of / can add a new \
                  key: POST /api/v1/admin/stamp-keys"
             ))
     } else if remaining_ms <= STAMP_KEY_WARNING_MS {
         Reason::ExpiresSoon.with(format!(
-            "the last stamp key expires at {end}; from then on {consequence}. {advice}"
+            "the last stamp key expires at {expiry}; from then on {consequence}. {advice}"
         ))
     } else {
         return None;
@@ -217,8 +217,8 @@ fn stamp_key_condition(end: Option<Timestamp>, old: &ConfmanClusterStatus, now: 
 
 /// Returns the node ID of the leader in the highest term for which any node reports one.
 fn leader_id(statuses: &[Option<NodeStatus>]) -> Option<&str> {
-    let known = statuses.iter().flatten().filter(|status| status.leader.is_some());
-    known.max_by_key(|status| status.term)?.leader.as_deref()
+    let with_leader = statuses.iter().flatten().filter(|status| status.leader.is_some());
+    with_leader.max_by_key(|status| status.term)?.leader.as_deref()
 }
 
 fn highest_term(statuses: &[Option<NodeStatus>]) -> Option<u64> {
@@ -246,14 +246,17 @@ fn role_name(role: MemberRole) -> &'static str {
 /// Builds `status.members` from the most current node status, with each node's own version. `matchedIndex` changes with
 /// every write, so it is refreshed only when the child resources are reapplied.
 fn member_statuses(observed: &Observed, old: &[Member]) -> Vec<Member> {
-    let Some(best) = most_current_status(&observed.node_statuses) else {
+    let Some(most_current) = most_current_status(&observed.node_statuses) else {
         let status = observed.cluster.status.as_ref();
         return status.map(|status| status.members.clone()).unwrap_or_default();
     };
     let member = |ordinal: usize| {
         let node = observed.nodes.get(ordinal)?;
-        let raft_member = best.members.iter().find(|member| member.address == node.peer_address)?;
-        let own = observed.node_statuses.get(ordinal)?.as_ref();
+        let raft_member = most_current
+            .members
+            .iter()
+            .find(|member| member.address == node.peer_address)?;
+        let node_status = observed.node_statuses.get(ordinal)?.as_ref();
         let previous = old.iter().find(|old| old.id == raft_member.node_id);
         let matched = raft_member.matched_index.and_then(|index| i64::try_from(index).ok());
         Some(Member {
@@ -264,7 +267,7 @@ fn member_statuses(observed: &Observed, old: &[Member]) -> Vec<Member> {
             name: node.pod.clone(),
             id: raft_member.node_id.clone(),
             role: role_name(raft_member.role).to_owned(),
-            version: own.map(|status| status.version.clone()),
+            version: node_status.map(|status| status.version.clone()),
         })
     };
     (0..observed.nodes.len()).filter_map(member).collect()

@@ -7,7 +7,8 @@ use base64::engine::general_purpose::STANDARD;
 use confman_api::digest::Digest;
 use confman_api::projection::Projection;
 use confman_crds::{
-    ConfigNamespace, DeletionPolicy, PROJECTION, PROJECTION_DIGEST, PROJECTION_OWNER, PROJECTION_REVISION,
+    ConfigNamespace, DeletionPolicy, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION,
+    PROJECTION_REVISION_ANNOTATION,
 };
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -43,7 +44,7 @@ pub(in crate::controllers) fn plan_write(
         );
         return Err(Reason::NameTaken.with(message));
     }
-    let revision = (PROJECTION_REVISION.to_owned(), files.index.to_string());
+    let revision = (PROJECTION_REVISION_ANNOTATION.to_owned(), files.index.to_string());
     let mut desired = desired_config_map(owner, name, files, existing)?;
     let Some(existing) = existing else {
         desired.annotations_mut().extend([revision]);
@@ -60,7 +61,7 @@ pub(in crate::controllers) fn plan_write(
     if is_same {
         return Ok(ConfigMapWrite::UpToDate);
     }
-    let digest = |map: &ConfigMap| map.annotations().get(PROJECTION_DIGEST).cloned();
+    let digest = |map: &ConfigMap| map.annotations().get(PROJECTION_DIGEST_ANNOTATION).cloned();
     let was_edited = !has_same_files && digest(&desired) == digest(existing);
     desired.annotations_mut().extend([revision]);
     if existing.immutable == Some(true) {
@@ -108,10 +109,10 @@ fn desired_config_map(
     map.metadata.managed_fields = None;
     map.metadata.name = Some(name.to_owned());
     map.metadata.namespace = owner.namespace();
-    map.labels_mut().insert(PROJECTION.to_owned(), "true".to_owned());
+    map.labels_mut().insert(PROJECTION_LABEL.to_owned(), "true".to_owned());
     map.annotations_mut().extend([
-        (PROJECTION_OWNER.to_owned(), owner.name_any()),
-        (PROJECTION_DIGEST.to_owned(), content_digest(files)),
+        (PROJECTION_OWNER_ANNOTATION.to_owned(), owner.name_any()),
+        (PROJECTION_DIGEST_ANNOTATION.to_owned(), content_digest(files)),
     ]);
     let is_owned = owner.spec.deletion_policy == Some(DeletionPolicy::Delete);
     map.metadata.owner_references = owner.owner_ref(&()).filter(|_| is_owned).map(|owner| vec![owner]);
@@ -126,23 +127,23 @@ fn desired_config_map(
 /// label, because the operator also writes `ConfigMap`s that are not projections.
 fn check_ownership(owner: &ConfigNamespace, existing: &ConfigMap) -> Result<(), Cause> {
     let name = existing.name_any();
-    let taken = |message: String| Err(Reason::NameTaken.with(message));
+    let name_taken = |message: String| Err(Reason::NameTaken.with(message));
     let mut owners = existing.owner_references().iter();
     if let Some(controller) = owners.find(|owner| owner.controller == Some(true)) {
         let (kind, owner_name) = (&controller.kind, &controller.name);
-        return taken(format!(
+        return name_taken(format!(
             "ConfigMap {name} belongs to {kind} {owner_name}: choose another configMapName"
         ));
     }
     let mut managers = existing.managed_fields().iter().map(|entry| entry.manager.as_deref());
     let is_written_by_us = managers.any(|manager| manager == Some(FIELD_MANAGER));
-    match existing.annotations().get(PROJECTION_OWNER) {
+    match existing.annotations().get(PROJECTION_OWNER_ANNOTATION) {
         Some(owner_name) if *owner_name == owner.name_any() => Ok(()),
-        Some(other) => taken(format!(
+        Some(other) => name_taken(format!(
             "ConfigMap {name} is a projection of ConfigNamespace {other}: choose another configMapName"
         )),
-        None if is_written_by_us && existing.labels().contains_key(PROJECTION) => Ok(()),
-        None => taken(format!(
+        None if is_written_by_us && existing.labels().contains_key(PROJECTION_LABEL) => Ok(()),
+        None => name_taken(format!(
             "somebody else has made ConfigMap {name}: delete it, or choose another configMapName"
         )),
     }
@@ -186,9 +187,9 @@ mod tests {
         let map = projected(7, "blue");
         assert_eq!(map.name_any(), "shop");
         assert_eq!(map.namespace().as_deref(), Some("apps"));
-        assert_eq!(map.annotations()[PROJECTION_OWNER], "payments");
-        assert_eq!(map.annotations()[PROJECTION_REVISION], "7");
-        assert!(map.annotations()[PROJECTION_DIGEST].starts_with("sha256:"));
+        assert_eq!(map.annotations()[PROJECTION_OWNER_ANNOTATION], "payments");
+        assert_eq!(map.annotations()[PROJECTION_REVISION_ANNOTATION], "7");
+        assert!(map.annotations()[PROJECTION_DIGEST_ANNOTATION].starts_with("sha256:"));
         assert_eq!(map.data.expect("text")["colour"], "blue");
         assert_eq!(map.binary_data.expect("bytes")["logo"], ByteString(vec![0, 255]));
     }
@@ -209,7 +210,7 @@ mod tests {
         let Ok(ConfigMapWrite::Replace(map, false)) = replan(&files(9, "red"), &present) else {
             unreachable!("it holds something else")
         };
-        assert_eq!(map.annotations()[PROJECTION_REVISION], "9");
+        assert_eq!(map.annotations()[PROJECTION_REVISION_ANNOTATION], "9");
         assert_eq!(map.labels()["team"], "payments");
         assert_eq!(map.resource_version().as_deref(), Some("12"), "a racing edit conflicts");
         assert_eq!(map.data.expect("text")["colour"], "red");

@@ -23,7 +23,7 @@ pub(in crate::controllers) async fn fetch_files(
         format: translate::projection::projection_format(projection),
         effective: projection.effective.unwrap_or(false),
     };
-    match client.projection(&query).await {
+    match client.get_projection(&query).await {
         Ok(mut files) => {
             if let Some(name) = &projection.file_name
                 && query.format != ProjectionFormat::Keys

@@ -19,14 +19,14 @@ pub(super) async fn execute(
     client: Option<&OperatorClient>,
     context: &Context,
 ) -> Result<Vec<String>, Error> {
-    let mut published = Vec::new();
+    let mut published_before_withdrawal = Vec::new();
     let Some(client) = client else {
-        return Ok(published);
+        return Ok(published_before_withdrawal);
     };
     let api = context.namespaced_api::<PublishRequest>(&observed.set.namespace().unwrap_or_default());
     for request_ref in &plan.withdraw {
         match withdraw(request_ref, client).await? {
-            Some(keys) => published.extend(keys),
+            Some(keys) => published_before_withdrawal.extend(keys),
             None => delete(&api, request_ref).await?,
         }
     }
@@ -42,7 +42,7 @@ pub(super) async fn execute(
         let created = api.create(&PostParams::default(), &request).await;
         created.map_err(Error::kubernetes("create the PublishRequest"))?;
     }
-    Ok(published)
+    Ok(published_before_withdrawal)
 }
 
 /// Withdraws a request in the cluster. If it turns out to be published already, returns the keys that it changed.

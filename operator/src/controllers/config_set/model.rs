@@ -23,15 +23,15 @@ pub(super) struct Observed {
     /// The desired request for the latest edit; `None` if the spec has no stamped edit.
     pub(super) desired_request: Option<PublishRequest>,
     /// The stored request for the latest edit, if it exists.
-    pub(super) current: Option<PublishRequest>,
+    pub(super) current_request: Option<PublishRequest>,
     /// The request of an earlier edit that `status.request` still names.
-    pub(super) previous: Option<PublishRequest>,
+    pub(super) previous_request: Option<PublishRequest>,
     /// The cached requests of all earlier edits, newest first.
-    pub(super) earlier: Vec<Arc<RequestSummary>>,
+    pub(super) earlier_requests: Vec<Arc<RequestSummary>>,
     /// Which listed or previously published keys differ from the spec, or why that is unknown.
-    pub(super) live: Result<CompareResponse, Cause>,
+    pub(super) comparison: Result<CompareResponse, Cause>,
     /// Maps each key that another `ConfigSet` lists for the same namespace to the name of one such set.
-    pub(super) claimed: BTreeMap<String, String>,
+    pub(super) keys_of_other_sets: BTreeMap<String, String>,
     pub(super) now: jiff::Timestamp,
 }
 

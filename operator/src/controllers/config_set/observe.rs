@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::ConfigKey;
-use confman_api::projection::{CompareResponse, CompareValues};
+use confman_api::projection::{CompareRequest, CompareResponse};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, PublishRequest};
 use confman_translate::config_set;
@@ -33,38 +33,41 @@ pub(super) async fn observe(
     let desired_name = desired_request.as_ref().map(PublishRequest::name_any);
     let status_request = set.status.as_ref().and_then(|status| status.request.clone());
     let previous_name = status_request.filter(|name| Some(name) != desired_name.as_ref());
-    let previous = get_request(previous_name, &set, context).await?;
+    let previous_request = get_request(previous_name, &set, context).await?;
     // Read the request before the live values, so that those are never older than a `Published` state seen here.
-    let current = get_request(desired_name.clone(), &set, context).await?;
-    let mut earlier = context.stores().requests.state_filter(|request| {
+    let current_request = get_request(desired_name.clone(), &set, context).await?;
+    let mut earlier_requests = context.stores().requests.state_filter(|request| {
         let is_of_set = request.spec.config_set_ref.as_ref().is_some_and(|set| set.name == name);
         is_of_set && request.metadata.namespace == set.metadata.namespace && request.metadata.name != desired_name
     });
-    earlier.sort_by_key(|request| Reverse((request.creation_timestamp().map(|time| time.0), request.finished_at())));
+    earlier_requests
+        .sort_by_key(|request| Reverse((request.creation_timestamp().map(|time| time.0), request.finished_at())));
 
     let desired = config_set::desired_values(&set.spec);
     let connection = connect::to_namespace(&namespace, &set.spec.namespace_ref.name, context).await?;
     let connection = connection.and_then(|connection| connection.require_version(2, "a ConfigSet"));
-    let live = match (&connection, &desired) {
-        (Ok(connection), Ok(desired)) => compare_live_values(&set, previous.as_ref(), desired, connection).await?,
+    let comparison = match (&connection, &desired) {
+        (Ok(connection), Ok(desired)) => {
+            compare_live_values(&set, previous_request.as_ref(), desired, connection).await?
+        }
         (Err(cause), _) => Err(cause.clone()),
         (Ok(_), Err(error)) => Err(Reason::InvalidSpec.with(error.to_string())),
     };
-    let mut claimed = BTreeMap::new();
+    let mut keys_of_other_sets = BTreeMap::new();
     let mut siblings = context.stores().sets.state_filter(|other| other.is_sibling_of(summary));
     siblings.sort_by_key(|other| other.name_any());
     for other in siblings {
-        claimed.extend(other.keys().map(|key| (key.clone(), other.name_any())));
+        keys_of_other_sets.extend(other.keys().map(|key| (key.clone(), other.name_any())));
     }
     let observed = Observed {
         keys: desired.map(|values| values.into_keys().collect()),
         set,
         desired_request,
-        current,
-        previous,
-        earlier,
-        live,
-        claimed,
+        current_request,
+        previous_request,
+        earlier_requests,
+        comparison,
+        keys_of_other_sets,
         now: jiff::Timestamp::now(),
     };
     Ok(Some((observed, connection.ok().map(|connection| connection.client))))
@@ -88,24 +91,26 @@ async fn get_request(
 /// Compares value digests with the cluster. A key that the set published but no longer lists differs while it is live.
 async fn compare_live_values(
     set: &ConfigSet,
-    previous: Option<&PublishRequest>,
+    previous_request: Option<&PublishRequest>,
     desired: &BTreeMap<ConfigKey, ConfigValue>,
     connection: &ClusterConnection,
 ) -> Result<Result<CompareResponse, Cause>, Error> {
     let published = set.status.iter().flat_map(|status| &status.published_keys);
     let deletes = set.spec.edit.iter().flat_map(|edit| &edit.deletes);
-    let unrecorded = previous.filter(|request| is_published(request)).map(changed_keys);
+    let newly_published = previous_request
+        .filter(|request| is_published(request))
+        .map(changed_keys);
     let unlisted = published
         .chain(deletes)
-        .chain(unrecorded.iter().flatten())
+        .chain(newly_published.iter().flatten())
         .filter_map(|key| ConfigKey::parse(key).ok());
     let mut expected: BTreeMap<_, _> = unlisted.map(|key| (key, None)).collect();
     expected.extend(desired.iter().map(|(key, value)| (key.clone(), Some(value.digest()))));
-    let body = CompareValues {
+    let body = CompareRequest {
         namespace: connection.path.clone(),
         expected,
     };
-    match connection.client.compare(&body).await {
+    match connection.client.compare_values(&body).await {
         Ok(compared) => Ok(Ok(compared)),
         Err(error) if error.is_transient() => Ok(Err(Reason::ClusterUnavailable.with(with_causes(&error)))),
         Err(error) => Err(Error::node("compare with the live values")(error)),

@@ -17,28 +17,37 @@ use crate::runtime::context::EventSpec;
 
 const MAX_KEYS_IN_MESSAGE: usize = 20;
 /// Limit on the quoted undo message, so that the advice after it is not truncated.
-const MAX_UNDO_BYTES: usize = 1024;
+const MAX_UNDO_MESSAGE_BYTES: usize = 1024;
 
 /// Computes the new status. `published` has the keys of requests that were published before they could be withdrawn.
-pub(super) fn compute_status(observed: &Observed, plan: &Plan, published: Vec<String>, now: &Time) -> ConfigSetStatus {
+pub(super) fn compute_status(
+    observed: &Observed,
+    plan: &Plan,
+    published_before_withdrawal: Vec<String>,
+    now: &Time,
+) -> ConfigSetStatus {
     let (set, edit_state) = (&observed.set, &plan.edit_state);
     let old = set.status.clone().unwrap_or_default();
     let mut next = old.clone();
     if !matches!(edit_state, EditState::Wait(..) | EditState::Stall(..)) {
         let name = observed.desired_request.as_ref().map(PublishRequest::name_any);
-        let has_request = *edit_state == EditState::NeedsRequest || observed.current.is_some() || old.request == name;
+        let has_request =
+            *edit_state == EditState::NeedsRequest || observed.current_request.is_some() || old.request == name;
         next.request = name.filter(|_| has_request);
         let last_state = old.request_state.clone().filter(|_| old.request == next.request);
-        let current = observed.current.as_ref().and_then(stored_state);
+        let current = observed.current_request.as_ref().and_then(stored_state);
         next.request_state = current.map(str::to_owned).or(last_state);
-        let request_status = observed.current.as_ref().and_then(|current| current.status.as_ref());
+        let request_status = observed
+            .current_request
+            .as_ref()
+            .and_then(|current| current.status.as_ref());
         next.warnings = request_status.map(|status| status.warnings.clone()).unwrap_or_default();
         next.effective = request_status
             .map(|status| status.effective.clone())
             .unwrap_or_default();
-        next.published_keys = published_keys(observed, &old, published);
+        next.published_keys = published_keys(observed, &old, published_before_withdrawal);
         // Keep drifted keys listed while a request for them is open, because the next edit's reason names them.
-        let differing = observed.live.iter().flat_map(|live| &live.differing);
+        let differing = observed.comparison.iter().flat_map(|comparison| &comparison.differing);
         let differing: BTreeSet<_> = differing
             .map(ConfigKey::as_str)
             .filter(|_| *edit_state != EditState::Live)
@@ -58,41 +67,42 @@ pub(super) fn compute_status(observed: &Observed, plan: &Plan, published: Vec<St
     next
 }
 
-fn published_keys(observed: &Observed, old: &ConfigSetStatus, found: Vec<String>) -> Vec<String> {
-    let live = observed.live.iter().flat_map(|live| &live.differing);
-    let live: BTreeSet<&str> = live.map(ConfigKey::as_str).collect();
-    let stays =
-        |key: &&String| observed.has_key(key) || (live.contains(key.as_str()) && !observed.claimed.contains_key(*key));
-    let mut keys: BTreeSet<String> = old.published_keys.iter().filter(stays).cloned().collect();
+fn published_keys(observed: &Observed, old: &ConfigSetStatus, published_before_withdrawal: Vec<String>) -> Vec<String> {
+    let mismatched = observed.comparison.iter().flat_map(|mismatched| &mismatched.differing);
+    let mismatched: BTreeSet<&str> = mismatched.map(ConfigKey::as_str).collect();
+    let is_retained = |key: &&String| {
+        observed.has_key(key) || (mismatched.contains(key.as_str()) && !observed.keys_of_other_sets.contains_key(*key))
+    };
+    let mut keys: BTreeSet<String> = old.published_keys.iter().filter(is_retained).cloned().collect();
     // Count each request only once, so that a key that was deleted since does not reappear.
     let is_recorded = |request: &PublishRequest| {
         old.request == request.metadata.name && request_state::is_published(old.request_state.as_deref())
     };
-    let requests = observed.previous.iter().chain(&observed.current);
+    let requests = observed.previous_request.iter().chain(&observed.current_request);
     for request in requests.filter(|request| is_published(request) && !is_recorded(request)) {
         keys.extend(changed_keys(request));
     }
-    keys.extend(found);
+    keys.extend(published_before_withdrawal);
     keys.into_iter().collect()
 }
 
 fn state_conditions(observed: &Observed, edit_state: &EditState, status: &ConfigSetStatus) -> Vec<ConditionSpec> {
     let (namespace, name) = (observed.set.namespace().unwrap_or_default(), observed.set.name_any());
-    let resubmit = format!("edit the values, or run: kubectl confman -n {namespace} resubmit {name}");
+    let resubmit_hint = format!("edit the values, or run: kubectl confman -n {namespace} resubmit {name}");
     let request = status.request.as_deref().unwrap_or_default();
     let submitting = || {
         Reason::Submitting
             .with(format!("request {request} is being submitted"))
             .reconciling()
     };
-    match (edit_state, &observed.current) {
+    match (edit_state, &observed.current_request) {
         (EditState::Wait(cause), _) => cause.reconciling(),
         (EditState::Stall(cause), _) => cause.stalled(),
         (EditState::Live, _) => Reason::Published.with("the live values equal the spec").ready(),
         (EditState::PruneConflict(keys), _) => {
             let keys = format_key_list(keys.iter().cloned());
             let message = format!(
-                "this edit would prune {keys}, which another ConfigSet lists. To continue without pruning, {resubmit}"
+                "this edit would prune {keys}, which another ConfigSet lists. To continue without pruning, {resubmit_hint}"
             );
             Reason::PrunesClaimedKey.with(message).stalled()
         }
@@ -101,22 +111,22 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
                 find_condition(current, "Stalled").filter(|stalled| stalled.reason == Reason::Undone) =>
         {
             let message = format!(
-                "request {request} was {}. Not as in the spec: {}. To keep the live values, revert the edit. To try again, {resubmit}",
-                truncate(&undone.message, MAX_UNDO_BYTES),
+                "request {request} was {}. Not as in the spec: {}. To keep the live values, revert the edit. To try again, {resubmit_hint}",
+                truncate(&undone.message, MAX_UNDO_MESSAGE_BYTES),
                 format_key_list(keys.iter().cloned())
             );
             drifted_conditions(&Reason::Undone.with(message))
         }
         (EditState::Drifted(keys), _) if !keys.iter().any(|key| observed.has_key(key)) => {
             let message = format!(
-                "still live, but not in the spec: {}. To prune, {resubmit}",
+                "still live, but not in the spec: {}. To prune, {resubmit_hint}",
                 format_key_list(keys.iter().cloned())
             );
             Reason::NotPruned.with(message).stalled()
         }
         (EditState::Drifted(keys), _) => {
             let message = format!(
-                "changed from elsewhere: {}. To keep the live values, copy them into the spec. To replace them, {resubmit}",
+                "changed from elsewhere: {}. To keep the live values, copy them into the spec. To replace them, {resubmit_hint}",
                 format_key_list(keys.iter().cloned())
             );
             drifted_conditions(&Reason::ChangedElsewhere.with(message))
@@ -128,10 +138,10 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
                 Some(RequestState::Superseded) => Reason::Superseded,
                 Some(_) | None => Reason::Withdrawn,
             };
-            let message = format!("request {request} is gone and was not published; {resubmit}");
+            let message = format!("request {request} is gone and was not published; {resubmit_hint}");
             reason.with(message).stalled()
         }
-        (EditState::Requested, Some(current)) => request_conditions(current, &resubmit).unwrap_or_else(submitting),
+        (EditState::Requested, Some(current)) => request_conditions(current, &resubmit_hint).unwrap_or_else(submitting),
     }
 }
 
@@ -141,14 +151,16 @@ fn drifted_conditions(cause: &Cause) -> Vec<ConditionSpec> {
     desired
 }
 
-fn request_conditions(request: &PublishRequest, resubmit: &str) -> Option<Vec<ConditionSpec>> {
-    let about = |condition: &Condition| format!("request {}: {}", request.name_any(), condition.message);
+fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<Vec<ConditionSpec>> {
+    let describe = |condition: &Condition| format!("request {}: {}", request.name_any(), condition.message);
     let approved = find_condition(request, "Approved");
     let outdated = approved.filter(|approved| approved.reason == Reason::Outdated);
     if let Some(stalled) = find_condition(request, "Stalled").or(outdated) {
         let violations = request.status.iter().flat_map(|status| &status.violations);
-        let violations: Vec<_> = violations.map(|it| format!("{}: {}", it.pointer, it.message)).collect();
-        let message = [format!("{}. To try again, {resubmit}", about(stalled))]
+        let violations: Vec<_> = violations
+            .map(|violation| format!("{}: {}", violation.pointer, violation.message))
+            .collect();
+        let message = [format!("{}. To try again, {resubmit_hint}", describe(stalled))]
             .into_iter()
             .chain(violations);
         let message = message.collect::<Vec<_>>().join("; ");
@@ -156,11 +168,11 @@ fn request_conditions(request: &PublishRequest, resubmit: &str) -> Option<Vec<Co
     }
     let Some(approved) = approved else {
         return find_condition(request, "Reconciling")
-            .map(|reconciling| Cause::from_code(&reconciling.reason, about(reconciling)).reconciling());
+            .map(|reconciling| Cause::from_code(&reconciling.reason, describe(reconciling)).reconciling());
     };
     // Waiting for approval is deliberately not reported as `Reconciling`.
     let status = if approved.status == "True" { "True" } else { "Unknown" };
-    let cause = Cause::from_code(&approved.reason, about(approved));
+    let cause = Cause::from_code(&approved.reason, describe(approved));
     Some(vec![
         cause.condition("Ready", "False"),
         cause.condition("Approved", status),
@@ -169,9 +181,10 @@ fn request_conditions(request: &PublishRequest, resubmit: &str) -> Option<Vec<Co
 
 fn conflict_condition(observed: &Observed) -> Option<ConditionSpec> {
     let keys = observed.keys.iter().flatten();
-    let shared = keys.filter_map(|key| Some(format!("{key} (in {})", observed.claimed.get(key.as_str())?)));
-    let shared = Some(format_key_list(shared)).filter(|shared| !shared.is_empty())?;
-    let message = format!("other ConfigSets list these keys too: {shared}. Remove each from all but one");
+    let shared_keys =
+        keys.filter_map(|key| Some(format!("{key} (in {})", observed.keys_of_other_sets.get(key.as_str())?)));
+    let shared_keys = Some(format_key_list(shared_keys)).filter(|shared_keys| !shared_keys.is_empty())?;
+    let message = format!("other ConfigSets list these keys too: {shared_keys}. Remove each from all but one");
     Some(Reason::KeyClaimedTwice.with(message).condition("Conflict", "True"))
 }
 

@@ -11,9 +11,9 @@ use crate::rollout_phase::{
 };
 use crate::runtime::conditions::{ConditionSpec, DeliveryReason};
 
-const UNPROJECTED_MESSAGE: &str = "no projected value changed, so nothing was restarted";
-const WITHHELD_MESSAGE: &str = "its keys are secrets, which no ConfigMap holds, so no pod was given them";
-const PARTLY_WITHHELD_MESSAGE: &str = "some of its keys are secrets, which no ConfigMap holds";
+const NO_PROJECTED_CHANGE_MESSAGE: &str = "no projected value changed, so nothing was restarted";
+const ONLY_SECRETS_MESSAGE: &str = "its keys are secrets, which no ConfigMap holds, so no pod was given them";
+const SOME_SECRETS_MESSAGE: &str = "some of its keys are secrets, which no ConfigMap holds";
 const REPLACED_MESSAGE: &str = "a later publish replaced it before its rollout had finished";
 const RESTORED_MESSAGE: &str = "it has returned to the last good values";
 
@@ -71,68 +71,68 @@ impl PublishedChange {
 
 /// Reports on the newest content of all rollouts and the watch; `None` if there are none.
 pub(crate) fn namespace_report(status: &ConfigNamespaceStatus) -> Option<DeliveryReport> {
-    summarise(status, None)
+    build_report(status, None)
 }
 
 /// Reports on `change`; `None` if no rollout or watch applies to it.
 pub(crate) fn change_report(status: &ConfigNamespaceStatus, change: PublishedChange) -> Option<DeliveryReport> {
-    summarise(status, Some(change))
+    build_report(status, Some(change))
 }
 
-fn summarise(status: &ConfigNamespaceStatus, change: Option<PublishedChange>) -> Option<DeliveryReport> {
-    let mut findings = Findings::default();
+fn build_report(status: &ConfigNamespaceStatus, change: Option<PublishedChange>) -> Option<DeliveryReport> {
+    let mut builder = ReportBuilder::default();
     for rollout in &status.rollouts {
-        findings.add_rollout(rollout, change);
+        builder.add_rollout(rollout, change);
     }
     if let Some(watch) = &status.watch_progress {
-        findings.add_watch(watch, change);
+        builder.add_watch(watch, change);
     }
-    let reason = findings.all.iter().map(|(reason, _)| *reason).max()?;
+    let reason = builder.entries.iter().map(|(reason, _)| *reason).max()?;
     let is_reported = |found: DeliveryReason| {
         found == reason || (found == DeliveryReason::Delivered && reason != DeliveryReason::Replaced)
     };
     // List the worst findings first, then the workloads that the change has reached.
-    findings.all.sort_by_key(|(found, _)| std::cmp::Reverse(*found));
-    let reported = findings.all.iter().filter(|(found, _)| is_reported(*found));
+    builder.entries.sort_by_key(|(found, _)| std::cmp::Reverse(*found));
+    let reported = builder.entries.iter().filter(|(found, _)| is_reported(*found));
     let mut messages: Vec<_> = reported.map(|(_, message)| message.as_str()).collect();
     messages.dedup();
     Some(DeliveryReport {
         reason,
         message: messages.join("; "),
-        workloads: findings.workloads,
+        workloads: builder.workloads,
     })
 }
 
 /// Collects a reason and message for each rollout, stage and workload; the worst reason becomes the condition's.
 #[derive(Default)]
-struct Findings {
-    all: Vec<(DeliveryReason, String)>,
+struct ReportBuilder {
+    entries: Vec<(DeliveryReason, String)>,
     workloads: Vec<Delivery>,
 }
 
-impl Findings {
+impl ReportBuilder {
     fn add(&mut self, reason: DeliveryReason, prefix: &str, items: impl IntoIterator<Item = String>) {
         let items: Vec<_> = items.into_iter().collect();
         if !items.is_empty() {
-            self.all.push((reason, format!("{prefix}{}", items.join("; "))));
+            self.entries.push((reason, format!("{prefix}{}", items.join("; "))));
         }
     }
 
     fn add_message(&mut self, reason: DeliveryReason, message: &str) {
-        self.all.push((reason, message.to_owned()));
+        self.entries.push((reason, message.to_owned()));
     }
 
     fn add_rollout(&mut self, rollout: &RolloutStatus, change: Option<PublishedChange>) {
-        let is_among = |indexes: &[i64]| change.is_some_and(|change| indexes.contains(&change.revision));
+        let lists_change = |indexes: &[i64]| change.is_some_and(|change| indexes.contains(&change.revision));
         let is_finished = change.is_some_and(|change| change.revision <= last_good_revision(rollout));
-        if is_among(&rollout.withheld) {
-            return self.add_message(DeliveryReason::NotProjected, WITHHELD_MESSAGE);
+        if lists_change(&rollout.withheld) {
+            return self.add_message(DeliveryReason::NotProjected, ONLY_SECRETS_MESSAGE);
         }
         if change.is_some_and(|change| change.is_replaced(&rollout.replaced, is_finished)) {
             return self.add_message(DeliveryReason::Replaced, REPLACED_MESSAGE);
         }
-        if is_finished && is_among(&rollout.unprojected) {
-            return self.add_message(DeliveryReason::Delivered, UNPROJECTED_MESSAGE);
+        if is_finished && lists_change(&rollout.unprojected) {
+            return self.add_message(DeliveryReason::Delivered, NO_PROJECTED_CHANGE_MESSAGE);
         }
         let is_queued = change.is_some_and(|change| rollout.revision < change.revision);
         let mut stage_workloads = Vec::new();
@@ -140,7 +140,7 @@ impl Findings {
             let workloads = stage.workloads.iter().map(|workload| match (is_finished, is_queued) {
                 (true, _) => as_delivered(workload),
                 (_, true) => as_waiting(workload),
-                (false, false) => for_current_content(rollout, stage, workload),
+                (false, false) => status_for_current_content(rollout, stage, workload),
             });
             stage_workloads.extend(workloads.map(|workload| (stage.name.as_str(), workload)));
         }
@@ -151,11 +151,11 @@ impl Findings {
             self.add(DeliveryReason::RolloutFailed, "", rollout_failures(rollout));
             self.add(DeliveryReason::RolloutBlocked, "", rollout_blockers(rollout));
         }
-        if is_among(&rollout.partly_withheld) {
-            self.add_message(DeliveryReason::PartlyProjected, PARTLY_WITHHELD_MESSAGE);
+        if lists_change(&rollout.partly_withheld) {
+            self.add_message(DeliveryReason::PartlyProjected, SOME_SECRETS_MESSAGE);
         }
         // The stages describe only the newest rollout.
-        if change.is_none() || is_among(&rollout.changes) {
+        if change.is_none() || lists_change(&rollout.changes) {
             let untested = rollout.stages.iter().filter(|stage| stage.untested);
             let untested = untested.map(|stage| format!("stage {} ran no pod", stage.name));
             self.add(DeliveryReason::Untested, "", untested);
@@ -221,13 +221,13 @@ impl Findings {
             let found = workloads.iter().filter(move |(_, workload)| workload.state == state);
             found.map(|(_, workload)| describe_workload(workload))
         };
-        let (unready, waiting_for, watching) = if monitoring_reason == DeliveryReason::Baking {
+        let (unready_reason, unready_prefix, monitoring_prefix) = if monitoring_reason == DeliveryReason::Baking {
             (monitoring_reason, "waiting for ", "baking in ")
         } else {
             (DeliveryReason::RollingOut, "restarting ", "soaking in ")
         };
-        self.add(unready, waiting_for, in_state(State::RollingOut));
-        self.add(monitoring_reason, watching, in_state(State::Soaking));
+        self.add(unready_reason, unready_prefix, in_state(State::RollingOut));
+        self.add(monitoring_reason, monitoring_prefix, in_state(State::Soaking));
         self.add(DeliveryReason::Delivered, "delivered to ", in_state(State::Delivered));
         if in_state(State::Waiting).next().is_some() {
             self.add_message(DeliveryReason::Queued, "waiting for its turn");
@@ -265,7 +265,11 @@ fn as_waiting(workload: &WorkloadStatus) -> WorkloadStatus {
 }
 
 /// Shows `workload` from the viewpoint of the content that is being rolled out.
-fn for_current_content(rollout: &RolloutStatus, stage: &StageStatus, workload: &WorkloadStatus) -> WorkloadStatus {
+fn status_for_current_content(
+    rollout: &RolloutStatus,
+    stage: &StageStatus,
+    workload: &WorkloadStatus,
+) -> WorkloadStatus {
     if stage.digest != rollout.digest {
         let message = match stage.failure {
             Some(_) if stage.restart.is_none() => RESTORED_MESSAGE,

@@ -21,7 +21,7 @@ pub(super) async fn execute(
     let (Plan::Declare(releases, command), Some(client)) = (plan, client) else {
         return Ok(DeclareResult::NotSent);
     };
-    if let Some((version, field)) = required_version(&observed.object.spec)
+    if let Some((version, field)) = required_cluster_version(&observed.object.spec)
         && let Err(cause) = connect::check_version(observed.cluster_version, version, field)
     {
         return Ok(DeclareResult::Rejected(cause));
@@ -54,15 +54,15 @@ pub(super) async fn execute(
 }
 
 /// Returns the set field that needs the highest cluster version, and that version. Older nodes cannot parse the field.
-fn required_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
-    let has = |is_set: fn(&Workflow) -> bool| spec.workflow.as_ref().is_some_and(is_set);
+fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
+    let workflow_has = |is_set: fn(&Workflow) -> bool| spec.workflow.as_ref().is_some_and(is_set);
     let has_values = spec.webhooks.iter().any(|webhook| webhook.values.is_some());
     let rollouts = spec.projections.iter().flat_map(|projection| &projection.rollout);
     let mut stages = rollouts.flat_map(|rollout| &rollout.stages);
     let has_checks = stages.any(|stage| !stage.checks.is_empty());
-    let protects_inherited = has(|it| it.protect_inherited.is_some());
-    let has_default_window = has(|it| it.default_undo_window.is_some());
-    let has_key_limit = has(|it| it.max_keys_per_request.is_some());
+    let protects_inherited = workflow_has(|it| it.protect_inherited.is_some());
+    let has_default_window = workflow_has(|it| it.default_undo_window.is_some());
+    let has_key_limit = workflow_has(|it| it.max_keys_per_request.is_some());
     let newest_first = [
         (3, "spec.watch", spec.watch.is_some()),
         (3, "spec.projections[].rollout.stages[].checks", has_checks),
@@ -70,9 +70,13 @@ fn required_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
         (3, "spec.webhooks[].values", has_values),
         (2, "spec.freeze", spec.freeze.is_some()),
         (2, "spec.workflow.defaultUndoWindow", has_default_window),
-        (2, "spec.workflow.maxUndoWindow", has(|it| it.max_undo_window.is_some())),
+        (
+            2,
+            "spec.workflow.maxUndoWindow",
+            workflow_has(|it| it.max_undo_window.is_some()),
+        ),
         (2, "spec.workflow.maxKeysPerRequest", has_key_limit),
-        (2, "spec.workflow.warnings", has(|it| it.warnings.is_some())),
+        (2, "spec.workflow.warnings", workflow_has(|it| it.warnings.is_some())),
     ];
     let mut fields = newest_first.into_iter();
     fields.find_map(|(version, field, is_set)| is_set.then_some((version, field)))
@@ -107,8 +111,8 @@ mod tests {
             let spec: ConfigNamespaceSpec = serde_json::from_value(spec).expect("a spec");
             let required = confman_translate::namespace_settings(&spec)
                 .expect("settings")
-                .cluster_version();
-            assert_eq!(required_version(&spec), field.map(|field| (required, field)));
+                .min_cluster_version();
+            assert_eq!(required_cluster_version(&spec), field.map(|field| (required, field)));
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::runtime::backoff::delay_until;
 use crate::runtime::conditions::ConditionSpec;
 
 /// Returns the `Frozen` condition if a freeze is active or scheduled.
-pub(super) fn condition(live: &NamespaceStatus) -> Option<ConditionSpec> {
+pub(super) fn frozen_condition(live: &NamespaceStatus) -> Option<ConditionSpec> {
     let Some(freeze) = &live.freeze else {
         let message = format!("a freeze begins at {}", live.next_freeze?);
         return Some(Reason::FreezeScheduled.with(message).condition(FROZEN, "False"));
@@ -28,7 +28,7 @@ pub(super) fn condition(live: &NamespaceStatus) -> Option<ConditionSpec> {
 }
 
 /// Returns the delay until a freeze next begins or ends. A timer is needed because no log entry marks that moment.
-pub(super) fn next_change(live: &NamespaceStatus, now: jiff::Timestamp) -> Option<Duration> {
+pub(super) fn next_transition_delay(live: &NamespaceStatus, now: jiff::Timestamp) -> Option<Duration> {
     let end = live.freeze.as_ref().and_then(|freeze| freeze.until);
     let next = end.into_iter().chain(live.next_freeze).min()?;
     // If the time has passed, the nodes' clocks lag by more than expected, so poll.

@@ -2,7 +2,7 @@
 
 use crate::reason::Cause;
 use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
-use confman_api::safeguards::GOVERNED_SAFEGUARDS;
+use confman_api::safeguards::SAFEGUARDS_MIN_CLUSTER_VERSION;
 use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::ConfigNamespace;
 use confman_translate::mac::signed_digest;
@@ -19,8 +19,8 @@ pub(crate) struct Observed {
 }
 
 impl Observed {
-    pub(crate) fn nodes_record_safeguards(&self) -> bool {
-        self.cluster_version >= GOVERNED_SAFEGUARDS
+    pub(crate) fn cluster_supports_safeguards(&self) -> bool {
+        self.cluster_version >= SAFEGUARDS_MIN_CLUSTER_VERSION
     }
 }
 

@@ -28,11 +28,15 @@ pub(super) async fn observe(
             // Skip the query for an invalid path, which the planner reports.
             let namespace = object.namespace().unwrap_or_default();
             let view = match translate::namespace_path(&object.spec) {
-                Ok(path) => client.namespaces_of(&path, (&namespace, &object.name_any())).await,
+                Ok(path) => {
+                    client
+                        .list_namespaces_for_object(&path, (&namespace, &object.name_any()))
+                        .await
+                }
                 Err(_) => Ok(Vec::new()),
             };
             let view = match view {
-                Ok(namespaces) => match pending_ancestor(object, &namespaces, context).await? {
+                Ok(namespaces) => match pending_ancestor_message(object, &namespaces, context).await? {
                     Some(message) => ClusterView::Unavailable(Reason::AncestorNotDeclared.with(message)),
                     None => ClusterView::Namespaces(namespaces, connected.cluster_id),
                 },
@@ -56,7 +60,7 @@ pub(super) async fn observe(
 
 /// Returns a wait message if a new namespace has an ancestor object that is not declared yet. A tree must be declared
 /// top down: an ancestor added later would loosen its descendants' governance, and be rejected.
-async fn pending_ancestor(
+async fn pending_ancestor_message(
     object: &ConfigNamespace,
     declared: &[Declared],
     context: &Context,
@@ -74,15 +78,15 @@ async fn pending_ancestor(
     let is_pending_ancestor = |other: &&ConfigNamespace| {
         let status = other.status.as_ref();
         ClusterNames::referred_to_by(other) == cluster
-            && translate::namespace_path(&other.spec).is_ok_and(|above| path.is_below(&above))
+            && translate::namespace_path(&other.spec).is_ok_and(|ancestor_path| path.is_below(&ancestor_path))
             && status.is_none_or(|status| status.revision.is_none())
             && other.meta().deletion_timestamp.is_none()
             // A stalled ancestor must not block its descendants.
             && !status.is_some_and(|status| is_true(&status.conditions, "Stalled"))
     };
-    let first = others.items.iter().find(is_pending_ancestor);
-    Ok(first.map(|first| {
-        let (name, above) = (first.name_any(), &first.spec.path);
-        format!("ConfigNamespace {name} declares {above}, which comes first")
+    let ancestor = others.items.iter().find(is_pending_ancestor);
+    Ok(ancestor.map(|ancestor| {
+        let (name, ancestor_path) = (ancestor.name_any(), &ancestor.spec.path);
+        format!("ConfigNamespace {name} declares {ancestor_path}, which comes first")
     }))
 }

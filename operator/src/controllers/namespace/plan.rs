@@ -3,7 +3,7 @@
 use confman_api::internal::{Claim, ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
 use confman_api::safeguards::SAFEGUARDS_LABEL;
 use confman_api::stamp::{GovernanceStatement, Signed};
-use confman_crds::GOVERNANCE_STAMP;
+use confman_crds::GOVERNANCE_STAMP_ANNOTATION;
 use confman_translate as translate;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -19,7 +19,7 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     }
     let command = match build_declaration(observed) {
         Ok(command) => command,
-        Err(stalled) => return stalled,
+        Err(fallback_plan) => return fallback_plan,
     };
     let namespaces = match &observed.view {
         ClusterView::Unavailable(cause) => return Plan::Wait(cause.clone()),
@@ -41,16 +41,17 @@ pub(super) fn plan(observed: &Observed) -> Plan {
 /// Returns release commands for other paths claimed under this object's name. Claims are looked up by name, so these
 /// must go first.
 fn stale_claim_releases(namespaces: &[Declared], command: &DeclareNamespace) -> Vec<ReleaseNamespace> {
-    let own = &command.claim;
-    let earlier = |declared: &Declared| {
+    let own_claim = &command.claim;
+    let release_if_stale = |declared: &Declared| {
         let claim = declared.claim.clone()?;
-        let same_name = (&claim.kubernetes_namespace, &claim.name) == (&own.kubernetes_namespace, &own.name);
+        let same_name =
+            (&claim.kubernetes_namespace, &claim.name) == (&own_claim.kubernetes_namespace, &own_claim.name);
         (same_name && declared.path != command.path).then(|| ReleaseNamespace {
             path: declared.path.clone(),
             claim,
         })
     };
-    namespaces.iter().filter_map(earlier).collect()
+    namespaces.iter().filter_map(release_if_stale).collect()
 }
 
 fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
@@ -58,7 +59,7 @@ fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
     let invalid = |error: translate::FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));
     let path = translate::namespace_path(&object.spec).map_err(invalid)?;
     let mut settings = translate::namespace_settings(&object.spec).map_err(invalid)?;
-    if !observed.nodes_record_safeguards() {
+    if !observed.cluster_supports_safeguards() {
         settings.labels.remove(SAFEGUARDS_LABEL);
     }
     Ok(DeclareNamespace {
@@ -69,21 +70,21 @@ fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
         },
         path,
         settings: schema::inline_schema(settings, observed)?,
-        governance: governance_stamp(observed)?,
+        governance: parse_governance_stamp(observed)?,
     })
 }
 
-fn governance_stamp(observed: &Observed) -> Result<Signed<GovernanceStatement>, Plan> {
-    let Some(text) = observed.object.annotations().get(GOVERNANCE_STAMP) else {
+fn parse_governance_stamp(observed: &Observed) -> Result<Signed<GovernanceStatement>, Plan> {
+    let Some(text) = observed.object.annotations().get(GOVERNANCE_STAMP_ANNOTATION) else {
         let message = format!(
-            "annotation {GOVERNANCE_STAMP} is missing: admission did not see who wrote this object. Check that the admission \
+            "annotation {GOVERNANCE_STAMP_ANNOTATION} is missing: admission did not see who wrote this object. Check that the admission \
              service runs. {}",
             restamp_hint(&observed.object)
         );
         return Err(Plan::Stall(Reason::NotStamped.with(message)));
     };
     serde_json::from_str(text).map_err(|error| {
-        let message = format!("annotation {GOVERNANCE_STAMP} is not a valid stamp: {error}");
+        let message = format!("annotation {GOVERNANCE_STAMP_ANNOTATION} is not a valid stamp: {error}");
         Plan::Stall(with_restamp_hint(&observed.object, Reason::InvalidStamp.with(message)))
     })
 }

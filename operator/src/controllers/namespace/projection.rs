@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use confman_api::client::OperatorClient;
 use confman_api::projection::OmittedKey;
 use confman_crds::{ConfigNamespace, Projection as Spec, RolloutStatus};
-use confman_translate::rollout::stages;
+use confman_translate::rollout::resolve_stages;
 
 use crate::controllers::config_map::{self, is_snapshot_name, plan, source};
 use crate::error::Error;
@@ -46,11 +46,11 @@ pub(super) async fn sync_accepted_projections(
     if accepted_projections(object).is_empty() {
         return Ok(None);
     }
-    let mut before = Box::new(object.clone());
-    before.spec.projections = accepted_projections(object).to_vec();
+    let mut accepted_object = Box::new(object.clone());
+    accepted_object.spec.projections = accepted_projections(object).to_vec();
     // A rejected spec's `deletionPolicy` must not cause the `ConfigMap`s to be deleted with the object.
-    before.spec.deletion_policy = None;
-    sync_projections(&before, client, context).await
+    accepted_object.spec.deletion_policy = None;
+    sync_projections(&accepted_object, client, context).await
 }
 
 fn accepted_projections(object: &ConfigNamespace) -> &[Spec] {
@@ -63,10 +63,11 @@ async fn write_projections(
     context: &Context,
 ) -> Result<Option<ConditionSpec>, Error> {
     let projections = &object.spec.projections;
-    let (mut desired_names, mut withheld, mut problems, mut starting) = (BTreeSet::new(), 0, Vec::new(), None);
+    let (mut desired_names, mut secret_key_count, mut problems, mut starting_rollout) =
+        (BTreeSet::new(), 0, Vec::new(), None);
     for (index, projection) in projections.iter().enumerate() {
         let name = &projection.config_map_name;
-        let stages = stages(index, projection).map_err(|_| Error::Incomplete("valid rollout"))?;
+        let stages = resolve_stages(index, projection).map_err(|_| Error::Incomplete("valid rollout"))?;
         desired_names.extend(stages.iter().map(|stage| stage.config_map.clone()));
         desired_names.extend(stages.is_empty().then(|| name.clone()));
         let files = match source::fetch_files(object, projection, client).await? {
@@ -76,7 +77,7 @@ async fn write_projections(
                 continue;
             }
         };
-        withheld = withheld.max(files.withheld);
+        secret_key_count = secret_key_count.max(files.withheld);
         let problem = if stages.is_empty() {
             let existing = config_map::read(object, name, context).await?;
             match plan::plan_write(object, name, &files, existing.as_ref()) {
@@ -86,24 +87,26 @@ async fn write_projections(
         } else {
             let mut rollouts = object.status.iter().flat_map(|status| &status.rollouts);
             let rollout = rollouts.find(|rollout| rollout.config_map_name == *name);
-            starting = starting.or(rollout.is_none().then_some(name));
+            starting_rollout = starting_rollout.or(rollout.is_none().then_some(name));
             rollout.and_then(rollout_problem)
         };
         problems.extend(problem.or_else(|| omitted_keys_problem(name, &files.omitted)));
     }
-    if !is_projected(object) {
-        let staged = || projections.iter().filter(|projection| projection.rollout.is_some());
+    if !is_fully_projected(object) {
+        let with_rollout = || projections.iter().filter(|projection| projection.rollout.is_some());
         let is_unused = |name: &str| {
-            !desired_names.contains(name) && !staged().any(|it| is_snapshot_name(&it.config_map_name, name))
+            !desired_names.contains(name) && !with_rollout().any(|it| is_snapshot_name(&it.config_map_name, name))
         };
         config_map::delete_unused(object, is_unused, context).await?;
     }
-    Ok(match starting.filter(|_| problems.is_empty()) {
+    Ok(match starting_rollout.filter(|_| problems.is_empty()) {
         Some(name) => {
             let message = format!("the ConfigMaps of rollout {name} are being created");
             Some(Reason::Projecting.with(message).condition(PROJECTED, "Unknown"))
         }
-        None => (!desired_names.is_empty()).then(|| projected_condition(desired_names.len(), withheld, &problems)),
+        None => {
+            (!desired_names.is_empty()).then(|| projected_condition(desired_names.len(), secret_key_count, &problems))
+        }
     })
 }
 
@@ -117,32 +120,32 @@ fn rollout_problem(rollout: &RolloutStatus) -> Option<Cause> {
 
 /// Reports the keys that could not be rendered into the `ConfigMap` `name`, with the cause for the first few.
 fn omitted_keys_problem(name: &str, omitted: &[OmittedKey]) -> Option<Cause> {
-    let named = omitted
+    let listed = omitted
         .iter()
         .take(MAX_KEYS_IN_MESSAGE)
         .map(|it| format!("{} ({})", it.key, it.message));
-    let named = Some(named.collect::<Vec<_>>().join(", ")).filter(|named| !named.is_empty())?;
+    let listed = Some(listed.collect::<Vec<_>>().join(", ")).filter(|listed| !listed.is_empty())?;
     let message = match omitted.len().saturating_sub(MAX_KEYS_IN_MESSAGE) {
-        0 => format!("ConfigMap {name} is up to date, but lacks {named}"),
-        more => format!("ConfigMap {name} is up to date, but lacks {named} and {more} more"),
+        0 => format!("ConfigMap {name} is up to date, but lacks {listed}"),
+        more => format!("ConfigMap {name} is up to date, but lacks {listed} and {more} more"),
     };
     Some(Reason::NotRenderable.with(message))
 }
 
-fn projected_condition(count: usize, withheld: usize, problems: &[Cause]) -> ConditionSpec {
+fn projected_condition(count: usize, secret_key_count: usize, problems: &[Cause]) -> ConditionSpec {
     if let Some(cause) = Cause::combine(problems) {
         return cause.condition(PROJECTED, "False");
     }
-    let left_out = match withheld {
+    let secrets_note = match secret_key_count {
         0 => String::new(),
         count => format!("; {count} sensitive or encrypted keys are left out"),
     };
-    let message = format!("what is published is in {count} ConfigMaps{left_out}");
+    let message = format!("what is published is in {count} ConfigMaps{secrets_note}");
     Reason::Projected.with(message).condition(PROJECTED, "True")
 }
 
 /// Whether the current spec's projections have all been written successfully, so that no cleanup is left.
-fn is_projected(object: &ConfigNamespace) -> bool {
+fn is_fully_projected(object: &ConfigNamespace) -> bool {
     let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
     accepted_projections(object) == object.spec.projections
         && conditions.any(|condition| {
@@ -167,7 +170,7 @@ mod tests {
                 "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"},
                 "status": {"observedGeneration": 2, "conditions": [{"type": PROJECTED, "status": "True", "reason": PROJECTED,
                     "message": "", "observedGeneration": generation, "lastTransitionTime": "2026-01-01T00:00:00Z"}]}});
-            is_projected(&serde_json::from_value(object).expect("a namespace"))
+            is_fully_projected(&serde_json::from_value(object).expect("a namespace"))
         };
         assert_eq!((projected(1), projected(2)), (false, true));
     }

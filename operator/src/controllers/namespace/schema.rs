@@ -37,7 +37,8 @@ pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<
 /// Inlines the referenced schema. The error is the plan to follow if it is missing or has another digest.
 pub(super) fn inline_schema(mut settings: NamespaceSettings, observed: &Observed) -> Result<NamespaceSettings, Plan> {
     let invalid = |error: FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));
-    let Some((reference, pinned)) = translate::schema_in_config_map(&observed.object.spec).map_err(invalid)? else {
+    let Some((reference, pinned_digest)) = translate::schema_in_config_map(&observed.object.spec).map_err(invalid)?
+    else {
         return Ok(settings);
     };
     let SchemaConfigMapRef { name, key, digest: _ } = reference;
@@ -51,7 +52,7 @@ pub(super) fn inline_schema(mut settings: NamespaceSettings, observed: &Observed
         }
         SchemaText::Found(text) => text,
     };
-    if Digest::of(text.as_bytes()) != pinned {
+    if Digest::of(text.as_bytes()) != pinned_digest {
         let message = format!(
             "{FIELD_PATH}: ConfigMap {name} holds a schema that does not match the stamped digest; \
              nothing was changed. To apply the new one, write its digest into the spec: kubectl -n {} get configmap {name} -o \

@@ -10,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Resource as _, ResourceExt as _};
 
 use super::model::{ClusterView, DeclareResult, Observed, Plan, is_ready_and_current};
-use super::sync::{KEPT_ON_REJECTION, SYNC_CONDITIONS, SyncResult, is_stalling_condition};
+use super::sync::{CONDITIONS_KEPT_ON_REJECTION, SYNC_CONDITIONS, SyncResult, is_stalling_condition};
 use crate::controllers::governance::{approve_command, with_restamp_hint};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
@@ -28,7 +28,7 @@ pub(super) fn compute_status(
 ) -> Option<ConfigNamespaceStatus> {
     let old = observed.object.status.clone().unwrap_or_default();
     let path = &observed.object.spec.path;
-    let declared = |revision: u64| {
+    let ready_conditions = |revision: u64| {
         Reason::Declared
             .with(format!("{path} is as declared since revision {revision}"))
             .ready()
@@ -53,12 +53,12 @@ pub(super) fn compute_status(
         (Plan::Stall(cause), _) => cause.stalled(),
         (Plan::UpToDate(current), _) => {
             next.revision = i64::try_from(current.revision).ok();
-            declared(current.revision)
+            ready_conditions(current.revision)
         }
         (Plan::Declare(_, command), DeclareResult::Declared(revision)) => {
             next.revision = i64::try_from(*revision).ok();
             set_stamp_digests(Some(signed_digest(&command.governance)), &observed.object, &mut next);
-            declared(*revision)
+            ready_conditions(*revision)
         }
         (Plan::Declare(..), DeclareResult::Pending(request)) => {
             // Waiting for approval is not `Reconciling`, because tools that wait on that condition would time out.
@@ -71,22 +71,22 @@ pub(super) fn compute_status(
     };
     let merge = |desired: &[ConditionSpec]| conditions::merge(&old.conditions, desired, next.observed_generation, now);
     let mut sync_conditions = merge(&synced.conditions());
-    let is_kept = |old: &&Condition| unevaluated_conditions(synced, result).contains(&old.type_.as_str());
-    sync_conditions.extend(old.conditions.iter().filter(is_kept).cloned());
-    let mut own = merge(&desired);
+    let is_unevaluated = |old: &&Condition| unevaluated_conditions(synced, result).contains(&old.type_.as_str());
+    sync_conditions.extend(old.conditions.iter().filter(is_unevaluated).cloned());
+    let mut own_conditions = merge(&desired);
     if let Some(stalling) = sync_conditions
         .iter()
         .find(|condition| is_stalling_condition(condition))
-        && conditions::is_true(&own, "Ready")
+        && conditions::is_true(&own_conditions, "Ready")
     {
-        own = merge(&Cause::from_code(&stalling.reason, &stalling.message).stalled());
+        own_conditions = merge(&Cause::from_code(&stalling.reason, &stalling.message).stalled());
     }
-    if let Some(starting) = synced.projected.as_ref().filter(|it| it.status == "Unknown")
-        && conditions::is_true(&own, "Ready")
+    if let Some(projecting) = synced.projected.as_ref().filter(|it| it.status == "Unknown")
+        && conditions::is_true(&own_conditions, "Ready")
     {
-        own = merge(&Cause::from_code(&starting.reason, &starting.message).reconciling());
+        own_conditions = merge(&Cause::from_code(&projecting.reason, &projecting.message).reconciling());
     }
-    next.conditions = [own, sync_conditions].concat();
+    next.conditions = [own_conditions, sync_conditions].concat();
     Some(next)
 }
 
@@ -108,8 +108,8 @@ fn apply_sync_result(
     };
     let reviews = object.status.as_ref().map_or(&[][..], |status| &status.reviews);
     let pending = live.governance.as_ref();
-    let relayed = if synced.has_unsigned_reviews { &[] } else { reviews };
-    status.governance = pending.map(|pending| to_status(pending, relayed, &synced.refused_reviews));
+    let relayed_reviews = if synced.has_unsigned_reviews { &[] } else { reviews };
+    status.governance = pending.map(|pending| to_status(pending, relayed_reviews, &synced.refused_reviews));
     status.refused_reviews.clone_from(&synced.refused_reviews);
     if synced.is_adopting {
         return;
@@ -127,7 +127,7 @@ fn apply_sync_result(
 fn unevaluated_conditions(synced: &SyncResult, result: &DeclareResult) -> &'static [&'static str] {
     match (&synced.live, result) {
         (None, _) => &SYNC_CONDITIONS,
-        (Some(_), DeclareResult::Rejected(..)) => &KEPT_ON_REJECTION,
+        (Some(_), DeclareResult::Rejected(..)) => &CONDITIONS_KEPT_ON_REJECTION,
         (Some(_), DeclareResult::NotSent | DeclareResult::Declared(_) | DeclareResult::Pending(_)) => &[],
     }
 }
@@ -141,11 +141,11 @@ fn pending_cause(
 ) -> Cause {
     let view = synced.request.as_ref();
     let review = view.and_then(|view| view.review.as_ref());
-    let held = review.and_then(|review| review.waiting.as_ref());
-    if let Some(held) = held.filter(|_| view.is_some_and(|view| view.state == RequestState::Approved)) {
+    let publish_hold = review.and_then(|review| review.waiting.as_ref());
+    if let Some(publish_hold) = publish_hold.filter(|_| view.is_some_and(|view| view.state == RequestState::Approved)) {
         let message = format!(
             "publish request {request} is approved; {}. Until then the old settings apply",
-            held.message
+            publish_hold.message
         );
         return Reason::Frozen.with(message);
     }
@@ -161,7 +161,7 @@ fn pending_cause(
         approve_command(object)
     )];
     parts.extend(review.and_then(governance_approvals));
-    parts.extend(held.map(|held| held.message.clone()));
+    parts.extend(publish_hold.map(|publish_hold| publish_hold.message.clone()));
     Reason::WaitingForReviews.with(parts.join("; "))
 }
 
@@ -180,12 +180,12 @@ fn active_stamp(observed: &Observed, namespaces: &[Declared]) -> Option<Digest> 
 /// limited.
 pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespaceStatus) -> bool {
     observed.object.status.as_ref().is_some_and(|old| {
-        let counted = ConfigNamespaceStatus {
+        let with_new_counts = ConfigNamespaceStatus {
             keys: status.keys,
             pending_requests: status.pending_requests,
             ..old.clone()
         };
-        old != status && counted == *status
+        old != status && with_new_counts == *status
     })
 }
 
@@ -194,13 +194,13 @@ pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, c
     let namespace = observed.object.namespace().unwrap_or_default();
     let api = context.namespaced_api::<ConfigNamespace>(&namespace);
     // Leave out the rollout controller's fields, whose stored values may be newer than those observed.
-    let own = |status: &ConfigNamespaceStatus| ConfigNamespaceStatus {
+    let without_rollout_fields = |status: &ConfigNamespaceStatus| ConfigNamespaceStatus {
         rollouts: Vec::new(),
         watch_progress: None,
         ..status.clone()
     };
-    let old = observed.object.status.as_ref().map(own);
-    patch::status(&api, &observed.object, old.as_ref(), &own(status)).await
+    let old = observed.object.status.as_ref().map(without_rollout_fields);
+    patch::patch_status(&api, &observed.object, old.as_ref(), &without_rollout_fields(status)).await
 }
 
 #[cfg(test)]
@@ -228,7 +228,7 @@ mod tests {
             object,
             view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
             schema: SchemaText::Missing,
-            cluster_version: confman_api::safeguards::GOVERNED_SAFEGUARDS,
+            cluster_version: confman_api::safeguards::SAFEGUARDS_MIN_CLUSTER_VERSION,
         };
         let synced = SyncResult {
             live: Some(NamespaceStatus::default()),
@@ -237,7 +237,7 @@ mod tests {
         let after = |result: &DeclareResult| {
             let plan = Plan::Stall(Reason::InvalidStamp.with("the stamp is of another spec"));
             let status = compute_status(&observed, &plan, result, &synced, &at(2)).expect("a status");
-            let is_kept = |found: &Condition| KEPT_ON_REJECTION.contains(&found.type_.as_str());
+            let is_kept = |found: &Condition| CONDITIONS_KEPT_ON_REJECTION.contains(&found.type_.as_str());
             status.conditions.into_iter().filter(is_kept).collect::<Vec<_>>()
         };
         let refused = DeclareResult::Rejected(Reason::InvalidStamp.with("the stamp is of another spec"));

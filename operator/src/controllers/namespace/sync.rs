@@ -31,7 +31,7 @@ pub(super) const SYNC_CONDITIONS: [&str; 7] = [
     FROZEN,
 ];
 /// Condition types that keep their value while the cluster rejects the spec, because their subject is not synced then.
-pub(super) const KEPT_ON_REJECTION: [&str; 1] = [WEBHOOKS_READY];
+pub(super) const CONDITIONS_KEPT_ON_REJECTION: [&str; 1] = [WEBHOOKS_READY];
 const ROTATION_DUE: &str = "RotationDue";
 /// Condition type; present only after the namespace's delegation was removed.
 const DELEGATED: &str = "Delegated";
@@ -69,22 +69,22 @@ pub(super) async fn sync_namespace(
     let (Some(client), Ok(path)) = (client, translate::namespace_path(&object.spec)) else {
         return Ok(SyncResult::default());
     };
-    let has_path = match (&observed.view, result) {
+    let has_claimed_path = match (&observed.view, result) {
         (_, DeclareResult::Declared(_)) => true,
         (ClusterView::Namespaces(namespaces, _), _) => {
             let uid = object.uid().unwrap_or_default();
-            let claims = |claim: &confman_api::internal::Claim| claim.uid == uid;
+            let is_own_claim = |claim: &confman_api::internal::Claim| claim.uid == uid;
             namespaces
                 .iter()
-                .any(|declared| declared.path == path && declared.claim.as_ref().is_some_and(claims))
+                .any(|declared| declared.path == path && declared.claim.as_ref().is_some_and(is_own_claim))
         }
         (ClusterView::Unavailable(..), _) => false,
     };
-    if !has_path && !matches!(result, DeclareResult::Pending(_)) {
+    if !has_claimed_path && !matches!(result, DeclareResult::Pending(_)) {
         return Ok(SyncResult::default());
     }
     let read_live = async || {
-        let status = client.namespace_status(&path).await;
+        let status = client.get_namespace_status(&path).await;
         status.map_err(Error::node("read the namespace's status"))
     };
     let mut live = read_live().await?;
@@ -107,16 +107,16 @@ pub(super) async fn sync_namespace(
         live = read_live().await?;
     }
     let request = match &live.governance {
-        Some(pending) => client.publish_request(&pending.request_id).await,
+        Some(pending) => client.get_publish_request(&pending.request_id).await,
         None => Ok(None),
     };
     let request = request
         .map_err(Error::node("read the governance request"))?
         .map(Box::new);
-    if !has_path {
+    if !has_claimed_path {
         return Ok(SyncResult {
             request,
-            ..SyncResult::adopting(live.governance, refused_reviews)
+            ..SyncResult::for_pending_adoption(live.governance, refused_reviews)
         });
     }
     // A rejected spec changes nothing: webhook secrets stay, and the previous projections keep being updated.
@@ -157,15 +157,15 @@ fn has_accepted_safeguards(observed: &Observed) -> bool {
     let accepted = accepted
         .map(|declared| declared.settings.safeguards())
         .unwrap_or_default();
-    let Ok(desired) = translate::rollout::safeguards(&spec.projections, spec.watch.as_ref()) else {
+    let Ok(desired) = translate::rollout::convert_safeguards(&spec.projections, spec.watch.as_ref()) else {
         return false;
     };
     // Until the nodes record rollout settings, stages that are already in effect remain so.
     let status = observed.object.status.as_ref();
     let is_in_effect =
-        status.is_some_and(|it| translate::rollout::safeguards(&it.projections, None).as_ref() == Ok(&desired));
+        status.is_some_and(|it| translate::rollout::convert_safeguards(&it.projections, None).as_ref() == Ok(&desired));
     desired == accepted
-        || (accepted.admits_unstamped(&desired) && (is_in_effect || !observed.nodes_record_safeguards()))
+        || (accepted.allows_unstamped_change(&desired) && (is_in_effect || !observed.cluster_supports_safeguards()))
 }
 
 /// Whether `condition` reports a projection, rollout or webhook failure that a user must fix, which stalls the object.
@@ -176,7 +176,7 @@ pub(super) fn is_stalling_condition(condition: &Condition) -> bool {
 }
 
 impl SyncResult {
-    fn adopting(governance: Option<PendingGovernance>, refused_reviews: Vec<RefusedReview>) -> Self {
+    fn for_pending_adoption(governance: Option<PendingGovernance>, refused_reviews: Vec<RefusedReview>) -> Self {
         Self {
             live: Some(NamespaceStatus {
                 governance,
@@ -208,10 +208,14 @@ impl SyncResult {
                 Reason::ValuesBreakSchema.with(message).condition(SCHEMA_VALID, "False")
             }
         });
-        let due = &live.rotation_due;
-        let rotation = (!due.is_empty()).then(|| {
-            let named: Vec<_> = due.iter().take(MAX_KEYS_IN_MESSAGE).map(ToString::to_string).collect();
-            let more = due.len() - named.len();
+        let overdue_keys = &live.rotation_due;
+        let rotation = (!overdue_keys.is_empty()).then(|| {
+            let listed: Vec<_> = overdue_keys
+                .iter()
+                .take(MAX_KEYS_IN_MESSAGE)
+                .map(ToString::to_string)
+                .collect();
+            let more = overdue_keys.len() - listed.len();
             let more = if more == 0 {
                 String::new()
             } else {
@@ -219,7 +223,7 @@ impl SyncResult {
             };
             let message = format!(
                 "older than the schemas allow: {}{more}; publish new values",
-                named.join(", ")
+                listed.join(", ")
             );
             Reason::ValuesTooOld.with(message).condition(ROTATION_DUE, "True")
         });
@@ -229,7 +233,7 @@ impl SyncResult {
             Reason::DelegationRemoved.with(message).condition(DELEGATED, "False")
         });
         let synced = [&self.projected, &self.delivered, &self.webhooks].map(Option::clone);
-        let observed = [schema, rotation, undelegated, freeze::condition(live)];
+        let observed = [schema, rotation, undelegated, freeze::frozen_condition(live)];
         synced.into_iter().chain(observed).flatten().collect()
     }
 }

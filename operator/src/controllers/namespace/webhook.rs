@@ -99,7 +99,7 @@ fn render_secret_file(
         return Err(Reason::SecretNotLabelled.with(message));
     }
     let invalid = |what: &str| Reason::SecretInvalid.with(format!("webhook {}: Secret {name} {what}", webhook.name));
-    let entry = |entry: &str| crate::secret::text(secret, entry);
+    let entry = |entry: &str| crate::secret::entry_text(secret, entry);
     // The Secret must also name this config namespace: teams may share a Kubernetes namespace, and a delivery sends the
     // token to whatever URL the webhook has.
     let owner = entry("namespace").and_then(|owner| NamespacePath::parse(owner.trim()).ok());
@@ -135,7 +135,7 @@ fn render_secret_file(
         }
         text.extend(["token: ", token, "\n"]);
     }
-    match translate::secret_file(path.as_str(), &webhook.name) {
+    match translate::secret_file_name(path.as_str(), &webhook.name) {
         Ok(file) => Ok((file.as_str().to_owned(), text)),
         Err(error) => Err(invalid(&format!("cannot be given to the nodes: {error}"))),
     }

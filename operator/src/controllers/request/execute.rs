@@ -16,7 +16,7 @@ use crate::runtime::signing::StampSigner;
 
 /// Limits on the number of schema violations in a status, and on the length of each text.
 const MAX_VIOLATIONS: usize = 50;
-const MAX_TEXT_BYTES: usize = 1024;
+const MAX_VIOLATION_TEXT_BYTES: usize = 1024;
 
 /// Sends the commands, and re-reads the request from the cluster if any was accepted.
 pub(super) async fn execute(
@@ -51,7 +51,7 @@ pub(super) async fn execute(
         }
     }
     result.request = if is_changed {
-        let read = client.publish_request(&observed.id).await;
+        let read = client.get_publish_request(&observed.id).await;
         read.map_err(Error::node("read the request"))?
     } else if let RequestLookup::Found(view) = &observed.view {
         Some(view.as_ref().clone())
@@ -100,7 +100,7 @@ async fn relay_review(
                 .refused_reviews
                 .push(to_refused_review(&review, &reason, &message));
             let uid = observed.object.uid().unwrap_or_default();
-            let cache_key = review_cache_key(&review, observed.revision);
+            let cache_key = review_cache_key(&review, observed.namespace_revision);
             let rejection = CommandResult::Refused(reason, message);
             context.result_cache().insert(&uid, cache_key, rejection);
             Ok(false)
@@ -111,14 +111,14 @@ async fn relay_review(
 /// Classifies a node's response, and copies any schema violations and denied warnings into `result`.
 fn record_response<T>(
     response: Result<T, ClientError>,
-    doing: &'static str,
+    action: &'static str,
     result: &mut RelayResult,
 ) -> Result<CommandResult<()>, Error> {
     result.violations.extend(schema_violations(&response));
     if let Err(ClientError::Refused(Rejection::WarningsDenied { warnings }, _)) = &response {
         result.warnings.clone_from(warnings);
     }
-    Ok(classify_response(response, doing)?.map(drop))
+    Ok(classify_response(response, action)?.map(drop))
 }
 
 /// Extracts the schema violations from a `ValidationFailed` rejection, truncated for the status.
@@ -127,8 +127,8 @@ fn schema_violations<T>(response: &Result<T, ClientError>) -> Vec<Violation> {
         return Vec::new();
     };
     let truncated = violations.iter().take(MAX_VIOLATIONS).map(|violation| Violation {
-        pointer: truncate(&violation.pointer, MAX_TEXT_BYTES),
-        message: truncate(&violation.message, MAX_TEXT_BYTES),
+        pointer: truncate(&violation.pointer, MAX_VIOLATION_TEXT_BYTES),
+        message: truncate(&violation.message, MAX_VIOLATION_TEXT_BYTES),
     });
     truncated.collect()
 }

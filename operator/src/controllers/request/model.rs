@@ -16,7 +16,7 @@ pub(crate) struct Observed {
     /// The cluster's view of the request, or why it is unavailable.
     pub view: RequestLookup,
     /// Revision of the config namespace, from its status.
-    pub revision: Option<i64>,
+    pub namespace_revision: Option<i64>,
     pub cached_results: CachedResults,
 }
 

@@ -42,20 +42,21 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
     let uid = object.uid().unwrap_or_default();
     let id = RequestId::parse(&uid).map_err(|_| Error::Incomplete("usable uid"))?;
     let connection = connect::to_namespace(&namespace, &object.spec.namespace_ref.name, context).await?;
-    let version = 1 + u16::from(object.spec.changes.len() > 1);
-    let connection = connection.and_then(|connection| connection.require_version(version, "a change set"));
+    let required_version = 1 + u16::from(object.spec.changes.len() > 1);
+    let connection = connection.and_then(|connection| connection.require_version(required_version, "a change set"));
     let has_terms = terms::from_request(&object.spec).is_ok_and(|terms| terms != Terms::default());
     let connection = connection.and_then(|connection| {
         connection.require_version(1 + u16::from(has_terms), "undoWindow, autoUndo or publishAt")
     });
-    let version = object.spec.expected_revision.map_or(1, |_| 3);
-    let connection = connection.and_then(|connection| connection.require_version(version, "spec.expectedRevision"));
-    let revision = connection.as_ref().ok().and_then(|connection| connection.revision);
+    let required_version = object.spec.expected_revision.map_or(1, |_| 3);
+    let connection =
+        connection.and_then(|connection| connection.require_version(required_version, "spec.expectedRevision"));
+    let namespace_revision = connection.as_ref().ok().and_then(|connection| connection.revision);
     let (view, client) = match connection {
         Err(cause) => (RequestLookup::Unavailable(cause), None),
         Ok(ClusterConnection { client, cluster_id, .. }) => {
             let stamp = object.spec.requested_by.as_ref().filter(|by| !by.signature.is_empty());
-            let view = match client.publish_request(&id).await {
+            let view = match client.get_publish_request(&id).await {
                 Ok(Some(request)) => RequestLookup::Found(Box::new(request)),
                 Ok(None) if stamp.is_some_and(|stamp| stamp.cluster_id != cluster_id) => RequestLookup::Lost,
                 Ok(None) => RequestLookup::NotSubmitted,
@@ -71,7 +72,7 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
         object,
         id,
         view,
-        revision,
+        namespace_revision,
         cached_results: context.result_cache().for_object(&uid),
     };
     Ok(Observation::Complete(Box::new(observed), client))
@@ -81,6 +82,6 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
 fn cached_object(summary: &RequestSummary, context: &Context) -> Option<PublishRequest> {
     let uid = summary.uid()?;
     let version = summary.resource_version()?;
-    let is_newest = context.synced_requests().is_at_least_recorded(&uid, &version);
-    (is_newest && context.backoffs.count(&uid) == 0).then(|| summary.full_object())?
+    let is_up_to_date = context.synced_requests().is_not_older_than_last_write(&uid, &version);
+    (is_up_to_date && context.backoffs.retry_count(&uid) == 0).then(|| summary.full_object())?
 }

@@ -65,7 +65,9 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
         .map(|review| {
             let mut rejections = status.refused_reviews.iter();
             let reported = rejections.find(|refused| is_rejection_of(refused, review));
-            let cached = observed.cached_results.get(review_cache_key(review, observed.revision));
+            let cached = observed
+                .cached_results
+                .get(review_cache_key(review, observed.namespace_revision));
             match (cached, reported) {
                 (Some(CommandResult::Refused(reason, message)), _) => {
                     ReviewAction::Rejected(to_refused_review(review, reason, message))
@@ -114,9 +116,9 @@ fn approval_still_counts(view: &PublishRequestView, reviewer: &Principal) -> boo
     let Some(review) = &view.review else {
         return false;
     };
-    let are_enough = review.approvals_counted.len() >= usize::from(review.approvals_needed);
-    let is_undecided = view.state == RequestState::PendingReview && are_enough;
-    review.approvals_counted.contains(reviewer) && !is_undecided
+    let has_enough_approvals = review.approvals_counted.len() >= usize::from(review.approvals_needed);
+    let is_stuck_pending = view.state == RequestState::PendingReview && has_enough_approvals;
+    review.approvals_counted.contains(reviewer) && !is_stuck_pending
 }
 
 fn review_action(observed: &Observed, review: &Review) -> ReviewAction {
@@ -131,7 +133,7 @@ fn review_action(observed: &Observed, review: &Review) -> ReviewAction {
         let message = format!("the stamp is of {}, the review of {}", stamp.username, review.reviewer);
         return reject(Reason::InvalidStamp, &message);
     }
-    let signed = match translate::signed_review(review, stamp) {
+    let signed = match translate::to_signed_review(review, stamp) {
         Ok(signed) => signed,
         Err(error) => return reject(Reason::InvalidStamp, &error.to_string()),
     };

@@ -13,14 +13,15 @@ pub(crate) const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 const FROZEN_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
 
 /// `None` once the request can no longer change.
-pub(super) fn delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
-    let before = |end: Timestamp| Some(delay_until(end, now)?.min(RESYNC_INTERVAL));
+pub(super) fn next_delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
+    let delay_before = |end: Timestamp| Some(delay_until(end, now)?.min(RESYNC_INTERVAL));
     if view.state.is_final() {
         // Keep polling during the undo window, in case the change stream misses an undo made over HTTP.
-        return view.undo_until.filter(|_| view.undone.is_none()).and_then(before);
+        return view.undo_until.filter(|_| view.undone.is_none()).and_then(delay_before);
     }
     // Requeue when the hold ends, since the request may then wait for something else: a freeze, or a publisher.
-    let held = view.review.as_ref().and_then(|review| review.waiting.as_ref());
-    let delay = held.and_then(|held| held.until.map_or(Some(FROZEN_REQUEUE_INTERVAL), before));
+    let publish_hold = view.review.as_ref().and_then(|review| review.waiting.as_ref());
+    let delay =
+        publish_hold.and_then(|publish_hold| publish_hold.until.map_or(Some(FROZEN_REQUEUE_INTERVAL), delay_before));
     Some(delay.unwrap_or(RESYNC_INTERVAL))
 }

@@ -13,7 +13,7 @@ use super::model::{Observed, Plan, RelayResult};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
 use crate::request_state;
-use crate::rollout_phase::to_revision;
+use crate::rollout_phase::saturating_i64;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
@@ -44,7 +44,7 @@ pub(super) fn compute_status(
             let message = format!(
                 "{message}, so it cannot be reviewed here: delete this request, and submit it again where the key is now"
             );
-            return Some(approval_unknown(observed, &reason.with(message), now));
+            return Some(approval_unknown_status(observed, &reason.with(message), now));
         }
         // A temporary outage does not change the request, so keep the last known state.
         (Plan::Wait(..), _, _) if old.state.is_some() => return None,
@@ -69,15 +69,15 @@ pub(super) fn compute_status(
 }
 
 /// Returns the status to write while admission cannot sign one of the request's stamps.
-pub(super) fn awaiting_signature(observed: &Observed, cause: Cause, now: &Time) -> Option<PublishRequestStatus> {
+pub(super) fn awaiting_signature_status(observed: &Observed, cause: Cause, now: &Time) -> Option<PublishRequestStatus> {
     if observed.object.status.as_ref().is_some_and(is_open) {
-        return Some(approval_unknown(observed, &cause, now));
+        return Some(approval_unknown_status(observed, &cause, now));
     }
     compute_status(observed, &Plan::Wait(cause), &RelayResult::default(), now)
 }
 
 /// Returns the status of an open request whose reviews cannot be relayed, with `Approved=Unknown`.
-fn approval_unknown(observed: &Observed, cause: &Cause, now: &Time) -> PublishRequestStatus {
+fn approval_unknown_status(observed: &Observed, cause: &Cause, now: &Time) -> PublishRequestStatus {
     let mut status = observed.object.status.clone().unwrap_or_default();
     let desired = [cause.condition("Approved", "Unknown")];
     status.conditions = conditions::merge(&status.conditions, &desired, observed.object.meta().generation, now);
@@ -99,16 +99,16 @@ fn clear_except_reviews(status: &mut PublishRequestStatus) {
 /// Returns the schema violations, keeping the old ones while a cached rejection means that they were not rechecked.
 fn current_violations(old: &PublishRequestStatus, result: &RelayResult) -> Vec<Violation> {
     let is_validation_failure = |refused: &RefusedReview| refused.reason == Reason::ValidationFailed;
-    let all = if result.violations.is_empty() && result.refused_reviews.iter().any(is_validation_failure) {
+    let violations = if result.violations.is_empty() && result.refused_reviews.iter().any(is_validation_failure) {
         &old.violations
     } else {
         &result.violations
     };
-    all.iter().take(MAX_VIOLATIONS).cloned().collect()
+    violations.iter().take(MAX_VIOLATIONS).cloned().collect()
 }
 
-fn to_status_warnings(found: &[Warning]) -> Vec<confman_crds::Warning> {
-    let listed = found
+fn to_status_warnings(warnings: &[Warning]) -> Vec<confman_crds::Warning> {
+    let listed = warnings
         .iter()
         .take(Warning::MAX_LISTED)
         .map(|warning| confman_crds::Warning {
@@ -125,7 +125,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     status.digest = Some(request.digest.to_string());
     status.required_approvals = Some(i32::from(required));
     status.counted_approvals = i32::try_from(counted).ok();
-    status.published_version = request.published_version.map(to_revision);
+    status.published_version = request.published_version.map(saturating_i64);
     status.undo_window = request.undo_window.map(|window| window.to_string());
     status.undo_until = request.undo_until.map(|until| until.to_string());
     status.undone = request.undone.as_ref().map(|undone| Undone {
@@ -134,13 +134,13 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
         comment: undone.comment.clone(),
     });
     let changed = request.changes.iter().filter(|change| !change.unchanged);
-    let base_versions = changed.map(|change| (change.key.to_string(), to_revision(change.base_version)));
+    let base_versions = changed.map(|change| (change.key.to_string(), saturating_i64(change.base_version)));
     status.base_versions = (!request.changes.is_empty()).then(|| base_versions.collect());
     let review = request.review.as_ref();
     // Keep the last diff once the version that it was computed against is no longer retained.
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
         status.diff = Some(changes::render_for_status(diff, &request.id));
-        status.effective = inheritance::excerpt(&inheritance::effective_lines(request));
+        status.effective = inheritance::truncate_for_status(&inheritance::effective_lines(request));
     }
     status.needs_admin = needs_admin(request);
     // The cluster reports no warnings for a decided request, so keep those that the reviewers saw.
@@ -153,8 +153,8 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
         step: format!("{:?}", step.kind),
         actor: step.actor.to_string(),
         time: step.at.to_string(),
-        term: to_revision(step.position.term),
-        index: to_revision(step.position.index),
+        term: saturating_i64(step.position.term),
+        index: saturating_i64(step.position.index),
     };
     status.recorded = request.steps.iter().take(MAX_STEPS).map(step).collect();
 }
@@ -171,13 +171,13 @@ fn approval_counts(request: &PublishRequestView) -> (usize, u8) {
 fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
     let submitted = Reason::Submitted.with("the cluster has it");
     let accepted = submitted.condition("Accepted", "True");
-    let last = request.steps.last();
-    let comment = last
+    let last_step = request.steps.last();
+    let comment = last_step
         .and_then(|step| step.comment.clone())
         .map(|comment| format!(": {comment}"));
-    let closed_by = |by: &str| {
-        let actor = last.map(|step| step.actor.to_string()).unwrap_or_default();
-        format!("{by} {actor}{}", comment.unwrap_or_default())
+    let closed_by = |prefix: &str| {
+        let actor = last_step.map(|step| step.actor.to_string()).unwrap_or_default();
+        format!("{prefix} {actor}{}", comment.unwrap_or_default())
     };
     let mut desired = match request.state {
         RequestState::PendingReview | RequestState::Approved => {
@@ -202,8 +202,10 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
             desired
         }
         // The leader superseded the request when it was due to be published.
-        RequestState::Superseded if let Some(last) = last.filter(|last| last.actor == Principal::operator()) => {
-            let message = last.comment.clone().unwrap_or_default();
+        RequestState::Superseded
+            if let Some(last_step) = last_step.filter(|last_step| last_step.actor == Principal::operator()) =>
+        {
+            let message = last_step.comment.clone().unwrap_or_default();
             Reason::Superseded.with(message).stalled()
         }
         RequestState::Superseded => Reason::Superseded.with(closed_by("approved too late by")).stalled(),
@@ -243,11 +245,11 @@ fn outdated_message(request: &PublishRequestView) -> Option<String> {
 
 fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
     let is_approved = request.state == RequestState::Approved;
-    let held = request.review.as_ref().and_then(|review| review.waiting.as_ref());
+    let publish_hold = request.review.as_ref().and_then(|review| review.waiting.as_ref());
     let cause = match outdated_message(request) {
         Some(why) => Reason::Outdated.with(format!("{why}. Withdraw it and submit it again")),
-        None if is_approved && let Some(held) = held => {
-            Cause::from_code(&held.reason, format!("approved; {}", held.message))
+        None if is_approved && let Some(publish_hold) = publish_hold => {
+            Cause::from_code(&publish_hold.reason, format!("approved; {}", publish_hold.message))
         }
         None if is_approved => {
             let message = "approved; a publisher or admin publishes it, with a review whose decision is Publish";
@@ -260,7 +262,7 @@ fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
             )];
             parts.extend(needs_admin(request).then(|| inheritance::NEEDS_ADMIN.to_owned()));
             parts.extend(terms::describe(request.terms()));
-            let freeze = held.filter(|held| held.reason == terms::FROZEN);
+            let freeze = publish_hold.filter(|publish_hold| publish_hold.reason == terms::FROZEN);
             parts.extend(freeze.map(|freeze| freeze.message.clone()));
             Reason::WaitingForReviews.with(parts.join("; "))
         }
@@ -316,12 +318,12 @@ pub(super) async fn write(
     let namespace = summary.namespace().unwrap_or_default();
     // Parse the response only as a summary, since the full object may be nested too deeply.
     let api = context.namespaced_api::<RequestSummary>(&namespace);
-    patch::status_with_version(&api, summary, read_version, old, status).await
+    patch::patch_status_with_version(&api, summary, read_version, old, status).await
 }
 
 /// Returns the status for an object that cannot be deserialized. It must be deterministic: the stored status cannot be
 /// read for comparison, and a differing write would trigger the controller forever.
-pub(super) fn unreadable(summary: &RequestSummary, why: &str) -> PublishRequestStatus {
+pub(super) fn unreadable_status(summary: &RequestSummary, why: &str) -> PublishRequestStatus {
     let message = format!("the object cannot be read: {why}. Delete it; admission refuses such objects where it runs");
     let generation = summary.meta().generation;
     let since = summary.creation_timestamp().unwrap_or_else(conditions::now);

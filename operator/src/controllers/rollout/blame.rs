@@ -4,7 +4,7 @@ use confman_api::projection::Publication;
 use confman_crds::{DeliveryState, WorkloadStatus};
 
 use super::facts::{Step, Workload};
-use super::health::other_cause;
+use super::health::find_other_cause;
 
 /// Why nothing is undone when an earlier change already failed here and is still in effect.
 pub(super) const EARLIER_FAILURE_MESSAGE: &str = "an earlier change has failed here and was not undone";
@@ -33,14 +33,14 @@ pub(super) fn find_failure(
             status.name,
             status.message.as_deref().unwrap_or_default()
         ),
-        other_cause: other_cause(status, workload),
+        other_cause: find_other_cause(status, workload),
     });
     // A metric cannot distinguish the change from a new image in any of the workloads.
     let check = failed_check.map(|message| HealthFailure {
         message,
         other_cause: pairs
             .clone()
-            .find_map(|(status, workload)| other_cause(status, workload)),
+            .find_map(|(status, workload)| find_other_cause(status, workload)),
     });
     failed.chain(check).min_by_key(|failure| failure.other_cause.is_some())
 }
@@ -49,20 +49,23 @@ pub(super) fn find_failure(
 /// those of the namespace `own_path` are undone, and none if there is an `exemption`.
 pub(super) fn select_undos<'a>(
     cause: String,
-    exemption: Option<&str>,
+    skip_reason: Option<&str>,
     suspects: impl DoubleEndedIterator<Item = &'a Publication>,
     own_path: &str,
 ) -> (String, Vec<String>) {
-    let undoable = suspects.rev().filter(|found| found.namespace.as_str() == own_path);
-    let undoable = undoable.filter(|found| found.auto_undo && !found.is_undone && !found.is_replaced);
+    let undoable = suspects
+        .rev()
+        .filter(|publication| publication.namespace.as_str() == own_path);
+    let undoable =
+        undoable.filter(|publication| publication.auto_undo && !publication.is_undone && !publication.is_replaced);
     let ids: Vec<_> = undoable
-        .filter_map(|found| Some(found.request_id.as_ref()?.to_string()))
+        .filter_map(|publication| Some(publication.request_id.as_ref()?.to_string()))
         .collect();
-    let no_undo = ids
+    let nothing_to_undo = ids
         .is_empty()
         .then_some("this config namespace has no change with autoUndo in this rollout");
-    match exemption.or(no_undo) {
-        Some(exemption) => (format!("{cause}. Nothing is undone: {exemption}"), Vec::new()),
+    match skip_reason.or(nothing_to_undo) {
+        Some(skip_reason) => (format!("{cause}. Nothing is undone: {skip_reason}"), Vec::new()),
         None => (cause, ids),
     }
 }
@@ -70,8 +73,13 @@ pub(super) fn select_undos<'a>(
 /// Returns a step for each pending undo, and drops from `pending` those whose publication the nodes no longer list.
 pub(super) fn undo_steps(pending: &mut Vec<String>, cause: Option<&String>, publications: &[Publication]) -> Vec<Step> {
     let undo = |id: &String| {
-        let mut changes = publications.iter().filter(|found| !found.is_undo);
-        let change = changes.find(|found| found.request_id.as_ref().is_some_and(|own| own.as_str() == id))?;
+        let mut changes = publications.iter().filter(|publication| !publication.is_undo);
+        let change = changes.find(|publication| {
+            publication
+                .request_id
+                .as_ref()
+                .is_some_and(|request_id| request_id.as_str() == id)
+        })?;
         Some(Step::Undo {
             id: change.request_id.clone()?,
             digest: change.digest?,

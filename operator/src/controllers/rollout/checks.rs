@@ -53,20 +53,22 @@ pub(super) fn assess_checks(
         blocked: None,
     };
     for (status, rule) in statuses.iter_mut().zip(rules.values()) {
-        let evaluated = evaluate(status, rule, started, facts, actions);
-        let lasted = elapsed_or_start(&mut status.since, facts.now);
+        let continuity = evaluate_if_due(status, rule, started, facts, actions);
+        let time_in_state = elapsed_or_start(&mut status.since, facts.now);
         let signal = match status.state {
             CheckState::Passing => HealthSignal::Healthy,
-            CheckState::NoData | CheckState::Error if lasted < NO_RESULT_GRACE_PERIOD => HealthSignal::Unconfirmed,
+            CheckState::NoData | CheckState::Error if time_in_state < NO_RESULT_GRACE_PERIOD => {
+                HealthSignal::Unconfirmed
+            }
             CheckState::Pending | CheckState::Breaching | CheckState::NoData | CheckState::Error => {
                 HealthSignal::Unhealthy
             }
         };
-        outcome.signal = outcome.signal.max(signal).max(evaluated);
+        outcome.signal = outcome.signal.max(signal).max(continuity);
         outcome.failure = outcome.failure.or_else(|| failure_message(status, rule));
         outcome.blocked = outcome
             .blocked
-            .or_else(|| blocked_message(status, rule, lasted, deadline));
+            .or_else(|| blocked_message(status, rule, time_in_state, deadline));
     }
     outcome
 }
@@ -119,7 +121,7 @@ fn stored_or_new_status(all: &[CheckStatus], name: &str, rule: &CheckRule) -> Ch
 }
 
 /// Evaluates the check if it is due. The returned signal says whether evaluation was continuous, not whether it passed.
-fn evaluate(
+fn evaluate_if_due(
     status: &mut CheckStatus,
     rule: &CheckRule,
     started: Timestamp,
@@ -132,17 +134,17 @@ fn evaluate(
         return HealthSignal::Healthy;
     }
     let is_new = status.failed_before.is_none();
-    let before = is_new.then(|| get_or_request_samples(baseline_query(rule, started), facts, actions));
-    let current = Query {
+    let baseline = is_new.then(|| get_or_request_samples(baseline_query(rule, started), facts, actions));
+    let current_query = Query {
         promql: rule.query.clone(),
         start: facts.now,
         end: facts.now,
     };
-    let result = match (before, get_or_request_samples(current, facts, actions)) {
+    let result = match (baseline, get_or_request_samples(current_query, facts, actions)) {
         (Some(None), _) | (_, None) => return HealthSignal::Unconfirmed,
         (Some(Some(error @ Err(_))), _) => error,
-        (Some(Some(Ok(before))), Some(result)) => {
-            status.failed_before = Some(before.iter().any(|value| rule.threshold.is_breached_by(*value)));
+        (Some(Some(Ok(baseline))), Some(result)) => {
+            status.failed_before = Some(baseline.iter().any(|value| rule.threshold.is_breached_by(*value)));
             result
         }
         (None, Some(result)) => result,
@@ -177,8 +179,8 @@ fn record_result(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec
     if state == CheckState::Passing {
         let was_missing =
             has_no_result(status.state) && elapsed_or_start(&mut status.since, now) >= NO_RESULT_GRACE_PERIOD;
-        let was_broken = was_missing || status.state == CheckState::Breaching;
-        status.interruptions = status.interruptions.saturating_add(was_broken.into());
+        let was_interrupted = was_missing || status.state == CheckState::Breaching;
+        status.interruptions = status.interruptions.saturating_add(was_interrupted.into());
     }
     if state != status.state && !(has_no_result(state) && has_no_result(status.state)) {
         status.since = Some(now.to_string());
@@ -203,28 +205,33 @@ fn describe_breach(status: &CheckStatus, rule: &CheckRule) -> String {
     format!("is {value}, {side} {}", rule.threshold)
 }
 
-fn describe(status: &CheckStatus, what: &str) -> String {
-    format!("check {} {what} (query: {})", status.name, status.query)
+fn describe_check(status: &CheckStatus, problem: &str) -> String {
+    format!("check {} {problem} (query: {})", status.name, status.query)
 }
 
 fn failure_message(status: &CheckStatus, rule: &CheckRule) -> Option<String> {
     let has_failed = status.breaches >= MAX_BREACHES && status.failed_before == Some(false);
-    let what = || format!("{}, {MAX_BREACHES} times in a row", describe_breach(status, rule));
-    has_failed.then(|| describe(status, &what()))
+    let problem = || format!("{}, {MAX_BREACHES} times in a row", describe_breach(status, rule));
+    has_failed.then(|| describe_check(status, &problem()))
 }
 
-fn blocked_message(status: &CheckStatus, rule: &CheckRule, lasted: SignedDuration, deadline: Period) -> Option<String> {
+fn blocked_message(
+    status: &CheckStatus,
+    rule: &CheckRule,
+    time_in_state: SignedDuration,
+    deadline: Period,
+) -> Option<String> {
     // Allow a grace period: new pods have no rate until their second scrape, and a fix takes time to show.
-    let is_overdue = lasted > grace_period(deadline);
-    let what = match status.state {
-        CheckState::Error if lasted >= NO_RESULT_GRACE_PERIOD => {
+    let is_overdue = time_in_state > grace_period(deadline);
+    let problem = match status.state {
+        CheckState::Error if time_in_state >= NO_RESULT_GRACE_PERIOD => {
             format!("cannot be evaluated: {}", status.error.as_deref().unwrap_or_default())
         }
         CheckState::NoData if is_overdue => "has no data".to_owned(),
         CheckState::Breaching if status.failed_before == Some(true) && is_overdue => {
             format!("{}, and was failing before the change", describe_breach(status, rule))
         }
-        CheckState::Passing if lasted >= to_duration(RECOVERY_PERIOD) => return None,
+        CheckState::Passing if time_in_state >= to_duration(RECOVERY_PERIOD) => return None,
         _ if status.interruptions >= FLAPPING_THRESHOLD && failure_message(status, rule).is_none() => {
             "keeps breaching or losing its data, so the soak never ends".to_owned()
         }
@@ -232,5 +239,5 @@ fn blocked_message(status: &CheckStatus, rule: &CheckRule, lasted: SignedDuratio
             return None;
         }
     };
-    Some(describe(status, &what))
+    Some(describe_check(status, &problem))
 }

@@ -14,9 +14,10 @@ use crate::reason::{Cause, Reason};
 
 /// Maps the digest of each content that `status` references to its log index.
 fn referenced_contents(status: &RolloutStatus) -> BTreeMap<&String, i64> {
-    let good = status.last_good.iter().filter(|good| !good.digest.is_empty());
+    let last_good = status.last_good.iter().filter(|last_good| !last_good.digest.is_empty());
     let stages = status.stages.iter().map(|stage| (&stage.digest, stage.revision));
-    good.map(|good| (&good.digest, good.revision))
+    last_good
+        .map(|last_good| (&last_good.digest, last_good.revision))
         .chain(stages)
         .chain([(&status.digest, status.revision)])
         .collect()
@@ -32,7 +33,7 @@ pub(super) fn required_snapshots(status: &RolloutStatus) -> BTreeSet<String> {
 /// Indexes the live and stored contents by computed digest, so that an edited `ConfigMap` is never taken for a copy.
 pub(super) fn available_contents(observed: &Observed<'_>) -> BTreeMap<String, Files> {
     let stored = observed.config_maps.values().map(to_projection);
-    let all = stored.chain([observed.live.clone()]);
+    let all = stored.chain([observed.live_content.clone()]);
     all.map(|files| (content_digest(&files), files)).collect()
 }
 
@@ -46,24 +47,24 @@ pub(super) fn plan_writes(
     let snapshots = referenced_contents(status)
         .into_iter()
         .filter(|(digest, _)| contents.contains_key(*digest))
-        .map(|(digest, at)| (snapshot_name(observed.name, digest), digest, at));
+        .map(|(digest, revision)| (snapshot_name(observed.projection_name, digest), digest, revision));
     let stages = status.stages.iter();
     let stages = stages.map(|stage| (stage.config_map_name.clone(), &stage.digest, stage.revision));
     let (mut steps, mut failures) = (Vec::new(), Vec::new());
-    for (name, digest, at) in snapshots.chain(stages) {
+    for (name, digest, revision) in snapshots.chain(stages) {
         let Some(files) = contents.get(digest) else {
             let message = format!(
                 "ConfigMap {name} and its snapshot {} were both edited or deleted. It is written again at its stage's next turn",
-                snapshot_name(observed.name, digest)
+                snapshot_name(observed.projection_name, digest)
             );
             failures.push(Reason::ContentLost.with(message));
             continue;
         };
         let files = Files {
-            index: at.unsigned_abs(),
+            index: revision.unsigned_abs(),
             ..files.clone()
         };
-        match plan_config_map(observed, &name, &files) {
+        match plan_config_map_write(observed, &name, &files) {
             Ok(ConfigMapWrite::UpToDate) => {}
             Ok(write) => steps.push(Step::Write(write)),
             Err(failure) => failures.push(failure),
@@ -72,6 +73,10 @@ pub(super) fn plan_writes(
     (steps, failures)
 }
 
-pub(super) fn plan_config_map(observed: &Observed<'_>, name: &str, files: &Files) -> Result<ConfigMapWrite, Cause> {
+pub(super) fn plan_config_map_write(
+    observed: &Observed<'_>,
+    name: &str,
+    files: &Files,
+) -> Result<ConfigMapWrite, Cause> {
     config_map::plan_write(observed.owner, name, files, observed.config_maps.get(name))
 }

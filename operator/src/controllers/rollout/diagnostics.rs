@@ -41,8 +41,8 @@ pub(super) async fn add_causes_from_events(workload: &mut Workload, events: &Api
 
 /// Oldest first.
 async fn list_events(events: &Api<Event>, uid: &str) -> Vec<Event> {
-    let about = ListParams::default().fields(&format!("involvedObject.uid={uid}"));
-    let found = events.list(&about).await;
+    let params = ListParams::default().fields(&format!("involvedObject.uid={uid}"));
+    let found = events.list(&params).await;
     let found = found.inspect_err(|error| tracing::debug!(%error, "cannot list Events"));
     let mut found = found.map(|list| list.items).unwrap_or_default();
     found.sort_by_key(|event| event.last_timestamp.as_ref().map(|at| at.0));
@@ -68,17 +68,17 @@ fn explain_waiting(pod: &mut Pod, events: &[Event]) {
 fn explain_exit(pod: &mut Pod, events: &[Event]) {
     let kills = events.iter().filter(|event| has_reason(event, &["Killing"]));
     let messages: Vec<_> = kills.filter_map(|event| event.message.as_deref()).collect();
-    let is_named = |probe: &&str| {
+    let is_mentioned = |probe: &&str| {
         messages
             .iter()
             .any(|message| message.contains(&format!("failed {probe}")))
     };
-    if let Some(probe) = ["liveness probe", "startup probe"].into_iter().find(is_named) {
-        for why in [&mut pod.message]
+    if let Some(probe) = ["liveness probe", "startup probe"].into_iter().find(is_mentioned) {
+        for text in [&mut pod.message]
             .into_iter()
             .chain(pod.last_exit.as_mut().map(|exit| &mut exit.message))
         {
-            *why = format!("{why}, after it failed its {probe}");
+            *text = format!("{text}, after it failed its {probe}");
         }
     }
 }

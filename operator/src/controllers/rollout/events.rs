@@ -5,7 +5,7 @@ use confman_crds::{RolloutStatus, StageStatus, WatchProgress};
 use crate::rollout_phase::{RolloutPhase, phase, rollout_blockers, watch_blockers};
 use crate::runtime::context::EventSpec;
 
-fn event(reason: &str, action: String, note: String) -> EventSpec {
+fn new_event(reason: &str, action: String, note: String) -> EventSpec {
     EventSpec {
         is_warning: !matches!(reason, "StageStarted" | "StagePassed" | "RolloutFinished"),
         reason: reason.to_owned(),
@@ -25,26 +25,29 @@ pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Ev
         };
         let action = || format!("Roll out revision {revision} to {}", stage.config_map_name);
         if let (Some(failure), None) = (&stage.failure, &before.failure) {
-            events.push(event("RolloutFailed", action(), failure.clone()));
+            events.push(new_event("RolloutFailed", action(), failure.clone()));
         }
-        let about = format!("stage {} of {name} at revision {}", stage.name, stage.revision);
+        let stage_description = format!("stage {} of {name} at revision {}", stage.name, stage.revision);
         let (reason, note) = match &stage.restart {
             restart if *restart == before.restart => continue,
-            Some(_) if stage.digest == new.digest => ("StageStarted", format!("restarting {about}")),
-            Some(_) => ("StageRestored", format!("returning to the last good values: {about}")),
-            None if stage.digest == new.digest => ("StagePassed", format!("{about} has passed")),
+            Some(_) if stage.digest == new.digest => ("StageStarted", format!("restarting {stage_description}")),
+            Some(_) => (
+                "StageRestored",
+                format!("returning to the last good values: {stage_description}"),
+            ),
+            None if stage.digest == new.digest => ("StagePassed", format!("{stage_description} has passed")),
             None => continue,
         };
-        events.push(event(reason, action(), note));
+        events.push(new_event(reason, action(), note));
     }
     let action = format!("Roll out revision {revision} of {name}");
     match (phase(old), phase(new)) {
         (RolloutPhase::Running, RolloutPhase::Blocked) => {
-            events.push(event("RolloutBlocked", action, rollout_blockers(new).join("; ")));
+            events.push(new_event("RolloutBlocked", action, rollout_blockers(new).join("; ")));
         }
         (RolloutPhase::Running, RolloutPhase::Complete) => {
             let note = format!("all stages of {name} run revision {revision}");
-            events.push(event("RolloutFinished", action, note));
+            events.push(new_event("RolloutFinished", action, note));
         }
         _ => {}
     }
@@ -54,9 +57,9 @@ pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Ev
 pub(super) fn watch_event(old: &WatchProgress, new: &WatchProgress) -> Option<EventSpec> {
     let action = format!("Watch revision {}", new.revision);
     if let (Some(failure), None) = (&new.failure, &old.failure) {
-        return Some(event("RolloutFailed", action, failure.clone()));
+        return Some(new_event("RolloutFailed", action, failure.clone()));
     }
     let blockers = watch_blockers(new);
     (!blockers.is_empty() && watch_blockers(old).is_empty())
-        .then(|| event("RolloutBlocked", action, blockers.join("; ")))
+        .then(|| new_event("RolloutBlocked", action, blockers.join("; ")))
 }

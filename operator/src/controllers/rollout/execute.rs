@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use confman_api::digest::Digest;
 use confman_api::ids::RequestId;
 use confman_api::projection::FailedRollout;
-use confman_crds::{ROLLOUT_RESTART, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef};
-use confman_translate::rollout::stages;
+use confman_crds::{ROLLOUT_RESTART_ANNOTATION, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef};
+use confman_translate::rollout::resolve_stages;
 use confman_translate::text::truncate;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::Pod;
@@ -41,7 +41,10 @@ pub(super) async fn execute_rollout(
 ) -> Result<(), Error> {
     let (context, namespace) = (owner.context, owner.namespace());
     progress.store_rollout(&status, owner).await?;
-    let events = observed.stored.as_ref().map(|old| events::rollout_events(old, &status));
+    let events = observed
+        .stored_status
+        .as_ref()
+        .map(|old| events::rollout_events(old, &status));
     for event in events.unwrap_or_default() {
         context.publish_event(owner.object, event).await;
     }
@@ -56,8 +59,12 @@ pub(super) async fn execute_rollout(
                     is_denied = true;
                 }
             }
-            Step::Restart { workload, uid, restart } => {
-                let patched = set_restart_annotation(&namespace, &workload, &uid, &restart, context).await;
+            Step::Restart {
+                workload,
+                uid,
+                restart_annotation,
+            } => {
+                let patched = set_restart_annotation(&namespace, &workload, &uid, &restart_annotation, context).await;
                 let denial = restart_denial(&workload.to_string(), patched)?;
                 record_restart(&mut status, &workload, denial.as_deref());
             }
@@ -90,7 +97,7 @@ pub(super) async fn delete_unused(
     };
     let (previous, mut in_use) = (names(before), names(after));
     for (index, projection) in owner.object.spec.projections.iter().enumerate() {
-        let stages = stages(index, projection).unwrap_or_default();
+        let stages = resolve_stages(index, projection).unwrap_or_default();
         in_use.extend(stages.is_empty().then(|| projection.config_map_name.clone()));
         in_use.extend(stages.into_iter().map(|stage| stage.config_map));
     }
@@ -150,7 +157,7 @@ async fn set_restart_annotation(
     restart: &str,
     context: &Context,
 ) -> kube::Result<()> {
-    let template = json!({"metadata": {"annotations": {ROLLOUT_RESTART: restart}}});
+    let template = json!({"metadata": {"annotations": {ROLLOUT_RESTART_ANNOTATION: restart}}});
     let patch = Patch::Merge(json!({"metadata": {"uid": uid}, "spec": {"template": template}}));
     let (name, params) = (&workload.name, PatchParams::apply(RESTART_FIELD_MANAGER));
     match workload.kind {
@@ -191,7 +198,10 @@ async fn undo_request(
         digest,
         cause: truncate(cause, MAX_CAUSE_BYTES),
     };
-    let rejection = match classify_response(owner.node_client.undo_rollout(id, failed).await, "undo a request")? {
+    let rejection = match classify_response(
+        owner.node_client.undo_after_failed_rollout(id, failed).await,
+        "undo a request",
+    )? {
         CommandResult::Accepted(_) => None,
         CommandResult::Refused(_, message) => Some(message),
     };

@@ -28,11 +28,11 @@ pub(super) struct Facts {
 pub(super) struct Workload {
     pub(super) uid: String,
     /// The `ConfigNamespace` that the opt-in annotation allows to restart this workload.
-    pub(super) opt_in: Option<String>,
+    pub(super) opted_in_to: Option<String>,
     /// The `ConfigMap`s that the pod template references.
     pub(super) config_maps: BTreeSet<String>,
     /// The restart annotation of the pod template.
-    pub(super) restart: Option<String>,
+    pub(super) restart_annotation: Option<String>,
     /// Digest of the pod template, excluding annotations and variables that only force a restart.
     pub(super) template_digest: String,
     /// Why the workload does not replace all of its pods by itself (paused, `OnDelete` or partitioned), with the fix.
@@ -40,9 +40,9 @@ pub(super) struct Workload {
     /// Why the workload's controller cannot create pods.
     pub(super) create_error: Option<String>,
     /// Seconds until the liveness probe would have killed a hung container twice; 0 without a probe.
-    pub(super) liveness_seconds: u32,
+    pub(super) min_default_soak_seconds: u32,
     /// Whether the workload's controller has observed the current generation, so that the counts are valid.
-    pub(super) is_observed: bool,
+    pub(super) is_generation_observed: bool,
     pub(super) desired: i32,
     pub(super) total: i32,
     pub(super) updated: i32,
@@ -65,7 +65,7 @@ pub(super) struct Pod {
     pub(super) name: String,
     pub(super) uid: String,
     /// The restart annotation, which identifies the content that the pod was created for.
-    pub(super) restart: Option<String>,
+    pub(super) restart_annotation: Option<String>,
     pub(super) state: PodState,
     /// Explains `state`; empty if the pod is ready.
     pub(super) message: String,
@@ -142,7 +142,7 @@ pub(super) enum Step {
     Restart {
         workload: WorkloadRef,
         uid: String,
-        restart: String,
+        restart_annotation: String,
     },
     /// Delete an unready pod that has abandoned content, which its `StatefulSet` would otherwise wait for forever.
     DeletePod {

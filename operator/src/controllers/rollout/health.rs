@@ -20,7 +20,7 @@ const INTERRUPTION_WINDOW: SignedDuration = SignedDuration::from_secs(30);
 const BLOCKED_GRACE_PERIOD: Period = Period::from_secs(120);
 /// A pod may be unready for this long without making its workload unhealthy.
 const UNREADY_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(1);
-const ROLLING_POLL_INTERVAL: Duration = Duration::from_secs(2);
+const POD_REPLACEMENT_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Poll interval during a soak or bake.
 pub(super) const SOAK_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a failure must stay absent before it is cleared, since a crash-looping pod is intermittently ready.
@@ -28,8 +28,8 @@ pub(super) const RECOVERY_PERIOD: Period = Period::from_secs(60);
 
 /// Placeholder for every workload while none of them exists. The rollout must pass then, because Argo CD and Flux
 /// install an application only once its configuration is healthy.
-pub(super) static NOT_INSTALLED: LazyLock<Workload> = LazyLock::new(|| Workload {
-    is_observed: true,
+pub(super) static NOT_INSTALLED_WORKLOAD: LazyLock<Workload> = LazyLock::new(|| Workload {
+    is_generation_observed: true,
     pods: Some(Vec::new()),
     ..Workload::default()
 });
@@ -71,7 +71,7 @@ impl HealthSignal {
 /// Selects the pods that run a change, and sets their readiness deadline.
 pub(super) struct ChangeScope<'a> {
     /// The restart annotation of the pods that run the change; `None` if all pods do.
-    pub(super) restart: Option<&'a str>,
+    pub(super) restart_annotation: Option<&'a str>,
     /// Whether a pod without that annotation has run the change too, because one of its containers restarted.
     pub(super) has_reloaded: &'a dyn Fn(&Pod) -> bool,
     pub(super) deadline: Period,
@@ -80,17 +80,17 @@ pub(super) struct ChangeScope<'a> {
 
 impl ChangeScope<'_> {
     /// Returns the pods of `workload` that run the change and are not terminating.
-    pub(super) fn pods<'w>(&self, workload: &'w Workload) -> Vec<&'w Pod> {
+    pub(super) fn pods_with_change<'w>(&self, workload: &'w Workload) -> Vec<&'w Pod> {
         let pods = workload.pods().iter().filter(|pod| self.has_change(pod));
         pods.filter(|pod| pod.state != PodState::Terminating).collect()
     }
 
     fn has_change(&self, pod: &Pod) -> bool {
-        self.restart.is_none() || pod.restart.as_deref() == self.restart
+        self.restart_annotation.is_none() || pod.restart_annotation.as_deref() == self.restart_annotation
     }
 
     fn is_restarted(&self, workload: &Workload) -> bool {
-        self.restart.is_none() || workload.restart.as_deref() == self.restart
+        self.restart_annotation.is_none() || workload.restart_annotation.as_deref() == self.restart_annotation
     }
 }
 
@@ -121,7 +121,7 @@ pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
 }
 
 /// Clears the pod history that was recorded for the previous content.
-pub(super) fn reset(status: &mut WorkloadStatus) {
+pub(super) fn reset_pod_history(status: &mut WorkloadStatus) {
     (status.interruptions, status.interrupted_at, status.ready_pods) = (0, None, None);
     (status.unready_since, status.crash_loop) = (None, None);
 }
@@ -137,7 +137,7 @@ pub(super) fn is_healthy(workload: &Workload, now: Timestamp) -> bool {
 }
 
 pub(super) fn is_fully_updated(workload: &Workload) -> bool {
-    workload.is_observed && workload.updated >= workload.total
+    workload.is_generation_observed && workload.updated >= workload.total
 }
 
 pub(super) fn is_down(workload: &Workload) -> bool {
@@ -145,7 +145,7 @@ pub(super) fn is_down(workload: &Workload) -> bool {
 }
 
 /// Returns an explanation other than the change for a failure of `workload`, if there is one.
-pub(super) fn other_cause(status: &WorkloadStatus, workload: &Workload) -> Option<&'static str> {
+pub(super) fn find_other_cause(status: &WorkloadStatus, workload: &Workload) -> Option<&'static str> {
     if !status.was_healthy {
         Some("the workload was unhealthy before")
     } else if status.template.as_ref() != Some(&workload.template_digest) {
@@ -156,9 +156,9 @@ pub(super) fn other_cause(status: &WorkloadStatus, workload: &Workload) -> Optio
 }
 
 /// Updates `status` for a workload in which no change is being monitored.
-pub(super) fn record_idle(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
+pub(super) fn set_idle_status(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
     let crash_loop = status.crash_loop.take();
-    reset(status);
+    reset_pod_history(status);
     (status.state, status.desired, status.message) = match workload {
         Ok(workload) => {
             let crashing = workload.pods().iter().find(|pod| pod.state == PodState::Crashing);
@@ -191,38 +191,38 @@ pub(super) fn assess_workload(
             return HealthSignal::Unhealthy;
         }
     };
-    let is_replaced = count_progress(status, workload, scope);
-    let pods = scope.pods(workload);
+    let has_replaced_pods = update_pod_counts(status, workload, scope);
+    let pods = scope.pods_with_change(workload);
     if let Some(why) =
-        immediate_failure(workload, &pods, scope).or_else(|| count_interruption(status, workload, &pods, scope))
+        find_immediate_failure(workload, &pods, scope).or_else(|| count_interruption(status, workload, &pods, scope))
     {
         (status.state, status.message) = (State::Failed, Some(why));
         (status.ready_pods, status.unready_since) = (None, None);
         return HealthSignal::Unhealthy;
     }
     let was_soaking = status.ready_pods.is_some();
-    let is_complete = usize::try_from(workload.desired).is_ok_and(|desired| pods.len() >= desired);
-    let is_ready = is_replaced
-        && is_complete
+    let has_all_pods = usize::try_from(workload.desired).is_ok_and(|desired| pods.len() >= desired);
+    let is_ready = has_replaced_pods
+        && has_all_pods
         && workload.available >= workload.desired
         && pods.iter().all(|pod| pod.state == PodState::Ready);
     if is_ready {
-        status.ready_pods = ready_pods(&pods);
+        status.ready_pods = ready_pod_timestamps(&pods);
     } else if !was_soaking {
-        (status.state, status.message) = unready_state(status, workload, &pods, is_replaced, scope);
+        (status.state, status.message) = classify_unready_workload(status, workload, &pods, has_replaced_pods, scope);
         if status.state == State::RollingOut {
-            actions.requeue_within(ROLLING_POLL_INTERVAL);
+            actions.requeue_within(POD_REPLACEMENT_POLL_INTERVAL);
         }
         return HealthSignal::Unhealthy;
     }
-    let restarted = match status.interruptions {
+    let interruption_message = match status.interruptions {
         0 => None,
         count => Some(format!(
             "restarts or lost readiness began the soak anew ({count} of {MAX_INTERRUPTIONS} that fail it)"
         )),
     };
     (status.state, status.unready_since) = (State::Soaking, None);
-    status.message = no_replicas_message(workload).or(restarted);
+    status.message = no_replicas_message(workload).or(interruption_message);
     if !was_soaking && !pods.is_empty() {
         // Start the timer at the next observation, so that it never spans the interruption.
         actions.requeue_within(Duration::ZERO);
@@ -247,9 +247,9 @@ fn no_replicas_message(workload: &Workload) -> Option<String> {
 }
 
 /// Records the pod counts, and returns whether the workload has replaced all of its pods.
-fn count_progress(status: &mut WorkloadStatus, workload: &Workload, scope: &ChangeScope<'_>) -> bool {
+fn update_pod_counts(status: &mut WorkloadStatus, workload: &Workload, scope: &ChangeScope<'_>) -> bool {
     status.desired = workload.desired;
-    if scope.restart.is_none() {
+    if scope.restart_annotation.is_none() {
         status.updated = workload.desired;
         return true;
     }
@@ -257,7 +257,7 @@ fn count_progress(status: &mut WorkloadStatus, workload: &Workload, scope: &Chan
         (status.updated, status.unready_since) = (0, None);
         return false;
     }
-    if !workload.is_observed {
+    if !workload.is_generation_observed {
         return false;
     }
     if workload.updated > status.updated {
@@ -268,7 +268,7 @@ fn count_progress(status: &mut WorkloadStatus, workload: &Workload, scope: &Chan
 }
 
 /// Returns a failure that is evident from one observation: a crash loop, or a running pod unready beyond the deadline.
-fn immediate_failure(workload: &Workload, pods: &[&Pod], scope: &ChangeScope<'_>) -> Option<String> {
+fn find_immediate_failure(workload: &Workload, pods: &[&Pod], scope: &ChangeScope<'_>) -> Option<String> {
     let reloaded = workload.pods().iter().filter(|pod| (scope.has_reloaded)(pod));
     let mut all = pods.iter().copied().chain(reloaded);
     if let Some(crashing) = all.find(|pod| pod.state == PodState::Crashing) {
@@ -291,30 +291,34 @@ fn count_interruption(
     pods: &[&Pod],
     scope: &ChangeScope<'_>,
 ) -> Option<String> {
-    let ready = status.ready_pods.as_ref();
-    let soak_marks = ready.and_then(|it| parse_time(Some(&it.created_at)).zip(parse_time(Some(&it.changed_at))));
-    let last = parse_time(status.interrupted_at.as_ref());
-    let is_interrupted = |pod: &&&Pod| match soak_marks {
+    let ready_pods = status.ready_pods.as_ref();
+    let soak_timestamps =
+        ready_pods.and_then(|it| parse_time(Some(&it.created_at)).zip(parse_time(Some(&it.changed_at))));
+    let last_interruption = parse_time(status.interrupted_at.as_ref());
+    let is_interrupted = |pod: &&&Pod| match soak_timestamps {
         _ if pod.state == PodState::Waiting => false,
-        Some((created, changed)) if pod.created_at <= created => {
-            pod.state != PodState::Ready || pod.changed_at > changed
+        Some((newest_created_at, latest_changed_at)) if pod.created_at <= newest_created_at => {
+            pod.state != PodState::Ready || pod.changed_at > latest_changed_at
         }
         Some(_) => pod.state == PodState::LostReadiness || pod.last_exit.is_some(),
         None => {
             pod.state == PodState::LostReadiness
-                && last.is_none_or(|last| pod.changed_at.duration_since(last) > INTERRUPTION_WINDOW)
+                && last_interruption.is_none_or(|last_interruption| {
+                    pod.changed_at.duration_since(last_interruption) > INTERRUPTION_WINDOW
+                })
         }
     };
     // Evicted pods stay listed, so count each once. Without a restart annotation, only the time shows that it ran the
     // change.
-    let counted = last.max(soak_marks.map(|(_, changed)| changed));
-    let is_new =
-        |pod: &&Pod| scope.has_change(pod) && counted.map_or(scope.restart.is_some(), |at| pod.changed_at > at);
+    let counted_until = last_interruption.max(soak_timestamps.map(|(_, latest_changed_at)| latest_changed_at));
+    let is_new = |pod: &&Pod| {
+        scope.has_change(pod) && counted_until.map_or(scope.restart_annotation.is_some(), |at| pod.changed_at > at)
+    };
     let evicted = workload.evicted.iter().filter(is_new).max_by_key(|pod| pod.changed_at);
     let Some(pod) = evicted.or_else(|| pods.iter().find(is_interrupted).copied()) else {
         // If all soaking pods were replaced, as by a drain, the new ones have proved nothing yet, so restart the soak.
         let has_soaked =
-            |pod: &&Pod| pod.state == PodState::Ready && soak_marks.is_some_and(|(at, _)| pod.created_at <= at);
+            |pod: &&Pod| pod.state == PodState::Ready && soak_timestamps.is_some_and(|(at, _)| pod.created_at <= at);
         status.ready_pods.take_if(|_| !pods.iter().any(has_soaked));
         return None;
     };
@@ -333,7 +337,7 @@ fn count_interruption(
     ))
 }
 
-fn ready_pods(pods: &[&Pod]) -> Option<ReadyPods> {
+fn ready_pod_timestamps(pods: &[&Pod]) -> Option<ReadyPods> {
     Some(ReadyPods {
         created_at: pods.iter().map(|pod| pod.created_at).max()?.to_string(),
         changed_at: pods.iter().map(|pod| pod.changed_at).max()?.to_string(),
@@ -341,18 +345,21 @@ fn ready_pods(pods: &[&Pod]) -> Option<ReadyPods> {
 }
 
 /// Classifies a workload whose pods are not all ready with the change as rolling out or blocked, with a message.
-fn unready_state(
+fn classify_unready_workload(
     status: &mut WorkloadStatus,
     workload: &Workload,
     pods: &[&Pod],
-    is_replaced: bool,
+    has_replaced_pods: bool,
     scope: &ChangeScope<'_>,
 ) -> (State, Option<String>) {
     // The deadline does not run before the restart, since the operator may have been down.
     if !scope.is_restarted(workload) {
         return (State::RollingOut, None);
     }
-    if let Some(blocker) = workload.update_blocker.filter(|_| workload.is_observed && !is_replaced) {
+    if let Some(blocker) = workload
+        .update_blocker
+        .filter(|_| workload.is_generation_observed && !has_replaced_pods)
+    {
         status.unready_since = None;
         return (State::Waiting, Some(blocker.to_owned()));
     }
@@ -365,12 +372,12 @@ fn unready_state(
         let message = format!("its pods cannot be created: {error}");
         return (state(waited > grace_period(scope.deadline)), Some(message));
     }
-    if let Some(pod) = blocking_pod(workload, pods) {
+    if let Some(pod) = find_blocking_pod(workload, pods) {
         let waited = waited.min(scope.now.duration_since(pod.changed_at));
         return (state(waited > grace_period(scope.deadline)), Some(describe_pod(pod)));
     }
-    let mut old = workload.pods().iter();
-    let unready = old.find(|pod| !pod.is_ready && pod.state != PodState::Terminating);
+    let mut all_pods = workload.pods().iter();
+    let unready = all_pods.find(|pod| !pod.is_ready && pod.state != PodState::Terminating);
     let why = unready.map(|pod| format!("old {}", describe_pod(pod)));
     if waited <= to_duration(scope.deadline) {
         return (State::RollingOut, why);
@@ -381,7 +388,7 @@ fn unready_state(
 }
 
 /// Returns a pod that holds up the change: one that cannot start, or a terminating one whose replacement is missing.
-fn blocking_pod<'w>(workload: &'w Workload, pods: &[&'w Pod]) -> Option<&'w Pod> {
+fn find_blocking_pod<'w>(workload: &'w Workload, pods: &[&'w Pod]) -> Option<&'w Pod> {
     let waiting = pods.iter().copied().find(|pod| pod.state == PodState::Waiting);
     let (terminating, others): (Vec<_>, Vec<_>) = workload
         .pods()

@@ -1,6 +1,6 @@
 //! Queries over the publications (changes and undos) between two log indexes.
 
-use crate::rollout_phase::to_revision;
+use crate::rollout_phase::saturating_i64;
 use confman_api::projection::Publication;
 
 /// Limit on each list of log indexes in a status.
@@ -8,7 +8,7 @@ pub(super) const MAX_CHANGES: usize = 64;
 
 /// Adds the log indexes of `changes` to `indexes`, keeping the newest `MAX_CHANGES`.
 pub(super) fn record_indexes<'a>(indexes: &mut Vec<i64>, changes: impl Iterator<Item = &'a Publication>) {
-    indexes.extend(changes.map(|found| to_revision(found.index)));
+    indexes.extend(changes.map(|publication| saturating_i64(publication.index)));
     indexes.sort_unstable();
     indexes.dedup();
     indexes.drain(..indexes.len().saturating_sub(MAX_CHANGES));
@@ -20,7 +20,9 @@ pub(super) struct History<'a>(Vec<&'a Publication>);
 impl<'a> History<'a> {
     /// Selects the publications with an index in `(after, up_to]`.
     pub(super) fn between(all: &'a [Publication], after: i64, up_to: i64) -> Self {
-        let is_within = |found: &&Publication| after < to_revision(found.index) && to_revision(found.index) <= up_to;
+        let is_within = |publication: &&Publication| {
+            after < saturating_i64(publication.index) && saturating_i64(publication.index) <= up_to
+        };
         Self(all.iter().filter(is_within).collect())
     }
 
@@ -31,15 +33,15 @@ impl<'a> History<'a> {
     /// Whether the range contains both the change of `publication`'s request and its undo. `is_undone` is unsuitable:
     /// it also counts an undo after the range, which the content at the range's end does not reflect.
     fn has_change_and_undo(&self, publication: &Publication) -> bool {
-        let is_other_half =
+        let is_counterpart =
             |other: &Publication| other.is_undo != publication.is_undo && other.request_id == publication.request_id;
-        publication.request_id.is_some() && self.iter().any(is_other_half)
+        publication.request_id.is_some() && self.iter().any(is_counterpart)
     }
 
     /// Returns the changes that are not undone within the range.
     pub(super) fn changes(&self) -> impl DoubleEndedIterator<Item = &'a Publication> {
         self.iter()
-            .filter(|found| !found.is_undo && !self.has_change_and_undo(found))
+            .filter(|publication| !publication.is_undo && !self.has_change_and_undo(publication))
     }
 
     /// Whether the range is not empty, and has no change that remains in effect.
@@ -50,6 +52,6 @@ impl<'a> History<'a> {
     /// Whether the range undoes a change that was published before it.
     pub(super) fn undoes_earlier_change(&self) -> bool {
         self.iter()
-            .any(|found| found.is_undo && !self.has_change_and_undo(found))
+            .any(|publication| publication.is_undo && !self.has_change_and_undo(publication))
     }
 }

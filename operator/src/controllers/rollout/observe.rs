@@ -45,16 +45,16 @@ impl<'a> RolloutOwner<'a> {
         projection: &'a Projection,
         stages: &'a [Stage],
         bake: Period,
-        stored: Option<RolloutStatus>,
+        stored_status: Option<RolloutStatus>,
     ) -> Result<Result<Observed<'a>, Cause>, Error> {
         let name = &projection.config_map_name;
         let fetched = source::fetch_files(self.object, projection, self.node_client).await?;
-        let (live, render_failure) = match (fetched, &stored) {
-            (Ok(live), _) => (live, None),
+        let (live_content, render_failure) = match (fetched, &stored_status) {
+            (Ok(live_content), _) => (live_content, None),
             // Keep monitoring the previous change even though the newest cannot be rendered.
-            (Err(failure), Some(stored)) => {
+            (Err(failure), Some(stored_status)) => {
                 let empty = Files {
-                    index: stored.revision.unsigned_abs(),
+                    index: stored_status.revision.unsigned_abs(),
                     ..Files::default()
                 };
                 (empty, Some(failure))
@@ -62,39 +62,44 @@ impl<'a> RolloutOwner<'a> {
             (Err(failure), None) => return Ok(Err(failure)),
         };
         let mut publications = Vec::new();
-        if let Some(after) = stored.as_ref().map(|stored| last_good_revision(stored).unsigned_abs()) {
+        if let Some(after) = stored_status
+            .as_ref()
+            .map(|stored_status| last_good_revision(stored_status).unsigned_abs())
+        {
             let effective = projection.effective.unwrap_or(false);
-            let listed = self.node_client.publications(&self.path, effective, after, u64::MAX);
+            let listed = self
+                .node_client
+                .list_publications(&self.path, effective, after, u64::MAX);
             match listed.await {
                 Ok(found) => publications = found,
                 Err(error) => return source::classify_error(name, error).map(Err),
             }
         }
-        let mut maps = BTreeMap::new();
+        let mut config_maps = BTreeMap::new();
         for stage in stages {
             let found = config_map::read(self.object, &stage.config_map, self.context).await?;
-            maps.extend(found.map(|map| (stage.config_map.clone(), map)));
+            config_maps.extend(found.map(|map| (stage.config_map.clone(), map)));
         }
         // Read every snapshot that the plan may need: for the stored status, the stages' current contents and the live
         // content.
-        let mut names = stored.as_ref().map(required_snapshots).unwrap_or_default();
-        let held = maps.values().map(|map| content_digest(&to_projection(map)));
-        let digests = held.chain([content_digest(&live)]);
+        let mut names = stored_status.as_ref().map(required_snapshots).unwrap_or_default();
+        let stage_digests = config_maps.values().map(|map| content_digest(&to_projection(map)));
+        let digests = stage_digests.chain([content_digest(&live_content)]);
         names.extend(digests.map(|digest| snapshot_name(name, &digest)));
         for name in names {
             let found = config_map::read(self.object, &name, self.context).await?;
-            maps.extend(found.map(|map| (name, map)));
+            config_maps.extend(found.map(|map| (name, map)));
         }
         Ok(Ok(Observed {
             owner: self.object,
-            name,
+            projection_name: name,
             stages,
             bake,
-            live,
+            live_content,
             render_failure,
-            stored,
+            stored_status,
             publications,
-            config_maps: maps,
+            config_maps,
         }))
     }
 
@@ -160,11 +165,11 @@ impl<'a> RolloutOwner<'a> {
         let Some(Ok(found)) = facts.workloads.get_mut(name) else {
             return Err(Error::Incomplete("workload for these pods"));
         };
-        let (namespace, selected) = (self.namespace(), ListParams::default().labels(&found.selector));
-        match self.context.namespaced_api::<Pod>(&namespace).list(&selected).await {
+        let (namespace, params) = (self.namespace(), ListParams::default().labels(&found.selector));
+        match self.context.namespaced_api::<Pod>(&namespace).list(&params).await {
             Ok(pods) => {
-                let own = pods.iter().filter_map(|it| pod::from_kubernetes(name, it, facts.now));
-                let (evicted, others) = own.partition(|pod| pod.state == PodState::Evicted);
+                let owned = pods.iter().filter_map(|it| pod::from_kubernetes(name, it, facts.now));
+                let (evicted, others) = owned.partition(|pod| pod.state == PodState::Evicted);
                 (found.evicted, found.pods) = (evicted, Some(others));
                 diagnostics::add_causes_from_events(found, &self.context.namespaced_api(&namespace)).await;
             }

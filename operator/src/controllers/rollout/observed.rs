@@ -13,14 +13,14 @@ use k8s_openapi::api::core::v1::ConfigMap;
 pub(super) struct Observed<'a> {
     pub(super) owner: &'a ConfigNamespace,
     /// The `configMapName` of the projection.
-    pub(super) name: &'a str,
+    pub(super) projection_name: &'a str,
     pub(super) stages: &'a [Stage],
     pub(super) bake: Period,
     /// The currently published content.
-    pub(super) live: Files,
+    pub(super) live_content: Files,
     /// Why the nodes cannot render the published content. `live` is then empty, and the rollout keeps its content.
     pub(super) render_failure: Option<Cause>,
-    pub(super) stored: Option<RolloutStatus>,
+    pub(super) stored_status: Option<RolloutStatus>,
     /// The publications after the last good content. Read after `live`, so they may be newer.
     pub(super) publications: Vec<Publication>,
     /// The stages' `ConfigMap`s and the snapshots, by name.

@@ -14,7 +14,7 @@ use super::health::HealthSignal;
 use super::history::History;
 use super::observed::Observed;
 use super::stage::{self, StageTarget};
-use super::target::{self, last_good};
+use super::target::{self, last_good_content};
 use crate::controllers::config_map::DENIAL_REASONS;
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase};
@@ -22,7 +22,7 @@ use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase};
 /// Limit on the soak of a new change that is rolled out together with an undo.
 const MAX_SOAK_WITH_UNDO: Period = Period::from_secs(30);
 /// Poll interval for a rollout that has failed or is blocked.
-pub(super) const STOPPED_POLL_INTERVAL: Duration = Duration::from_secs(15);
+pub(super) const STALLED_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Actions) {
     let contents = contents::available_contents(observed);
@@ -30,7 +30,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     let mut actions = Actions::default();
     let signal = plan_stages(observed, facts, &mut status, &mut actions);
     if revert_failed_stages(observed, facts, &contents, &mut status)
-        || try_finish(observed, facts, signal, &mut status, &mut actions)
+        || try_finish_rollout(observed, facts, signal, &mut status, &mut actions)
     {
         actions.steps.clear();
         plan_stages(observed, facts, &mut status, &mut actions);
@@ -50,7 +50,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     }
     actions.steps.splice(..0, writes);
     if status.problem.is_some() || matches!(phase(&status), RolloutPhase::Failed | RolloutPhase::Blocked) {
-        actions.requeue_within(STOPPED_POLL_INTERVAL);
+        actions.requeue_within(STALLED_POLL_INTERVAL);
     }
     (status, actions)
 }
@@ -59,7 +59,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
 fn is_pure_undo(observed: &Observed<'_>, status: &RolloutStatus) -> bool {
     let history = History::between(&observed.publications, last_good_revision(status), status.revision);
     // Changes and their undos cancel out. Any remaining difference has another cause, such as a key that became final.
-    history.has_only_undos() && (history.undoes_earlier_change() || status.digest == last_good(status).digest)
+    history.has_only_undos() && (history.undoes_earlier_change() || status.digest == last_good_content(status).digest)
 }
 
 /// Advances every stage, and returns the combined health of those that run the change.
@@ -69,8 +69,8 @@ fn plan_stages(
     status: &mut RolloutStatus,
     actions: &mut Actions,
 ) -> HealthSignal {
-    let (good, is_undo_only) = (last_good(status), is_pure_undo(observed, status));
-    let unprojected = [status.unprojected.as_slice(), &status.withheld].concat();
+    let (last_good, is_undo_only) = (last_good_content(status), is_pure_undo(observed, status));
+    let unprojected_changes = [status.unprojected.as_slice(), &status.withheld].concat();
     let is_behind = |stage: &StageStatus| stage.digest != status.digest;
     let has_undone_change = |stage: &StageStatus| {
         let newer = History::between(&observed.publications, stage.revision, status.revision);
@@ -80,20 +80,22 @@ fn plan_stages(
     let is_halted = stages.iter().any(|stage| stage.failure.is_some() && is_behind(stage));
     let (mut earlier_have_passed, mut signal) = (true, HealthSignal::Healthy);
     for (index, spec) in observed.stages.iter().enumerate() {
-        let (own, later) = (&stages[index], &stages[index + 1..]);
-        let shortens_soak = later.iter().any(has_undone_change) || (is_undo_only && !later.iter().any(is_behind));
+        let (stage_status, later_stages) = (&stages[index], &stages[index + 1..]);
+        let shortens_soak =
+            later_stages.iter().any(has_undone_change) || (is_undo_only && !later_stages.iter().any(is_behind));
         // An undo does not wait for earlier stages, unless a new change comes with it.
-        let is_undone = status.digest == good.digest || (is_undo_only && (has_undone_change(own) || !is_behind(own)));
+        let is_undone = status.digest == last_good.digest
+            || (is_undo_only && (has_undone_change(stage_status) || !is_behind(stage_status)));
         let target = StageTarget {
             digest: &status.digest,
             revision: status.revision,
             retries: status.retries,
-            last_good: &good,
+            last_good: &last_good,
             is_due: !is_halted && (earlier_have_passed || is_undone),
             max_soak: shortens_soak.then_some(if is_undo_only { Period::ZERO } else { MAX_SOAK_WITH_UNDO }),
             earlier_health: signal,
-            unprojected: &unprojected,
-            write_failure: contents::plan_config_map(observed, &spec.config_map, &observed.live).err(),
+            unprojected_changes: &unprojected_changes,
+            write_failure: contents::plan_config_map_write(observed, &spec.config_map, &observed.live_content).err(),
         };
         signal = signal.max(stage::plan(observed, facts, spec, &target, &mut stages[index], actions));
         earlier_have_passed &= has_passed(status, &stages[index]) && stages[index].failure.is_none();
@@ -110,42 +112,43 @@ fn revert_failed_stages(
     contents: &BTreeMap<String, Files>,
     status: &mut RolloutStatus,
 ) -> bool {
-    let good = last_good(status);
+    let last_good = last_good_content(status);
     // Reverting an undo would bring back the change that was undone.
-    if !contents.contains_key(&good.digest) || is_pure_undo(observed, status) {
+    if !contents.contains_key(&last_good.digest) || is_pure_undo(observed, status) {
         return false;
     }
     let is_blamed = status.stages.iter().any(|stage| stage.change_blamed);
-    let restart = stage::restart_annotation(status.revision, &good.digest, status.retries);
-    let mut has_restored = false;
+    let annotation = stage::restart_annotation(status.revision, &last_good.digest, status.retries);
+    let mut has_reverted = false;
     for (stage, spec) in status.stages.iter_mut().zip(observed.stages) {
         let was_down = stage.workloads.iter().any(|workload| workload.was_down);
         let has_failed_while_active = stage.failure.is_some() && stage.restart.is_some() && !was_down;
         let has_crashed = stage.workloads.iter().any(|it| it.state == DeliveryState::Failed);
-        let has_failed_abandoned = stage.digest != status.digest && has_crashed;
-        if stage.digest == good.digest || !(is_blamed || has_failed_while_active || has_failed_abandoned) {
+        let crashes_on_superseded_content = stage.digest != status.digest && has_crashed;
+        if stage.digest == last_good.digest || !(is_blamed || has_failed_while_active || crashes_on_superseded_content)
+        {
             continue;
         }
-        (stage.digest, stage.restart) = (good.digest.clone(), Some(restart.clone()));
-        (stage.revision, stage.delivered_revision) = (good.revision, good.revision);
+        (stage.digest, stage.restart) = (last_good.digest.clone(), Some(annotation.clone()));
+        (stage.revision, stage.delivered_revision) = (last_good.revision, last_good.revision);
         stage.restored_at = Some(facts.now.to_string());
-        stage::reset(stage);
+        stage::reset_monitoring(stage);
         let will_retry = has_failed_while_active && !is_blamed;
         for (workload_status, name) in stage.workloads.iter_mut().zip(&spec.workloads).filter(|_| will_retry) {
             let found = facts.workloads.get(name).and_then(|found| found.as_ref().ok());
             (workload_status.was_healthy, workload_status.template) =
                 (false, found.map(|found| found.template_digest.clone()));
         }
-        has_restored = true;
+        has_reverted = true;
     }
-    if has_restored {
+    if has_reverted {
         (status.baking_since, status.retries) = (None, status.retries.saturating_add(1));
     }
-    has_restored
+    has_reverted
 }
 
 /// Promotes the content to last good once all stages have passed and the bake is over. Returns whether it did.
-fn try_finish(
+fn try_finish_rollout(
     observed: &Observed<'_>,
     facts: &Facts,
     signal: HealthSignal,
@@ -156,14 +159,14 @@ fn try_finish(
         digest: status.digest.clone(),
         revision: status.revision,
     };
-    let good = last_good(status);
+    let last_good = last_good_content(status);
     let is_done = |stage: &StageStatus| has_passed(status, stage) && stage.failure.is_none();
-    if good == content || !status.stages.iter().all(is_done) {
+    if last_good == content || !status.stages.iter().all(is_done) {
         status.baking_since = None;
         return false;
     }
     let is_untested = status.stages.iter().all(|stage| stage.untested);
-    let needs_bake = good.digest != content.digest && !is_untested && !is_pure_undo(observed, status);
+    let needs_bake = last_good.digest != content.digest && !is_untested && !is_pure_undo(observed, status);
     if needs_bake && !signal.advance_timer(observed.bake, &mut status.baking_since, facts.now, actions) {
         return false;
     }

@@ -1,6 +1,6 @@
 //! Classifies a Kubernetes pod by whether it has run its configuration, and with what result.
 
-use confman_crds::{ROLLOUT_RESTART, WorkloadKind, WorkloadRef};
+use confman_crds::{ROLLOUT_RESTART_ANNOTATION, WorkloadKind, WorkloadRef};
 use confman_translate::text::truncate;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
@@ -11,7 +11,7 @@ use kube::ResourceExt as _;
 use super::facts::{ContainerExit, Pod, PodState};
 
 /// The kubelet resets a container's back-off after it has run this long.
-const BACK_OFF_RESET: SignedDuration = SignedDuration::from_mins(10);
+const BACKOFF_RESET_UPTIME: SignedDuration = SignedDuration::from_mins(10);
 /// A container has left its crash loop once it has run twice as long as its previous run, and at least this long.
 const MIN_RECOVERY_UPTIME: SignedDuration = SignedDuration::from_mins(1);
 /// Exit reasons for which the container is not at fault, such as a reboot of its node.
@@ -33,8 +33,9 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
     let mut owners = pod.owner_references().iter();
     let status = with_sidecars_as_containers(pod);
     let deleted = deleted_at(pod);
-    let is_own_eviction = |message: &&str| status.reason.as_deref() == Some("Evicted") && message.contains(" limit");
-    let eviction = status.message.as_deref().filter(is_own_eviction);
+    let is_storage_limit_eviction =
+        |message: &&str| status.reason.as_deref() == Some("Evicted") && message.contains(" limit");
+    let eviction = status.message.as_deref().filter(is_storage_limit_eviction);
     let has_terminated =
         matches!(status.phase.as_deref(), Some("Failed" | "Succeeded")) && deleted.is_none() && eviction.is_none();
     if has_terminated || !owners.any(|owner| owner.kind == kind && owner.name == name) {
@@ -42,29 +43,29 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
     }
     let created_at = pod.creation_timestamp().map_or(now, |at| at.0);
     let ready = condition(&status, "Ready");
-    let transition = ready.and_then(|ready| Some(ready.last_transition_time.as_ref()?.0));
+    let ready_changed_at = ready.and_then(|ready| Some(ready.last_transition_time.as_ref()?.0));
     let exits = containers(&status).filter_map(|container| Some((container, last_exit(container, &status)?)));
     let exit = exits.max_by_key(|(_, exit)| run_finished_at(exit));
     let starts = containers(&status).filter_map(running_since);
-    let changes = starts
-        .chain(transition)
+    let change_times = starts
+        .chain(ready_changed_at)
         .chain(exit.and_then(|(_, exit)| run_finished_at(exit)));
     let (state, message) = match deleted {
         _ if eviction.is_some() => (PodState::Evicted, with_detail("it was evicted", eviction)),
         Some(_) => (PodState::Terminating, terminating_message(pod)),
-        None => classify(&status, transition, now),
+        None => classify_pod(&status, ready_changed_at, now),
     };
     Some(Pod {
         name: pod.name_any(),
         uid: pod.uid().unwrap_or_default(),
-        restart: pod.annotations().get(ROLLOUT_RESTART).cloned(),
+        restart_annotation: pod.annotations().get(ROLLOUT_RESTART_ANNOTATION).cloned(),
         state,
         message,
         is_ready: is_true(ready),
         created_at,
         changed_at: deleted
             .filter(|_| eviction.is_none())
-            .or(changes.max())
+            .or(change_times.max())
             .unwrap_or(created_at),
         last_exit: exit.map(|(container, exit)| ContainerExit {
             started_at: run_started_at(exit).unwrap_or(created_at),
@@ -74,10 +75,10 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
 }
 
 /// Formats `what`, followed by the truncated `detail` from Kubernetes in parentheses.
-pub(super) fn with_detail(what: &str, detail: Option<&str>) -> String {
+pub(super) fn with_detail(summary: &str, detail: Option<&str>) -> String {
     match detail {
-        Some(detail) => format!("{what} ({})", truncate(detail, MAX_DETAIL_BYTES)),
-        None => what.to_owned(),
+        Some(detail) => format!("{summary} ({})", truncate(detail, MAX_DETAIL_BYTES)),
+        None => summary.to_owned(),
     }
 }
 
@@ -96,21 +97,21 @@ fn with_sidecars_as_containers(pod: &KubernetesPod) -> PodStatus {
     status
 }
 
-fn classify(status: &PodStatus, transition: Option<Timestamp>, now: Timestamp) -> (PodState, String) {
+fn classify_pod(status: &PodStatus, ready_changed_at: Option<Timestamp>, now: Timestamp) -> (PodState, String) {
     if let Some(crash) = containers(status).find_map(|container| crash_message(container, status, now)) {
         return (PodState::Crashing, crash);
     }
     if is_true(condition(status, "Ready")) {
         return (PodState::Ready, String::new());
     }
-    if let Some(obstacle) = external_blocker(status) {
-        return (PodState::Waiting, obstacle);
+    if let Some(blocker) = external_blocker(status) {
+        return (PodState::Waiting, blocker);
     }
-    let main = || status.container_statuses.iter().flatten();
-    let earlier_runs = main().filter_map(|container| run_started_at(last_exit(container, status)?));
-    let first_start = main().filter_map(running_since).chain(earlier_runs).min();
+    let main_containers = || status.container_statuses.iter().flatten();
+    let earlier_runs = main_containers().filter_map(|container| run_started_at(last_exit(container, status)?));
+    let first_start = main_containers().filter_map(running_since).chain(earlier_runs).min();
     // If the pod was never ready, its `Ready` condition last changed before its containers started.
-    if first_start.is_some_and(|start| transition > Some(start)) {
+    if first_start.is_some_and(|start| ready_changed_at > Some(start)) {
         (PodState::LostReadiness, "it has lost readiness".to_owned())
     } else {
         (PodState::Starting, "not ready".to_owned())
@@ -125,21 +126,21 @@ fn external_blocker(status: &PodStatus) -> Option<String> {
     // A lost node or a readiness gate clears only `Ready`, and leaves `ContainersReady` true.
     if is_true(condition(status, "ContainersReady")) {
         let detail = condition(status, "Ready").and_then(|ready| ready.message.as_deref());
-        let what = "its containers are ready, but its node or a readiness gate is not";
-        return Some(with_detail(what, detail));
+        let summary = "its containers are ready, but its node or a readiness gate is not";
+        return Some(with_detail(summary, detail));
     }
     let waiting = containers(status).filter(|container| last_exit(container, status).is_none());
     let mut waiting = waiting.filter_map(|container| Some((container, container.state.as_ref()?.waiting.as_ref()?)));
-    let runs = |container| running_since(container).is_some() || last_exit(container, status).is_some();
+    let has_started = |container| running_since(container).is_some() || last_exit(container, status).is_some();
     // `PodInitializing` can mean waiting for an init container, or for the container's own image.
-    let is_initializing = status.init_container_statuses.iter().flatten().any(runs);
+    let is_initializing = status.init_container_statuses.iter().flatten().any(has_started);
     let is_blocking = |reason: Option<&str>| !is_initializing || reason != Some("PodInitializing");
     if let Some((container, waiting)) = waiting.find(|(_, it)| is_blocking(it.reason.as_deref())) {
         let reason = waiting.reason.as_deref().unwrap_or("Waiting");
-        let what = format!("container {} is in {reason}", container.name);
-        return Some(with_detail(&what, waiting.message.as_deref()));
+        let summary = format!("container {} is in {reason}", container.name);
+        return Some(with_detail(&summary, waiting.message.as_deref()));
     }
-    (!containers(status).any(runs)).then(|| "no container has started".to_owned())
+    (!containers(status).any(has_started)).then(|| "no container has started".to_owned())
 }
 
 /// Describes a crash loop or a missing `ConfigMap` key. Omits the termination message: it may quote secrets, and this
@@ -151,17 +152,19 @@ fn crash_message(container: &ContainerStatus, status: &PodStatus, now: Timestamp
         // Check the message: the kubelet gives the same reason while its cache is cold or a Secret is missing.
         let message = state.waiting.as_ref()?.message.as_deref();
         let message = message.filter(|it| it.contains("couldn't find key") && it.contains("in ConfigMap"))?;
-        let what = format!("container {name} is in CreateContainerConfigError");
-        return Some(with_detail(&what, Some(message)));
+        let summary = format!("container {name} is in CreateContainerConfigError");
+        return Some(with_detail(&summary, Some(message)));
     }
     let exit = last_exit(container, status)?;
-    let exits = container.restart_count + i32::from(state.terminated.is_some());
+    let exit_count = container.restart_count + i32::from(state.terminated.is_some());
     // Only a short last run indicates a loop, so that restarts of long ago do not count.
-    let ran = run_finished_at(exit).zip(run_started_at(exit));
-    let ran = ran.map_or(SignedDuration::ZERO, |(end, start)| end.duration_since(start));
-    let recovery = ran.saturating_mul(2).clamp(MIN_RECOVERY_UPTIME, BACK_OFF_RESET);
-    let has_recovered = running_since(container).is_some_and(|since| now.duration_since(since) > recovery);
-    let is_looping = exits >= 2 && ran < BACK_OFF_RESET && !has_recovered;
+    let last_run_duration = run_finished_at(exit).zip(run_started_at(exit));
+    let last_run_duration = last_run_duration.map_or(SignedDuration::ZERO, |(end, start)| end.duration_since(start));
+    let recovery_uptime = last_run_duration
+        .saturating_mul(2)
+        .clamp(MIN_RECOVERY_UPTIME, BACKOFF_RESET_UPTIME);
+    let has_recovered = running_since(container).is_some_and(|since| now.duration_since(since) > recovery_uptime);
+    let is_looping = exit_count >= 2 && last_run_duration < BACKOFF_RESET_UPTIME && !has_recovered;
     let is_backing_off = reason == Some("CrashLoopBackOff") && container.restart_count > 0;
     (is_looping || is_backing_off).then(|| format!("container {name} is crash-looping ({})", describe_exit(exit)))
 }
@@ -171,10 +174,10 @@ fn last_exit<'a>(container: &'a ContainerStatus, status: &PodStatus) -> Option<&
     let current = container.state.as_ref()?.terminated.as_ref();
     let exit = current.or_else(|| container.last_state.as_ref()?.terminated.as_ref())?;
     let mut init = status.init_container_statuses.iter().flatten();
-    let is_done = exit.exit_code == 0 && init.any(|init| init.name == container.name);
+    let is_completed_init = exit.exit_code == 0 && init.any(|init| init.name == container.name);
     let reason = exit.reason.as_deref();
-    let is_lost = reason.is_some_and(|reason| NODE_FAULT_REASONS.contains(&reason));
-    (!is_done && !is_lost).then_some(exit)
+    let is_node_fault = reason.is_some_and(|reason| NODE_FAULT_REASONS.contains(&reason));
+    (!is_completed_init && !is_node_fault).then_some(exit)
 }
 
 fn describe_exit(exit: &ContainerStateTerminated) -> String {

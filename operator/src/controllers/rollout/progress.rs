@@ -42,7 +42,7 @@ impl RolloutProgress {
                 None => next.rollouts.push(status.clone()),
             }
         };
-        self.store(edit, owner).await
+        self.update_and_store(edit, owner).await
     }
 
     pub(super) async fn store_watch(
@@ -50,7 +50,7 @@ impl RolloutProgress {
         progress: &WatchProgress,
         owner: &RolloutOwner<'_>,
     ) -> Result<(), Error> {
-        self.store(|next| next.watch_progress = Some(progress.clone()), owner)
+        self.update_and_store(|next| next.watch_progress = Some(progress.clone()), owner)
             .await
     }
 
@@ -64,16 +64,16 @@ impl RolloutProgress {
                 projections.any(|found| found.rollout.is_some() && found.config_map_name == status.config_map_name)
             });
         };
-        self.store(edit, owner).await
+        self.update_and_store(edit, owner).await
     }
 
-    async fn store(&mut self, edit: impl FnOnce(&mut Self), owner: &RolloutOwner<'_>) -> Result<(), Error> {
+    async fn update_and_store(&mut self, edit: impl FnOnce(&mut Self), owner: &RolloutOwner<'_>) -> Result<(), Error> {
         let mut next = self.clone();
         edit(&mut next);
         let api = owner
             .context
             .namespaced_api::<ConfigNamespace>(&owner.object.namespace().unwrap_or_default());
-        patch::status(&api, owner.object, Some(&*self), &next).await?;
+        patch::patch_status(&api, owner.object, Some(&*self), &next).await?;
         *self = next;
         Ok(())
     }

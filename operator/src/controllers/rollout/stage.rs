@@ -14,7 +14,8 @@ use std::time::Duration;
 use confman_api::ids::Period;
 use confman_api::projection::Publication;
 use confman_crds::{
-    DeliveryState as State, GoodContent, ROLLOUT_OPT_IN, StageStatus, WorkloadKind, WorkloadRef, WorkloadStatus,
+    DeliveryState as State, GoodContent, ROLLOUT_OPT_IN_ANNOTATION, StageStatus, WorkloadKind, WorkloadRef,
+    WorkloadStatus,
 };
 use confman_translate::rollout::Stage;
 use jiff::{SignedDuration, Timestamp};
@@ -27,7 +28,7 @@ use super::observed::Observed;
 use super::{blame, checks};
 use crate::controllers::config_map::short_digest;
 use crate::reason::Cause;
-use crate::rollout_phase::to_revision;
+use crate::rollout_phase::saturating_i64;
 
 /// After a revert, a stage waits up to this long (or its deadline) for checks to recover; 5-minute rates are common.
 const MIN_COOL_DOWN_TIMEOUT: SignedDuration = SignedDuration::from_mins(7);
@@ -46,7 +47,7 @@ pub(super) struct StageTarget<'a> {
     /// The combined health of the preceding stages.
     pub(super) earlier_health: HealthSignal,
     /// Log indexes of changes that reach no pod, and so cannot be blamed.
-    pub(super) unprojected: &'a [i64],
+    pub(super) unprojected_changes: &'a [i64],
     /// Why the stage's `ConfigMap` cannot be written, such as a name conflict.
     pub(super) write_failure: Option<Cause>,
 }
@@ -76,13 +77,13 @@ pub(super) fn restart_annotation(revision: i64, digest: &str, retries: i32) -> S
 
 /// Parses the log index from the restart annotation of `pod`.
 fn pod_revision(pod: &Pod) -> Option<i64> {
-    pod.restart.as_deref()?.split_once('-')?.0.parse().ok()
+    pod.restart_annotation.as_deref()?.split_once('-')?.0.parse().ok()
 }
 
 /// Clears the soak, check and pod history that was recorded for the stage's previous content.
-pub(super) fn reset(status: &mut StageStatus) {
+pub(super) fn reset_monitoring(status: &mut StageStatus) {
     (status.soaking_since, status.blocked, status.checks) = (None, None, Vec::new());
-    status.workloads.iter_mut().for_each(health::reset);
+    status.workloads.iter_mut().for_each(health::reset_pod_history);
 }
 
 /// Records whether the API server denied the restart of a workload. A denial blocks the workload.
@@ -137,12 +138,12 @@ fn validate_workload<'a>(
     let workload = match facts.workloads.get(name) {
         Some(Ok(workload)) => workload,
         Some(Err(why)) => return invalid(why),
-        None if facts.workloads.is_empty() => return Ok(&health::NOT_INSTALLED),
+        None if facts.workloads.is_empty() => return Ok(&health::NOT_INSTALLED_WORKLOAD),
         None => return invalid(&format!("there is no {name}. Create it, or remove it from the stage")),
     };
-    if workload.opt_in.as_ref() != Some(&owner) {
+    if workload.opted_in_to.as_ref() != Some(&owner) {
         return invalid(&format!(
-            "{name} has not opted in. Add the annotation {ROLLOUT_OPT_IN}: {owner} to the metadata of its manifest"
+            "{name} has not opted in. Add the annotation {ROLLOUT_OPT_IN_ANNOTATION}: {owner} to the metadata of its manifest"
         ));
     }
     let mut others = observed.stages.iter().filter(|it| it.config_map != *own_config_map);
@@ -188,7 +189,7 @@ impl StagePlanner<'_> {
             }
         }
         match state {
-            StageState::Idle => self.record_idle(status),
+            StageState::Idle => self.set_idle_status(status),
             StageState::Abandoned => self.monitor_abandoned(status, actions),
             StageState::Restoring => self.advance_restore(status, actions),
             StageState::Active => return self.advance_active(status, actions),
@@ -198,13 +199,13 @@ impl StagePlanner<'_> {
     }
 
     fn current_state(&self, status: &StageStatus) -> StageState {
-        let is_good = status.digest == self.target.last_good.digest;
-        let is_current = status.digest == self.target.digest;
+        let has_last_good_content = status.digest == self.target.last_good.digest;
+        let has_target_content = status.digest == self.target.digest;
         match status.restart {
-            Some(_) if is_good => StageState::Restoring,
-            Some(_) if is_current => StageState::Active,
-            None if is_good => StageState::Idle,
-            None if is_current => StageState::Passed,
+            Some(_) if has_last_good_content => StageState::Restoring,
+            Some(_) if has_target_content => StageState::Active,
+            None if has_last_good_content => StageState::Idle,
+            None if has_target_content => StageState::Passed,
             Some(_) | None => StageState::Abandoned,
         }
     }
@@ -222,20 +223,20 @@ impl StagePlanner<'_> {
     fn is_cooling_down(&self, status: &StageStatus, actions: &mut Actions) -> bool {
         let since = parse_time(status.restored_at.as_ref()).map(|at| self.facts.now.duration_since(at));
         since.is_some_and(|since| since < to_duration(self.spec.deadline).max(MIN_COOL_DOWN_TIMEOUT))
-            && !self.is_undo()
+            && !self.is_pure_undo()
             && checks::is_baseline_failing(&self.spec.checks, self.facts, actions)
     }
 
     fn activate(&self, status: &mut StageStatus) {
         let (history, target) = (self.history(), self.target);
-        let is_from_previous_attempt = |found: &Publication| to_revision(found.index) <= status.revision;
+        let is_from_previous_attempt = |found: &Publication| saturating_i64(found.index) <= status.revision;
         let is_undone =
             history.iter().any(is_from_previous_attempt) && !history.changes().any(is_from_previous_attempt);
         // A workload keeps its healthy baseline if the interrupted attempt was undone or crashed no pod.
         let keeps_baseline = |workload: &&Workload| {
             let mut crashing = workload.pods().iter().filter(|pod| pod.state == PodState::Crashing);
             if status.digest == target.last_good.digest {
-                !crashing.any(|pod| pod.restart == status.restart)
+                !crashing.any(|pod| pod.restart_annotation == status.restart)
             } else {
                 is_undone || crashing.next().is_none()
             }
@@ -252,14 +253,14 @@ impl StagePlanner<'_> {
         status.restart = Some(restart_annotation(target.revision, target.digest, target.retries));
         (status.started_at, status.untested) = (Some(self.facts.now.to_string()), false);
         status.restored_at = None;
-        reset(status);
+        reset_monitoring(status);
     }
 
-    fn record_idle(&self, status: &mut StageStatus) {
+    fn set_idle_status(&self, status: &mut StageStatus) {
         (status.delivered_revision, status.started_at) = (status.revision, None);
         (status.soaking_since, status.blocked, status.checks) = (None, None, Vec::new());
         for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
-            health::record_idle(workload_status, workload.as_ref().copied());
+            health::set_idle_status(workload_status, workload.as_ref().copied());
         }
         status.untested &= !self.usable_workloads().flat_map(Workload::pods).any(|pod| pod.is_ready);
         if self.facts.workloads.is_empty() {
@@ -272,12 +273,12 @@ impl StagePlanner<'_> {
 
     /// Handles abandoned content. A crash loop here is not blamed on the new change; it only reverts this stage.
     fn monitor_abandoned(&self, status: &mut StageStatus, actions: &mut Actions) {
-        reset(status);
+        reset_monitoring(status);
         actions.requeue_within(health::SOAK_POLL_INTERVAL);
         for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
             let has_crashed = workload.as_ref().is_ok_and(|workload| {
                 let mut pods = workload.pods().iter();
-                health::other_cause(workload_status, workload).is_none()
+                health::find_other_cause(workload_status, workload).is_none()
                     && pods.any(|pod| pod.state == PodState::Crashing)
             });
             if has_crashed {
@@ -291,19 +292,19 @@ impl StagePlanner<'_> {
     fn advance_active(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
             if let Ok(workload) = workload
-                && workload.restart != status.restart
+                && workload.restart_annotation != status.restart
             {
                 record_baseline(workload_status, workload, self.facts.now);
             }
         }
-        let mut signal = self.assess(status, actions);
+        let mut signal = self.assess_health(status, actions);
         let soak = match (&status.failure, self.target.max_soak) {
             (Some(_), _) => self.soak_period().max(RECOVERY_PERIOD),
             (None, _) if self.has_no_pods() => Period::ZERO,
             (None, Some(max)) => self.soak_period().min(max),
             (None, None) => self.soak_period(),
         };
-        if !self.is_undo() {
+        if !self.is_pure_undo() {
             signal = signal.max(self.target.earlier_health);
         }
         let has_soaked = signal.advance_timer(soak, &mut status.soaking_since, self.facts.now, actions);
@@ -324,7 +325,7 @@ impl StagePlanner<'_> {
                 record_baseline(workload_status, workload, self.facts.now);
             }
         }
-        let signal = self.assess(status, actions);
+        let signal = self.assess_health(status, actions);
         mark_delivered(status);
         if status.failure.is_none() {
             return signal;
@@ -359,12 +360,12 @@ impl StagePlanner<'_> {
         }
         if is_restored {
             status.restart = None;
-            self.record_idle(status);
+            self.set_idle_status(status);
         }
     }
 
     /// Whether the content only reverts changes, in which case soak and checks are skipped.
-    fn is_undo(&self) -> bool {
+    fn is_pure_undo(&self) -> bool {
         self.target.max_soak == Some(Period::ZERO)
     }
 
@@ -375,18 +376,18 @@ impl StagePlanner<'_> {
     fn soak_period(&self) -> Period {
         let probes = self
             .usable_workloads()
-            .map(|workload| Period::from_secs(workload.liveness_seconds));
+            .map(|workload| Period::from_secs(workload.min_default_soak_seconds));
         let probes = probes.filter(|_| self.spec.has_default_soak);
         probes.fold(self.spec.soak, Period::max)
     }
 
-    fn assess(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
+    fn assess_health(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         let (mut signal, has_ready_pod) = self.assess_pods(status, true, actions);
         let has_soaking_workload = status.workloads.iter().any(|it| it.ready_pods.is_some());
         let has_begun = has_soaking_workload || !status.checks.is_empty();
         let mut failed_check = None;
         status.blocked = None;
-        if has_begun && has_ready_pod && !self.is_undo() {
+        if has_begun && has_ready_pod && !self.is_pure_undo() {
             let started = parse_time(status.started_at.as_ref()).unwrap_or(self.facts.now);
             status.started_at = Some(started.to_string());
             let (rules, deadline) = (&self.spec.checks, self.spec.deadline);
@@ -401,36 +402,44 @@ impl StagePlanner<'_> {
 
     /// Plans the workloads' restarts and assesses their pods. Also returns whether any pod with the stage's content is
     /// ready.
-    fn assess_pods(&self, status: &mut StageStatus, is_change: bool, actions: &mut Actions) -> (HealthSignal, bool) {
-        let (good, started) = (self.target.last_good.revision, parse_time(status.started_at.as_ref()));
+    fn assess_pods(
+        &self,
+        status: &mut StageStatus,
+        is_new_content: bool,
+        actions: &mut Actions,
+    ) -> (HealthSignal, bool) {
+        let (last_good_revision, started) = (self.target.last_good.revision, parse_time(status.started_at.as_ref()));
         // The kubelet re-reads the `ConfigMap` at every container start, but pods of abandoned attempts may still have
         // their own content mounted.
         let has_reloaded = |pod: &Pod| {
             let exit = pod.last_exit.as_ref();
             let has_restarted = exit.zip(started).is_some_and(|(exit, at)| exit.started_at > at);
-            is_change && has_restarted && pod_revision(pod).is_none_or(|revision| revision <= good)
+            is_new_content && has_restarted && pod_revision(pod).is_none_or(|revision| revision <= last_good_revision)
         };
         let is_installed = !self.facts.workloads.is_empty();
         let scope = ChangeScope {
-            restart: status.restart.as_deref().filter(|_| is_installed),
+            restart_annotation: status.restart.as_deref().filter(|_| is_installed),
             has_reloaded: &has_reloaded,
             deadline: self.spec.deadline,
             now: self.facts.now,
         };
-        let abandoned = good.saturating_add(1)..=self.target.revision;
+        let unfinished_revisions = last_good_revision.saturating_add(1)..=self.target.revision;
         let mut signal = HealthSignal::Healthy;
-        let named = self.spec.workloads.iter().zip(&self.workloads);
-        for ((name, workload), workload_status) in named.zip(&mut status.workloads) {
+        let named_workloads = self.spec.workloads.iter().zip(&self.workloads);
+        for ((name, workload), workload_status) in named_workloads.zip(&mut status.workloads) {
             let assessed = health::assess_workload(workload_status, workload.as_ref().copied(), &scope, actions);
             signal = signal.max(assessed);
-            let found = workload.as_ref().ok().zip(scope.restart);
-            let step = found.and_then(|(workload, restart)| restart_step(name, workload, restart, &abandoned));
+            let found = workload.as_ref().ok().zip(scope.restart_annotation);
+            let step =
+                found.and_then(|(workload, restart)| restart_step(name, workload, restart, &unfinished_revisions));
             // The step is retried, and the denial stays in the status until it succeeds.
             let denial = workload_status.denial.take().filter(|_| step.is_some());
             record_denial(workload_status, denial);
             actions.steps.extend(step);
         }
-        let mut pods = self.usable_workloads().flat_map(|workload| scope.pods(workload));
+        let mut pods = self
+            .usable_workloads()
+            .flat_map(|workload| scope.pods_with_change(workload));
         (signal, pods.any(|pod| pod.state == PodState::Ready))
     }
 
@@ -441,18 +450,26 @@ impl StagePlanner<'_> {
             return;
         }
         let history = self.history();
-        let earlier = status.failed_revision.filter(|at| *at < self.target.revision);
-        let has_failed_before = earlier.is_some_and(|at| {
+        let earlier_failed_revision = status.failed_revision.filter(|at| *at < self.target.revision);
+        let has_failed_before = earlier_failed_revision.is_some_and(|at| {
             // Content can change without a publication, as when a parent makes a key final. No undo reverts that.
             let failed = History::between(&self.observed.publications, self.target.last_good.revision, at);
-            failed.changes().next().is_none() || history.changes().any(|found| to_revision(found.index) <= at)
+            failed.changes().next().is_none()
+                || history
+                    .changes()
+                    .any(|publication| saturating_i64(publication.index) <= at)
         });
-        let exemption = has_failed_before.then_some(blame::EARLIER_FAILURE_MESSAGE);
+        let skip_reason = has_failed_before.then_some(blame::EARLIER_FAILURE_MESSAGE);
         let suspects = history.changes();
-        let suspects = suspects.filter(|found| !self.target.unprojected.contains(&to_revision(found.index)));
+        let suspects = suspects.filter(|publication| {
+            !self
+                .target
+                .unprojected_changes
+                .contains(&saturating_i64(publication.index))
+        });
         let cause = format!("stage {} failed: {}", status.name, failure.message);
         let own_path = &self.observed.owner.spec.path;
-        let (message, undos) = blame::select_undos(cause, failure.other_cause.or(exemption), suspects, own_path);
+        let (message, undos) = blame::select_undos(cause, failure.other_cause.or(skip_reason), suspects, own_path);
         (status.failure, status.pending_undos) = (Some(message), undos);
         status.change_blamed = failure.other_cause.is_none();
         if status.change_blamed && !has_failed_before {
@@ -482,22 +499,25 @@ fn restart_step(
     name: &WorkloadRef,
     workload: &Workload,
     restart: &str,
-    abandoned: &RangeInclusive<i64>,
+    unfinished_revisions: &RangeInclusive<i64>,
 ) -> Option<Step> {
-    if workload.restart.as_deref() != Some(restart) {
+    if workload.restart_annotation.as_deref() != Some(restart) {
         return Some(Step::Restart {
             workload: name.clone(),
             uid: workload.uid.clone(),
-            restart: restart.to_owned(),
+            restart_annotation: restart.to_owned(),
         });
     }
     // Until the `StatefulSet` controller has observed the new template, it would recreate the pod unchanged.
-    if name.kind != WorkloadKind::StatefulSet || !workload.is_observed || workload.update_blocker.is_some() {
+    if name.kind != WorkloadKind::StatefulSet || !workload.is_generation_observed || workload.update_blocker.is_some() {
         return None;
     }
     let stuck = workload.pods().iter().find(|pod| {
-        let is_abandoned = pod_revision(pod).is_some_and(|at| abandoned.contains(&at));
-        !pod.is_ready && pod.state != PodState::Terminating && is_abandoned && pod.restart.as_deref() != Some(restart)
+        let is_abandoned = pod_revision(pod).is_some_and(|at| unfinished_revisions.contains(&at));
+        !pod.is_ready
+            && pod.state != PodState::Terminating
+            && is_abandoned
+            && pod.restart_annotation.as_deref() != Some(restart)
     })?;
     Some(Step::DeletePod {
         workload: name.clone(),

@@ -4,30 +4,33 @@
 use std::collections::BTreeMap;
 
 use confman_api::projection::{Projection as Files, Publication};
-use confman_crds::{GoodContent, PROJECTION_DIGEST, PROJECTION_REVISION, ROLLOUT_RETRY, RolloutStatus, StageStatus};
+use confman_crds::{
+    GoodContent, PROJECTION_DIGEST_ANNOTATION, PROJECTION_REVISION_ANNOTATION, ROLLOUT_RETRY_ANNOTATION, RolloutStatus,
+    StageStatus,
+};
 use kube::ResourceExt as _;
 
-use super::contents::plan_config_map;
+use super::contents::plan_config_map_write;
 use super::history::{History, MAX_CHANGES, record_indexes};
 use super::observed::Observed;
 use crate::controllers::config_map::plan::{content_digest, to_projection};
-use crate::rollout_phase::{RolloutPhase, last_good_revision, phase, to_revision};
+use crate::rollout_phase::{RolloutPhase, last_good_revision, phase, saturating_i64};
 
 /// Returns the status to plan from: the stored one aligned with the spec and the published content, or a new one.
 pub(super) fn starting_status(observed: &Observed<'_>, contents: &BTreeMap<String, Files>) -> RolloutStatus {
     // A stored revision beyond the live index means that the cluster was recreated, so start over.
-    let stored = observed.stored.as_ref();
-    let Some(stored) = stored.filter(|stored| stored.revision <= to_revision(observed.live.index)) else {
+    let stored = observed.stored_status.as_ref();
+    let Some(stored) = stored.filter(|stored| stored.revision <= saturating_i64(observed.live_content.index)) else {
         return initial_status(observed);
     };
     let mut status = RolloutStatus {
         stages: align_stages(observed, &stored.stages, stored),
-        last_good: Some(last_good(stored)),
+        last_good: Some(last_good_content(stored)),
         ..stored.clone()
     };
     if status.stages.iter().all(|stage| stage.pending_undos.is_empty()) {
-        retarget(observed, &mut status, contents);
-        let retry = observed.owner.annotations().get(ROLLOUT_RETRY);
+        switch_to_published_content(observed, &mut status, contents);
+        let retry = observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION);
         if retry.is_some() && retry != status.retry_annotation.as_ref() {
             status.retry_annotation = retry.cloned();
             clear_failures(&mut status, |stage, target| stage.digest != target);
@@ -37,7 +40,7 @@ pub(super) fn starting_status(observed: &Observed<'_>, contents: &BTreeMap<Strin
 }
 
 /// Returns the content to revert to on failure. A new or release 0.2 status lacks it; the last stage has it while idle.
-pub(super) fn last_good(status: &RolloutStatus) -> GoodContent {
+pub(super) fn last_good_content(status: &RolloutStatus) -> GoodContent {
     let idle = status.stages.last().filter(|stage| stage.restart.is_none());
     status.last_good.clone().unwrap_or_else(|| GoodContent {
         digest: idle.map(|stage| stage.digest.clone()).unwrap_or_default(),
@@ -49,15 +52,15 @@ pub(super) fn last_good(status: &RolloutStatus) -> GoodContent {
 /// lack the published content are restarted.
 fn initial_status(observed: &Observed<'_>) -> RolloutStatus {
     let mut status = RolloutStatus {
-        config_map_name: observed.name.to_owned(),
-        digest: content_digest(&observed.live),
-        revision: to_revision(observed.live.index),
-        retry_annotation: observed.owner.annotations().get(ROLLOUT_RETRY).cloned(),
+        config_map_name: observed.projection_name.to_owned(),
+        digest: content_digest(&observed.live_content),
+        revision: saturating_i64(observed.live_content.index),
+        retry_annotation: observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned(),
         ..RolloutStatus::default()
     };
     status.stages = align_stages(observed, &[], &status);
     status.first_revision = last_good_revision(&status);
-    status.last_good = Some(last_good(&status));
+    status.last_good = Some(last_good_content(&status));
     status
 }
 
@@ -89,45 +92,65 @@ fn align_stages(observed: &Observed<'_>, old: &[StageStatus], status: &RolloutSt
 
 /// The digest and log index of the content in the `ConfigMap` `name`, if the operator wrote it and it is unedited.
 fn projected_content(observed: &Observed<'_>, name: &str, status: &RolloutStatus) -> Option<(String, i64)> {
-    plan_config_map(observed, name, &observed.live).ok()?;
+    plan_config_map_write(observed, name, &observed.live_content).ok()?;
     let map = observed.config_maps.get(name)?;
-    let held = content_digest(&to_projection(map));
-    if held == status.digest {
-        return Some((held, status.revision));
+    let digest = content_digest(&to_projection(map));
+    if digest == status.digest {
+        return Some((digest, status.revision));
     }
-    let at: i64 = map.annotations().get(PROJECTION_REVISION)?.parse().ok()?;
-    (map.annotations().get(PROJECTION_DIGEST) == Some(&held)).then(|| (held, at.clamp(0, status.revision)))
+    let revision: i64 = map.annotations().get(PROJECTION_REVISION_ANNOTATION)?.parse().ok()?;
+    (map.annotations().get(PROJECTION_DIGEST_ANNOTATION) == Some(&digest))
+        .then(|| (digest, revision.clamp(0, status.revision)))
 }
 
 /// Switches the rollout to the currently published content, unless that must queue behind the running rollout.
-fn retarget(observed: &Observed<'_>, status: &mut RolloutStatus, contents: &BTreeMap<String, Files>) {
+fn switch_to_published_content(
+    observed: &Observed<'_>,
+    status: &mut RolloutStatus,
+    contents: &BTreeMap<String, Files>,
+) {
     // `live.index` is only a lower bound, so `live` may contain a later change, which a failure would then not undo.
     // Wait for the reconcile that this change triggers.
     let publications = &observed.publications;
-    if observed.render_failure.is_some() || publications.iter().any(|found| found.index > observed.live.index) {
+    if observed.render_failure.is_some()
+        || publications
+            .iter()
+            .any(|publication| publication.index > observed.live_content.index)
+    {
         return;
     }
-    let (live, index) = (content_digest(&observed.live), to_revision(observed.live.index));
-    let newer = History::between(publications, status.revision, index);
-    let with_secrets = || newer.changes().filter(|found| found.withheld_keys > 0);
-    let is_withheld = |found: &&Publication| found.withheld_keys > 0 && found.projected_keys == 0;
-    record_indexes(&mut status.withheld, with_secrets().filter(is_withheld));
-    let partly_withheld = with_secrets().filter(|found| !is_withheld(found));
+    let (live_digest, live_index) = (
+        content_digest(&observed.live_content),
+        saturating_i64(observed.live_content.index),
+    );
+    let newer = History::between(publications, status.revision, live_index);
+    let with_secrets = || newer.changes().filter(|publication| publication.withheld_keys > 0);
+    let has_only_secrets =
+        |publication: &&Publication| publication.withheld_keys > 0 && publication.projected_keys == 0;
+    record_indexes(&mut status.withheld, with_secrets().filter(has_only_secrets));
+    let partly_withheld = with_secrets().filter(|publication| !has_only_secrets(publication));
     record_indexes(&mut status.partly_withheld, partly_withheld);
-    let all = History::between(publications, last_good_revision(status), index);
-    let has_undo = newer.iter().any(|found| found.is_undo && !is_withheld(&found));
-    let is_replaced = |found: &Publication| found.is_replaced && status.changes.contains(&to_revision(found.index));
-    let is_abandoned = has_undo || all.iter().any(is_replaced) || !contents.contains_key(&status.digest);
+    let since_last_good = History::between(publications, last_good_revision(status), live_index);
+    let has_undo = newer
+        .iter()
+        .any(|publication| publication.is_undo && !has_only_secrets(&publication));
+    let is_replaced = |publication: &Publication| {
+        publication.is_replaced && status.changes.contains(&saturating_i64(publication.index))
+    };
+    let is_abandoned = has_undo || since_last_good.iter().any(is_replaced) || !contents.contains_key(&status.digest);
     let phase = phase(status);
     // A failed change that was undone and republished has the same content, but gets a new attempt.
     let is_resubmitted = phase == RolloutPhase::Failed && has_undo;
-    if live == status.digest && !is_resubmitted {
+    if live_digest == status.digest && !is_resubmitted {
         // These changes leave the content as it is. Use their index, since the live one moves with every write in the
         // cluster.
         if let Some(last) = newer.iter().next_back().filter(|_| phase != RolloutPhase::Running) {
-            status.revision = to_revision(last.index);
-            record_indexes(&mut status.replaced, newer.changes().filter(|found| found.is_replaced));
-            let unprojected = newer.changes().filter(|found| !found.is_replaced);
+            status.revision = saturating_i64(last.index);
+            record_indexes(
+                &mut status.replaced,
+                newer.changes().filter(|publication| publication.is_replaced),
+            );
+            let unprojected = newer.changes().filter(|publication| !publication.is_replaced);
             record_indexes(&mut status.unprojected, unprojected);
         }
         return;
@@ -135,29 +158,34 @@ fn retarget(observed: &Observed<'_>, status: &mut RolloutStatus, contents: &BTre
     if phase == RolloutPhase::Running && !is_abandoned {
         return;
     }
-    let changes = all
+    let changes = since_last_good
         .changes()
         .rev()
-        .filter(|found| !found.is_replaced && !is_withheld(found));
+        .filter(|publication| !publication.is_replaced && !has_only_secrets(publication));
     status.changes = changes
         .take(MAX_CHANGES)
-        .map(|found| to_revision(found.index))
+        .map(|publication| saturating_i64(publication.index))
         .collect();
-    let is_lost = |found: &&Publication| found.is_replaced && !status.unprojected.contains(&to_revision(found.index));
-    record_indexes(&mut status.replaced, all.changes().filter(is_lost));
-    (status.digest, status.revision) = (live, index);
+    let is_replaced_undelivered = |publication: &&Publication| {
+        publication.is_replaced && !status.unprojected.contains(&saturating_i64(publication.index))
+    };
+    record_indexes(
+        &mut status.replaced,
+        since_last_good.changes().filter(is_replaced_undelivered),
+    );
+    (status.digest, status.revision) = (live_digest, live_index);
     (status.baking_since, status.retries) = (None, 0);
     clear_failures(status, |_, _| true);
 }
 
 /// Clears the failure of each stage for which `is_cleared(stage, rollout_digest)` is true, so that it is retried.
-fn clear_failures(status: &mut RolloutStatus, is_cleared: impl Fn(&StageStatus, &str) -> bool) {
-    let good = last_good(status).digest;
+fn clear_failures(status: &mut RolloutStatus, should_clear: impl Fn(&StageStatus, &str) -> bool) {
+    let last_good_digest = last_good_content(status).digest;
     let failed = status.stages.iter_mut().filter(|stage| stage.failure.is_some());
-    for stage in failed.filter(|stage| is_cleared(stage, &status.digest)) {
+    for stage in failed.filter(|stage| should_clear(stage, &status.digest)) {
         (stage.failure, stage.change_blamed) = (None, false);
         // If the pods still have the failed content, they may only appear healthy.
-        for workload in stage.workloads.iter_mut().filter(|_| stage.digest != good) {
+        for workload in stage.workloads.iter_mut().filter(|_| stage.digest != last_good_digest) {
             workload.was_healthy = false;
         }
     }

@@ -12,9 +12,9 @@ use jiff::{SignedDuration, Timestamp};
 use super::facts::{Actions, Facts, PodState, Workload, parse_time, to_duration};
 use super::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
 use super::history::{History, record_indexes};
-use super::plan::STOPPED_POLL_INTERVAL;
+use super::plan::STALLED_POLL_INTERVAL;
 use super::{blame, checks};
-use crate::rollout_phase::to_revision;
+use crate::rollout_phase::saturating_i64;
 
 /// If a publish is noticed later than this, the pod templates from the last poll before it serve as the baseline.
 const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);
@@ -22,7 +22,7 @@ const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);
 pub(super) struct Observed<'a> {
     pub(super) path: &'a str,
     pub(super) settings: &'a WatchSettings,
-    pub(super) stored: WatchProgress,
+    pub(super) stored_progress: WatchProgress,
     /// The publications after `stored.delivered_revision`, including inherited ones.
     pub(super) publications: Vec<Publication>,
 }
@@ -39,7 +39,7 @@ pub(super) fn initial_progress(cluster_id: &str, revision: i64) -> WatchProgress
 }
 
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Actions) {
-    let (mut progress, mut actions) = (observed.stored.clone(), Actions::default());
+    let (mut progress, mut actions) = (observed.stored_progress.clone(), Actions::default());
     let names = &observed.settings.workloads;
     progress.workloads = names
         .iter()
@@ -53,7 +53,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
                 Ok(workload)
             }
             Some(Err(why)) => Err(format!("spec.watch.workloads[{index}]: {why}")),
-            None if facts.workloads.is_empty() => Ok(&*health::NOT_INSTALLED),
+            None if facts.workloads.is_empty() => Ok(&*health::NOT_INSTALLED_WORKLOAD),
             None => Err(format!(
                 "spec.watch.workloads[{index}]: there is no {name}. Create it, or remove it from the watch"
             )),
@@ -72,7 +72,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
     let undos = blame::undo_steps(&mut progress.pending_undos, cause, &observed.publications);
     actions.steps.extend(undos);
     if progress.workloads.iter().any(|it| it.state == State::Waiting) {
-        actions.requeue_within(STOPPED_POLL_INTERVAL);
+        actions.requeue_within(STALLED_POLL_INTERVAL);
     }
     (progress, actions)
 }
@@ -86,7 +86,7 @@ struct WatchPlanner<'a> {
 
 impl WatchPlanner<'_> {
     /// Returns the publications that have not finished their bake.
-    fn baking(&self, progress: &WatchProgress) -> History<'_> {
+    fn baking_publications(&self, progress: &WatchProgress) -> History<'_> {
         let (after, up_to) = (progress.delivered_revision, progress.revision);
         History::between(&self.observed.publications, after, up_to)
     }
@@ -105,10 +105,10 @@ impl WatchPlanner<'_> {
             return;
         };
         let published = self.published_at(first);
-        let baking = self.baking(progress);
+        let baking = self.baking_publications(progress);
         let mut suspects = baking
             .changes()
-            .filter(|it| to_revision(it.index) > progress.suspects_after);
+            .filter(|it| saturating_i64(it.index) > progress.suspects_after);
         let is_unproven = |suspect: &Publication| {
             let since = parse_time(progress.healthy_since.as_ref()).map(|since| since.max(self.published_at(suspect)));
             since.is_none_or(|since| published.duration_since(since) < to_duration(DEFAULT_SOAK))
@@ -120,8 +120,8 @@ impl WatchPlanner<'_> {
                 self.record_baseline(workload_status, workload.as_ref().ok().copied(), published);
             }
         }
-        progress.revision = to_revision(last.index);
-        let baking = self.baking(progress);
+        progress.revision = saturating_i64(last.index);
+        let baking = self.baking_publications(progress);
         record_indexes(&mut progress.replaced, baking.changes().filter(|it| it.is_replaced));
     }
 
@@ -148,21 +148,21 @@ impl WatchPlanner<'_> {
     }
 
     fn advance_bake(&self, progress: &mut WatchProgress, actions: &mut Actions) {
-        if self.baking(progress).changes().next().is_some() {
-            let signal = self.assess(progress, actions);
+        if self.baking_publications(progress).changes().next().is_some() {
+            let signal = self.assess_health(progress, actions);
             self.mark_baked_changes(progress, signal, actions);
         }
-        if self.baking(progress).changes().next().is_none() {
-            self.record_idle(progress);
+        if self.baking_publications(progress).changes().next().is_none() {
+            self.set_idle_status(progress);
         }
     }
 
-    fn record_idle(&self, progress: &mut WatchProgress) {
+    fn set_idle_status(&self, progress: &mut WatchProgress) {
         (progress.delivered_revision, progress.suspects_after) = (progress.revision, progress.revision);
         (progress.failure, progress.change_blamed, progress.blocked) = (None, false, None);
         (progress.started_at, progress.healthy_since, progress.checks) = (None, None, Vec::new());
         for (workload_status, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
-            health::record_idle(workload_status, workload.as_ref().copied());
+            health::set_idle_status(workload_status, workload.as_ref().copied());
             workload_status.was_healthy = workload.as_ref().is_ok_and(|it| health::is_fully_updated(it));
             workload_status.template = workload.as_ref().ok().map(|workload| workload.template_digest.clone());
         }
@@ -174,10 +174,10 @@ impl WatchPlanner<'_> {
         !self.workloads.is_empty() && self.workloads.iter().all(is_empty)
     }
 
-    fn assess(&self, progress: &mut WatchProgress, actions: &mut Actions) -> HealthSignal {
+    fn assess_health(&self, progress: &mut WatchProgress, actions: &mut Actions) -> HealthSignal {
         let (settings, now) = (self.observed.settings, self.facts.now);
         let scope = ChangeScope {
-            restart: None,
+            restart_annotation: None,
             has_reloaded: &|_| false,
             deadline: settings.deadline,
             now,
@@ -200,17 +200,18 @@ impl WatchPlanner<'_> {
         let failure = blame::find_failure(&progress.workloads, &self.workloads, failed_check);
         let is_new = |it: &blame::HealthFailure| progress.failure.is_none() || it.other_cause.is_none();
         if let Some(failure) = failure.filter(|it| !progress.change_blamed && is_new(it)) {
-            let baking = self.baking(progress);
+            let baking = self.baking_publications(progress);
             let (suspects, earlier): (Vec<_>, Vec<_>) = baking
                 .changes()
-                .partition(|it| to_revision(it.index) > progress.suspects_after);
-            let has_failed = |it: &&Publication| !it.is_replaced && progress.failed.contains(&to_revision(it.index));
-            let exemption = failure
+                .partition(|it| saturating_i64(it.index) > progress.suspects_after);
+            let has_failed = |it: &&Publication| !it.is_replaced && progress.failed.contains(&saturating_i64(it.index));
+            let skip_reason = failure
                 .other_cause
                 .or(earlier.iter().any(has_failed).then_some(blame::EARLIER_FAILURE_MESSAGE));
             let cause = format!("watch failed: {}", failure.message);
-            let (message, undos) = blame::select_undos(cause, exemption, suspects.iter().copied(), self.observed.path);
-            let blamed = suspects.into_iter().filter(|_| exemption.is_none());
+            let (message, undos) =
+                blame::select_undos(cause, skip_reason, suspects.iter().copied(), self.observed.path);
+            let blamed = suspects.into_iter().filter(|_| skip_reason.is_none());
             record_indexes(&mut progress.failed, blamed);
             (progress.failure, progress.pending_undos) = (Some(message), undos);
             progress.change_blamed = failure.other_cause.is_none();
@@ -229,13 +230,13 @@ impl WatchPlanner<'_> {
         let Some(since) = since.filter(|_| signal == HealthSignal::Healthy && progress.failure.is_none()) else {
             return;
         };
-        for publication in self.baking(progress).iter() {
+        for publication in self.baking_publications(progress).iter() {
             let remaining = to_duration(self.observed.settings.bake)
                 - now.duration_since(since.max(self.published_at(publication)));
             if remaining.is_positive() && !self.has_no_readers() {
                 return actions.requeue_within(remaining.unsigned_abs());
             }
-            progress.delivered_revision = to_revision(publication.index);
+            progress.delivered_revision = saturating_i64(publication.index);
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_api::digest::Digest;
-use confman_crds::{ROLLOUT_OPT_IN, ROLLOUT_RESTART};
+use confman_crds::{ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION};
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec, Probe};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
@@ -20,7 +20,7 @@ const PARTITIONED_MESSAGE: &str =
     "updateStrategy.rollingUpdate.partition keeps some pods on the old values. Lower it to 0";
 /// Prefixes of pod template annotations that only force a restart or describe the platform; the digest ignores them.
 const IGNORED_ANNOTATIONS: [&str; 4] = [
-    ROLLOUT_RESTART,
+    ROLLOUT_RESTART_ANNOTATION,
     "kubectl.kubernetes.io/restartedAt",
     "reloader.stakater.com/",
     "autopilot.gke.io/",
@@ -28,13 +28,13 @@ const IGNORED_ANNOTATIONS: [&str; 4] = [
 /// Prefix of the environment variables that Reloader sets to restart pods.
 const RELOADER_VARIABLE_PREFIX: &str = "STAKATER_";
 /// Allowance for the kubelet's first backoff and a container's start.
-const RESTART_SECONDS: u32 = 10;
+const CONTAINER_RESTART_SECONDS: u32 = 10;
 
 pub(super) fn from_deployment(object: Deployment) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
     let mut conditions = status.conditions.iter().flatten();
     let replica_failure = conditions.find(|found| found.type_ == "ReplicaFailure" && found.status == "True");
-    let observed = status.observed_generation;
+    let observed_generation = status.observed_generation;
     Workload {
         create_error: replica_failure.map(|found| with_detail("ReplicaFailure", found.message.as_deref())),
         update_blocker: (spec.paused == Some(true)).then_some(PAUSED_MESSAGE),
@@ -42,7 +42,7 @@ pub(super) fn from_deployment(object: Deployment) -> Workload {
         total: status.replicas.unwrap_or(0),
         updated: status.updated_replicas.unwrap_or(0),
         available: status.available_replicas.unwrap_or(0),
-        ..common_fields(&object.metadata, observed, spec.selector, &spec.template)
+        ..common_fields(&object.metadata, observed_generation, spec.selector, &spec.template)
     }
 }
 
@@ -51,49 +51,49 @@ pub(super) fn from_stateful_set(object: StatefulSet) -> Workload {
     let strategy = spec.update_strategy.unwrap_or_default();
     let partition = strategy.rolling_update.and_then(|update| update.partition);
     let on_delete = (strategy.type_.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE);
-    let observed = status.observed_generation;
+    let observed_generation = status.observed_generation;
     Workload {
         update_blocker: on_delete.or((partition > Some(0)).then_some(PARTITIONED_MESSAGE)),
         desired: spec.replicas.unwrap_or(1),
         total: status.replicas,
         updated: status.updated_replicas.unwrap_or(0),
         available: status.available_replicas.unwrap_or(0),
-        ..common_fields(&object.metadata, observed, spec.selector, &spec.template)
+        ..common_fields(&object.metadata, observed_generation, spec.selector, &spec.template)
     }
 }
 
 pub(super) fn from_daemon_set(object: DaemonSet) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
     let strategy = spec.update_strategy.and_then(|strategy| strategy.type_);
-    let observed = status.observed_generation;
+    let observed_generation = status.observed_generation;
     Workload {
         update_blocker: (strategy.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE),
         desired: status.desired_number_scheduled,
         total: status.current_number_scheduled,
         updated: status.updated_number_scheduled.unwrap_or(0),
         available: status.number_available.unwrap_or(0),
-        ..common_fields(&object.metadata, observed, spec.selector, &spec.template)
+        ..common_fields(&object.metadata, observed_generation, spec.selector, &spec.template)
     }
 }
 
 fn common_fields(
     metadata: &ObjectMeta,
-    observed: Option<i64>,
+    observed_generation: Option<i64>,
     selector: LabelSelector,
     template: &PodTemplateSpec,
 ) -> Workload {
     let annotation = |metadata: &ObjectMeta, name: &str| metadata.annotations.as_ref()?.get(name).cloned();
     Workload {
         uid: metadata.uid.clone().unwrap_or_default(),
-        opt_in: annotation(metadata, ROLLOUT_OPT_IN),
+        opted_in_to: annotation(metadata, ROLLOUT_OPT_IN_ANNOTATION),
         config_maps: template.spec.as_ref().map(referenced_config_maps).unwrap_or_default(),
-        restart: template
+        restart_annotation: template
             .metadata
             .as_ref()
-            .and_then(|template_metadata| annotation(template_metadata, ROLLOUT_RESTART)),
+            .and_then(|template_metadata| annotation(template_metadata, ROLLOUT_RESTART_ANNOTATION)),
         template_digest: template_digest(template),
-        liveness_seconds: template.spec.as_ref().map_or(0, liveness_seconds),
-        is_observed: observed >= metadata.generation,
+        min_default_soak_seconds: template.spec.as_ref().map_or(0, seconds_for_two_liveness_kills),
+        is_generation_observed: observed_generation >= metadata.generation,
         // The API server has validated the selector. Even if it matched too much, pods are also filtered by owner.
         selector: Selector::try_from(selector).unwrap_or_default().to_string(),
         ..Workload::default()
@@ -102,9 +102,9 @@ fn common_fields(
 
 fn template_digest(template: &PodTemplateSpec) -> String {
     let mut metadata = template.metadata.clone().unwrap_or_default();
-    let is_neutral = |name: &str| IGNORED_ANNOTATIONS.iter().any(|prefix| name.starts_with(prefix));
+    let is_ignored = |name: &str| IGNORED_ANNOTATIONS.iter().any(|prefix| name.starts_with(prefix));
     let annotations = metadata.annotations.get_or_insert_default();
-    annotations.retain(|name, _| !is_neutral(name));
+    annotations.retain(|name, _| !is_ignored(name));
     let mut spec = template.spec.clone();
     if let Some(spec) = &mut spec {
         let init_containers = spec.init_containers.iter_mut().flatten();
@@ -119,7 +119,7 @@ fn template_digest(template: &PodTemplateSpec) -> String {
 
 /// Returns the time for two kills by the slowest liveness probe, with Kubernetes' defaults for unset fields. A hung
 /// container also ignores SIGTERM, so each kill includes the grace period.
-fn liveness_seconds(spec: &PodSpec) -> u32 {
+fn seconds_for_two_liveness_kills(spec: &PodSpec) -> u32 {
     let until_killed = |probe: &Probe| {
         let timeout = probe.timeout_seconds.unwrap_or(1);
         let period = probe.period_seconds.unwrap_or(10).max(timeout);
@@ -133,17 +133,17 @@ fn liveness_seconds(spec: &PodSpec) -> u32 {
     let slowest = containers.flat_map(|it| &it.liveness_probe).map(until_killed).max();
     slowest.map_or(0, |seconds| {
         let once = u32::try_from(seconds).unwrap_or(u32::MAX);
-        once.saturating_add(RESTART_SECONDS).saturating_mul(2)
+        once.saturating_add(CONTAINER_RESTART_SECONDS).saturating_mul(2)
     })
 }
 
 fn referenced_config_maps(spec: &PodSpec) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for container in spec.containers.iter().chain(spec.init_containers.iter().flatten()) {
-        let all = container.env_from.iter().flatten();
-        names.extend(all.filter_map(|from| Some(from.config_map_ref.as_ref()?.name.clone())));
-        let single = container.env.iter().flatten().filter_map(|env| env.value_from.as_ref());
-        names.extend(single.filter_map(|from| Some(from.config_map_key_ref.as_ref()?.name.clone())));
+        let env_sources = container.env_from.iter().flatten();
+        names.extend(env_sources.filter_map(|from| Some(from.config_map_ref.as_ref()?.name.clone())));
+        let value_sources = container.env.iter().flatten().filter_map(|env| env.value_from.as_ref());
+        names.extend(value_sources.filter_map(|from| Some(from.config_map_key_ref.as_ref()?.name.clone())));
     }
     for volume in spec.volumes.iter().flatten() {
         names.extend(volume.config_map.iter().map(|source| source.name.clone()));
@@ -172,7 +172,7 @@ mod tests {
         let env = |name: &str| json!({"env": [{"name": name, "value": "1"}]});
         let none = json!({});
         for (annotations, container, is_same) in [
-            (json!({ROLLOUT_RESTART: "7-b"}), none.clone(), true),
+            (json!({ROLLOUT_RESTART_ANNOTATION: "7-b"}), none.clone(), true),
             (
                 json!({"reloader.stakater.com/last-reloaded-from": "{}"}),
                 none.clone(),
@@ -196,7 +196,7 @@ mod tests {
         let slow = json!({"initialDelaySeconds": 60, "periodSeconds": 30, "failureThreshold": 5});
         for (probe, seconds) in [(Value::Null, 0), (json!({}), 140), (slow, 500)] {
             let workload = deployment(&json!({}), &json!({"livenessProbe": probe}));
-            assert_eq!(workload.liveness_seconds, seconds, "{probe}");
+            assert_eq!(workload.min_default_soak_seconds, seconds, "{probe}");
         }
     }
 

@@ -22,8 +22,8 @@ pub(crate) type LastApply = (Digest, Instant);
 impl AppliedCache {
     /// Whether `objects` differ from those last applied for the cluster `uid`, or `REAPPLY_INTERVAL` has passed.
     pub fn is_due(&self, uid: &str, objects: &[DynamicObject]) -> bool {
-        let same = |(digest, at): &LastApply| *digest == digest_of(objects) && at.elapsed() < REAPPLY_INTERVAL;
-        !self.by_uid.get_with(uid, same).unwrap_or(false)
+        let is_up_to_date = |(digest, at): &LastApply| *digest == digest_of(objects) && at.elapsed() < REAPPLY_INTERVAL;
+        !self.by_uid.get_with(uid, is_up_to_date).unwrap_or(false)
     }
 
     pub fn record(&self, uid: &str, objects: &[DynamicObject]) {

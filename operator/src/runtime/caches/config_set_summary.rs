@@ -37,13 +37,13 @@ struct SpecKeys {
 
 impl ConfigSetSummary {
     /// Whether the set targets the `ConfigNamespace` with this Kubernetes namespace and name.
-    pub fn is_for(&self, namespace: Option<&String>, name: &str) -> bool {
+    pub fn targets_namespace(&self, namespace: Option<&String>, name: &str) -> bool {
         self.metadata.namespace.as_ref() == namespace && self.spec.namespace_ref.name == name
     }
 
     /// Whether `other` is another `ConfigSet` for the same `ConfigNamespace`.
     pub fn is_sibling_of(&self, other: &Self) -> bool {
-        let is_for_same = self.is_for(other.metadata.namespace.as_ref(), &other.spec.namespace_ref.name);
+        let is_for_same = self.targets_namespace(other.metadata.namespace.as_ref(), &other.spec.namespace_ref.name);
         is_for_same && self.metadata.name != other.metadata.name
     }
 

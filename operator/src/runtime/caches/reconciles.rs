@@ -48,10 +48,10 @@ impl ReconcileLog {
 
     /// Does nothing if the object was evicted meanwhile.
     pub fn end(&self, uid: &str, error: Option<&Error>) {
-        self.by_uid.with(|all| {
+        self.by_uid.with_entries(|all| {
             let state = all.get_mut(uid)?;
             let duration = state.running_since.take()?.elapsed();
-            let (finished_at, error) = (Instant::now(), error.map(redact));
+            let (finished_at, error) = (Instant::now(), error.map(redact_error));
             state.last = Some(LastReconcile {
                 finished_at,
                 duration,
@@ -63,7 +63,7 @@ impl ReconcileLog {
 }
 
 /// Describes `error` without any text that could quote an object, a Secret or a value.
-fn redact(error: &Error) -> String {
+fn redact_error(error: &Error) -> String {
     let response = match error {
         Error::Kubernetes { doing: _, source } | Error::Courier(NodeClientError::Read(source)) => {
             if let kube::Error::Api(response) = source.as_ref() {

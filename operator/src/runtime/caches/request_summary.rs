@@ -152,7 +152,7 @@ impl RequestSummary {
     }
 
     /// Whether Argo CD, Flux or Helm manages the object, and so would recreate it or report it as missing.
-    pub fn is_tracked(&self) -> bool {
+    pub fn is_managed_by_deploy_tool(&self) -> bool {
         let maps = [&self.metadata.labels, &self.metadata.annotations];
         maps.into_iter().flatten().any(|map| !map.is_empty())
     }
@@ -178,13 +178,13 @@ struct MetadataSummary {
 pub(super) fn seen_metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectMeta, D::Error> {
     let summary = MetadataSummary::deserialize(deserializer)?;
     // An annotation can be as large as the value, so keep only the tracking ones.
-    let tracking = |mut all: BTreeMap<String, String>| {
+    let keep_tracking_keys = |mut all: BTreeMap<String, String>| {
         all.retain(|name, _| TRACKING_KEYS.contains(&name.as_str()));
         Some(all)
     };
     Ok(ObjectMeta {
-        labels: tracking(summary.labels),
-        annotations: tracking(summary.annotations),
+        labels: keep_tracking_keys(summary.labels),
+        annotations: keep_tracking_keys(summary.annotations),
         name: summary.name,
         namespace: summary.namespace,
         uid: summary.uid,
@@ -259,13 +259,13 @@ mod tests {
         let by_hand = summary(
             r#"{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{}"},"labels":{"team":"a"}}"#,
         );
-        assert!(!by_hand.is_tracked() && !summary("{}").is_tracked());
+        assert!(!by_hand.is_managed_by_deploy_tool() && !summary("{}").is_managed_by_deploy_tool());
         for tracked in [
             r#"{"annotations":{"argocd.argoproj.io/tracking-id":"apps:confman.io/PublishRequest:apps/x"}}"#,
             r#"{"labels":{"kustomize.toolkit.fluxcd.io/name":"apps"}}"#,
             r#"{"annotations":{"meta.helm.sh/release-name":"apps"}}"#,
         ] {
-            assert!(summary(tracked).is_tracked(), "{tracked}");
+            assert!(summary(tracked).is_managed_by_deploy_tool(), "{tracked}");
         }
         assert_eq!(
             by_hand.finished_at().map(jiff::Timestamp::as_second),

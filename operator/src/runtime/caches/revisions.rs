@@ -14,7 +14,7 @@ type Declaration = (Option<String>, Option<i64>, bool);
 
 /// The last observed declaration of each `ConfigNamespace`, by UID. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Revisions {
+pub struct DeclarationCache {
     pub(crate) by_uid: UidMap<Declaration>,
 }
 
@@ -28,7 +28,7 @@ pub(crate) enum DeclarationChange {
     Cluster,
 }
 
-impl Revisions {
+impl DeclarationCache {
     pub(crate) fn record(&self, config_namespace: &ConfigNamespace) -> DeclarationChange {
         let status = config_namespace.status.as_ref();
         let declared = status.map_or((None, None, false), |status| {
@@ -52,7 +52,7 @@ mod tests {
 
     #[test]
     fn only_declaration_changes_are_reported() {
-        let revisions = Revisions::default();
+        let revisions = DeclarationCache::default();
         let has_changed = |status: serde_json::Value| {
             let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
                 "metadata": {"name": "payments", "uid": "uid-1"},

@@ -18,7 +18,7 @@ pub struct SyncedRequests {
 impl SyncedRequests {
     /// Records that the object at resource `version` reflects `view` and has no review left to relay.
     pub fn remember(&self, uid: &str, version: String, view: &PublishRequestView) {
-        self.by_uid.set(uid, (version, hash(view)));
+        self.by_uid.set(uid, (version, hash_view(view)));
     }
 
     pub fn is_unchanged(&self, uid: &str, version: Option<&str>) -> bool {
@@ -28,7 +28,7 @@ impl SyncedRequests {
     }
 
     /// Whether `version` is at least the recorded one, or none is recorded. False if either is not a number.
-    pub fn is_at_least_recorded(&self, uid: &str, version: &str) -> bool {
+    pub fn is_not_older_than_last_write(&self, uid: &str, version: &str) -> bool {
         let number = |version: &str| version.parse::<u64>().ok();
         let is_current =
             |(recorded, _): &(String, u64)| number(recorded).is_some() && number(recorded) <= number(version);
@@ -38,12 +38,12 @@ impl SyncedRequests {
     /// Whether the recorded status reflects `view`.
     pub fn matches_view(&self, uid: &str, view: &PublishRequestView) -> bool {
         self.by_uid
-            .get_with(uid, |(_, recorded)| *recorded == hash(view))
+            .get_with(uid, |(_, recorded)| *recorded == hash_view(view))
             .unwrap_or(false)
     }
 }
 
-fn hash(view: &PublishRequestView) -> u64 {
+fn hash_view(view: &PublishRequestView) -> u64 {
     let mut hasher = DefaultHasher::new();
     serde_json::to_string(view).unwrap_or_default().hash(&mut hasher);
     hasher.finish()
@@ -56,9 +56,9 @@ mod tests {
     #[test]
     fn stale_resource_version_is_detected() {
         let synced = SyncedRequests::default();
-        assert!(synced.is_at_least_recorded("u", "7"), "nothing was written");
+        assert!(synced.is_not_older_than_last_write("u", "7"), "nothing was written");
         synced.by_uid.set("u", ("99".to_owned(), 0));
-        assert!(synced.is_at_least_recorded("u", "99") && synced.is_at_least_recorded("u", "100"));
-        assert!(!synced.is_at_least_recorded("u", "98") && !synced.is_at_least_recorded("u", "opaque"));
+        assert!(synced.is_not_older_than_last_write("u", "99") && synced.is_not_older_than_last_write("u", "100"));
+        assert!(!synced.is_not_older_than_last_write("u", "98") && !synced.is_not_older_than_last_write("u", "opaque"));
     }
 }

@@ -17,7 +17,7 @@ pub struct UnreachableNodes {
 impl UnreachableNodes {
     /// Records which nodes responded, and returns for each of the others how long this process has seen it unreachable.
     pub(crate) fn record(&self, uid: &str, statuses: &[Option<NodeStatus>]) -> Vec<Option<Duration>> {
-        self.since.change(uid, |since| {
+        self.since.update(uid, |since| {
             since.resize(statuses.len(), None);
             for (since, status) in since.iter_mut().zip(statuses) {
                 *since = status.is_none().then(|| since.unwrap_or_else(Instant::now));

@@ -43,9 +43,9 @@ impl ChangeBatch {
         ) {
             self.rules_changed.insert(change.namespace.clone());
         }
-        let is_inherited = ChangeKind::of(change.action) != ChangeKind::Workflow;
+        let is_inherited = ChangeKind::from_action(change.action) != ChangeKind::Workflow;
         self.paths.insert((change.namespace.clone(), is_inherited));
-        if ChangeKind::of(change.action) == ChangeKind::Values {
+        if ChangeKind::from_action(change.action) == ChangeKind::Values {
             let key = change.key.clone();
             self.values.extend(key.map(|key| (key, change.namespace.clone())));
         }
@@ -74,12 +74,12 @@ impl ChangeBatch {
     /// Whether `key` changed in `path`, an ancestor or a descendant. That alters which value a request for it would
     /// replace or expose, and which namespaces would inherit it.
     pub(super) fn affects_value(&self, key: &str, path: &str) -> bool {
-        is_related(self.paths_with_changed_value(key), path)
+        any_path_overlaps(self.paths_with_changed_value(key), path)
     }
 
     /// Whether the rules of `path`, an ancestor or a descendant changed. All can apply to a request for `path`.
     pub(super) fn affects_rules(&self, path: &str) -> bool {
-        is_related(self.rules_changed.iter(), path)
+        any_path_overlaps(self.rules_changed.iter(), path)
     }
 
     /// Whether `path` or one of its ancestors has new settings.
@@ -109,7 +109,7 @@ impl ChangeBatch {
 }
 
 /// Whether any of `paths` is `path` itself, an ancestor or a descendant.
-fn is_related<'a>(mut paths: impl Iterator<Item = &'a NamespacePath>, path: &str) -> bool {
+fn any_path_overlaps<'a>(mut paths: impl Iterator<Item = &'a NamespacePath>, path: &str) -> bool {
     let path = NamespacePath::parse(path);
     path.is_ok_and(|path| paths.any(|other| *other == path || other.is_below(&path) || path.is_below(other)))
 }

@@ -126,7 +126,7 @@ impl ChangeStream<'_> {
     fn trigger_config_sets(&self, namespaces: &[Arc<ConfigNamespace>]) {
         for set in self.context.stores().sets.state() {
             let mut namespaces = namespaces.iter();
-            if namespaces.any(|object| set.is_for(object.metadata.namespace.as_ref(), &object.name_any())) {
+            if namespaces.any(|object| set.targets_namespace(object.metadata.namespace.as_ref(), &object.name_any())) {
                 let _ = self.triggers.sets.unbounded_send(ObjectRef::from_obj(set.as_ref()));
             }
         }
@@ -222,20 +222,20 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
         | AuditAction::DraftDeleted
         | AuditAction::RotationDue => return None,
     };
-    let by = match &change.request {
+    let request_suffix = match &change.request {
         Some(request) if is_http_request(&request.id) => format!(" (publish request {})", request.id),
         Some(_) => return None,
         None => String::new(),
     };
-    let what = match &change.key {
+    let subject = match &change.key {
         Some(key) => format!("a change of {key}"),
         None => "a change of governance".to_owned(),
     };
     Some(EventSpec {
         is_warning: change.action == AuditAction::ConfigUnreviewed,
         reason: reason.to_owned(),
-        action: format!("{verb} {what}{by} as {actor}"),
-        note: format!("{actor} {verb} {what}{by}"),
+        action: format!("{verb} {subject}{request_suffix} as {actor}"),
+        note: format!("{actor} {verb} {subject}{request_suffix}"),
     })
 }
 

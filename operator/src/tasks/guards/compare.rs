@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 /// installation set. A webhook at another address cannot sign, and the policies check what it writes.
 const IGNORED_FIELDS: [&str; 5] = ["apiVersion", "kind", "metadata", "status", "clientConfig"];
 /// Field values that the API server fills in by default.
-const DEFAULTS: [(&str, &str); 2] = [("matchPolicy", "Equivalent"), ("scope", "*")];
+const SERVER_DEFAULTS: [(&str, &str); 2] = [("matchPolicy", "Equivalent"), ("scope", "*")];
 
 /// Returns the path of the first difference, such as `spec.validations[2].expression`.
 pub(super) fn first_difference(installed: &Value, found: &Value) -> Option<String> {
@@ -39,7 +39,7 @@ fn difference_path(installed: &Value, found: &Value) -> Option<String> {
 /// Returns the names of the fields that are not ignored, empty or at their default.
 fn significant_fields(object: &Map<String, Value>) -> impl Iterator<Item = &str> {
     let is_default = |name: &str, value: &Value| {
-        let is_server_default = DEFAULTS
+        let is_server_default = SERVER_DEFAULTS
             .iter()
             .any(|(field, default_value)| *field == name && value == default_value);
         is_server_default || is_empty(value)

@@ -31,48 +31,52 @@ pub struct FormattedValue {
 impl Client {
     /// Reads the live value of a key in the given representation. Returns `None` if it does not exist or the caller may
     /// not read it. Requesting a binary value as text fails with 406.
-    pub async fn formatted_value(
+    pub async fn get_formatted_value(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
-        form: Representation,
+        representation: Representation,
     ) -> Result<Option<FormattedValue>, ClientError> {
-        self.get_formatted(value_path(namespace, key), form).await
+        self.get_formatted(value_path(namespace, key), representation).await
     }
 
-    /// Like [`Self::formatted_value`], but reads the effective value, which may be inherited.
-    pub async fn formatted_effective_value(
+    /// Like [`Self::get_formatted_value`], but reads the effective value, which may be inherited.
+    pub async fn get_formatted_effective_value(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
-        form: Representation,
+        representation: Representation,
     ) -> Result<Option<FormattedValue>, ClientError> {
-        self.get_formatted(format!("/api/v1/effective{}", key_path(namespace, key)), form)
+        self.get_formatted(format!("/api/v1/effective{}", key_path(namespace, key)), representation)
             .await
     }
 
     /// Reads a namespace's effective view as a text file. JSON returns the first page. Other formats return the whole
     /// view, or fail with 406 if it exceeds the limit `view` or `view-bytes`.
-    pub async fn effective_file(
+    pub async fn get_effective_file(
         &self,
         namespace: &NamespacePath,
-        form: ViewRepresentation,
+        representation: ViewRepresentation,
     ) -> Result<String, ClientError> {
         let mut request = self.read_request(self.read_query().into_path(&resource_path("effective", namespace)));
-        request.headers.push(("accept", form.media_type().to_owned()));
+        request.headers.push(("accept", representation.media_type().to_owned()));
         read_text(self.transport.send(&request).await?, RequestKind::Read).await
     }
 
-    async fn get_formatted(&self, path: String, form: Representation) -> Result<Option<FormattedValue>, ClientError> {
+    async fn get_formatted(
+        &self,
+        path: String,
+        representation: Representation,
+    ) -> Result<Option<FormattedValue>, ClientError> {
         let mut request = self.read_request(self.read_query().into_path(&path));
-        request.headers.push(("accept", form.media_type().to_owned()));
+        request.headers.push(("accept", representation.media_type().to_owned()));
         let Some(response) = not_found_as_none(self.transport.send(&request).await)? else {
             return Ok(None);
         };
         let media_type = required_header(&response, CONTENT_TYPE.as_str(), |text| Some(text.to_owned()))?;
         let version = required_header(&response, VERSION_HEADER, |number| number.parse().ok())?;
-        let unquoted = |tag: &str| Digest::parse(tag.strip_prefix('"')?.strip_suffix('"')?).ok();
-        let digest = required_header(&response, ETAG.as_str(), unquoted)?;
+        let parse_etag = |tag: &str| Digest::parse(tag.strip_prefix('"')?.strip_suffix('"')?).ok();
+        let digest = required_header(&response, ETAG.as_str(), parse_etag)?;
         Ok(Some(FormattedValue {
             media_type,
             bytes: read_bytes(response, RequestKind::Read).await?,

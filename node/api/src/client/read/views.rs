@@ -12,7 +12,7 @@ use crate::effective::EffectiveValueView;
 use crate::history::{VersionDiffView, VersionView};
 use crate::listing::{Page, Paging};
 use crate::publish_request::{PublishRequestItem, PublishRequestView};
-use crate::target::{DIFF, key_path, suffixed_path};
+use crate::target::{DIFF_SUFFIX, key_path, suffixed_path};
 
 /// Selects the publish requests to list. The default is all that the caller may read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,17 +45,17 @@ impl RequestFilter {
 
 impl Client {
     /// Lists one page of a namespace's effective view: its own and inherited values.
-    pub async fn effective(
+    pub async fn list_effective_values(
         &self,
         namespace: &NamespacePath,
         paging: &Paging,
     ) -> Result<Page<EffectiveValueView>, ClientError> {
-        let query = self.read_query().page(paging);
+        let query = self.read_query().with_paging(paging);
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
     /// Reads the effective value of a key. Returns `None` if it does not exist or the caller may not read it.
-    pub async fn effective_value(
+    pub async fn get_effective_value(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -66,7 +66,7 @@ impl Client {
 
     /// Lists one page of a key's versions, newest first, optionally with `values`. Returns `None` if the key never
     /// existed or the caller may not read it.
-    pub async fn history(
+    pub async fn list_versions(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
@@ -74,47 +74,55 @@ impl Client {
         paging: &Paging,
     ) -> Result<Option<Page<VersionView>>, ClientError> {
         let path = format!("/api/v1/history{}", key_path(namespace, key));
-        let query = self.read_query().flag("values", values).page(paging);
+        let query = self.read_query().with_flag("values", values).with_paging(paging);
         not_found_as_none(self.get(query.into_path(&path)).await)
     }
 
     /// Compares two versions of a key, by default the previous one with the live one; version 0 means no value. Returns
     /// `None` if either version does not exist or has expired.
-    pub async fn version_diff(
+    pub async fn diff_versions(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         (from, to): (Option<u64>, Option<u64>),
     ) -> Result<Option<VersionDiffView>, ClientError> {
-        let path = format!("/api/v1/history{}", suffixed_path(namespace, key, DIFF));
+        let path = format!("/api/v1/history{}", suffixed_path(namespace, key, DIFF_SUFFIX));
         let query = self.read_query().with("from", from).with("to", to);
         not_found_as_none(self.get(query.into_path(&path)).await)
     }
 
     /// Lists one page of a namespace's drafts.
-    pub async fn drafts(&self, namespace: &NamespacePath, paging: &Paging) -> Result<Page<DraftView>, ClientError> {
-        let query = self.read_query().page(paging);
+    pub async fn list_drafts(
+        &self,
+        namespace: &NamespacePath,
+        paging: &Paging,
+    ) -> Result<Page<DraftView>, ClientError> {
+        let query = self.read_query().with_paging(paging);
         self.get(query.into_path(&resource_path("drafts", namespace))).await
     }
 
     /// Reads the draft of a key, or `None` if it has none.
-    pub async fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<DraftView>, ClientError> {
+    pub async fn get_draft(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+    ) -> Result<Option<DraftView>, ClientError> {
         let path = format!("/api/v1/drafts{}", key_path(namespace, key));
         not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }
 
     /// Lists one page of publish requests, newest first. An empty page is not necessarily the last.
-    pub async fn publish_requests(
+    pub async fn list_publish_requests(
         &self,
         filter: &RequestFilter,
         paging: &Paging,
     ) -> Result<Page<PublishRequestItem>, ClientError> {
-        let query = filter.add_to_query(self.read_query()).page(paging);
+        let query = filter.add_to_query(self.read_query()).with_paging(paging);
         self.get(query.into_path("/api/v1/publish-requests")).await
     }
 
     /// Reads a publish request with its review details.
-    pub async fn publish_request(&self, id: &RequestId) -> Result<Option<PublishRequestView>, ClientError> {
+    pub async fn get_publish_request(&self, id: &RequestId) -> Result<Option<PublishRequestView>, ClientError> {
         let path = format!("/api/v1/publish-requests/{id}");
         not_found_as_none(self.get(self.read_query().into_path(&path)).await)
     }

@@ -20,7 +20,7 @@ use super::{sample_key, sample_request, settings};
 use crate::client::OperatorClient;
 use crate::cluster::{MembershipBody, TransferBody};
 use crate::internal::InitialiseRequest;
-use crate::projection::{CompareValues, ProjectionFormat, ProjectionQuery};
+use crate::projection::{CompareRequest, ProjectionFormat, ProjectionQuery};
 use crate::routes::RouteId;
 
 const STAMPS: &str = include_str!("../../../testdata/stamp-vectors.json");
@@ -32,7 +32,7 @@ const STAMPS: &str = include_str!("../../../testdata/stamp-vectors.json");
 )]
 pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
     match id {
-        RouteId::InternalStatus => drop(client.status().await),
+        RouteId::InternalStatus => drop(client.get_status().await),
         RouteId::Initialise => drop(client.initialise(&initialise()).await),
         RouteId::ChangeMembers => {
             let add = Some("confman-3.confman:8445".to_owned());
@@ -42,15 +42,15 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
         RouteId::BeginBackup => drop(client.begin_backup().await),
         RouteId::RegisterStampKey => drop(client.register_stamp_key(&RegisterStampKey { key: signed() }).await),
         RouteId::RetireStampKey => drop(client.retire_stamp_key(&retirement()).await),
-        RouteId::StampKeys => drop(client.stamp_keys().await),
+        RouteId::StampKeys => drop(client.list_stamp_keys().await),
         RouteId::DeclareNamespace => drop(client.declare_namespace(&declaration()).await),
-        RouteId::Namespaces => drop(client.namespaces().await),
+        RouteId::Namespaces => drop(client.list_namespaces().await),
         RouteId::GovernCluster => drop(client.set_governance(&governance()).await),
-        RouteId::ClusterStanding => drop(client.governance_status().await),
-        RouteId::NamespaceStanding => drop(client.namespace_status(&sample_key().0).await),
+        RouteId::ClusterStanding => drop(client.get_governance_status().await),
+        RouteId::NamespaceStanding => drop(client.get_namespace_status(&sample_key().0).await),
         RouteId::CompareValues => {
             let (namespace, expected) = (sample_key().0, BTreeMap::new());
-            drop(client.compare(&CompareValues { namespace, expected }).await);
+            drop(client.compare_values(&CompareRequest { namespace, expected }).await);
         }
         RouteId::Projection => {
             let query = ProjectionQuery {
@@ -58,17 +58,17 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
                 format: ProjectionFormat::Json,
                 effective: true,
             };
-            drop(client.projection(&query).await);
+            drop(client.get_projection(&query).await);
         }
-        RouteId::Publications => drop(client.publications(&sample_key().0, true, 0, 9).await),
+        RouteId::Publications => drop(client.list_publications(&sample_key().0, true, 0, 9).await),
         RouteId::Follow => drop(client.watch(None).next().await),
         RouteId::ReleaseNamespace => {
             let (path, claim) = (sample_key().0, claim());
             drop(client.release_namespace(&ReleaseNamespace { path, claim }).await);
         }
         RouteId::SubmitRequest => drop(client.submit(&submission()).await),
-        RouteId::PublishRequests => drop(client.publish_requests(RequestState::PendingReview).await),
-        RouteId::PublishRequest => drop(client.publish_request(&sample_request().0).await),
+        RouteId::PublishRequests => drop(client.list_publish_requests(RequestState::PendingReview).await),
+        RouteId::PublishRequest => drop(client.get_publish_request(&sample_request().0).await),
         RouteId::ActOnRequest => {
             let (request_id, cause) = (sample_request().0, WithdrawCause::ObjectDeleted);
             drop(client.withdraw(&WithdrawRequest { request_id, cause }).await);

@@ -76,11 +76,11 @@ async fn decisions_and_namespace_parts_use_distinct_paths() {
     let rejected = sent.recv().expect("it was sent");
     assert_eq!(rejected.path, "/api/v1/publish-requests/pr-7/reject");
     assert_eq!(rejected.body, format!("{{\"digest\":\"{digest}\",\"comment\":\"no\"}}"));
-    drop(client.roles(&NamespacePath::root()).await);
+    drop(client.get_roles(&NamespacePath::root()).await);
     assert_eq!(path(), "/api/v1/namespaces/:roles");
     drop(client.set_workflow(&namespace, None, None).await);
     assert_eq!(path(), "/api/v1/namespaces/teams/a:workflow");
-    drop(client.try_schema(&namespace, None).await);
+    drop(client.dry_run_schema_binding(&namespace, None).await);
     assert_eq!(path(), "/api/v1/namespaces/teams/a:schema?dryRun=true");
     drop(client.set_webhooks(&namespace, Vec::new(), None).await);
     assert_eq!(path(), "/api/v1/namespaces/teams/a:webhooks");
@@ -130,7 +130,7 @@ async fn read_options_appear_in_query_string() {
     let path = || sent.recv().expect("it was sent").path;
     let fresh = client.with_consistency(Consistency::AtLeast(7));
     let fresh = fresh.with_max_age(Duration::from_secs(2));
-    drop(fresh.value(&namespace, &key).await);
+    drop(fresh.get_value(&namespace, &key).await);
     let query = "consistency=index%3D7&maxAge=2000ms";
     assert_eq!(path(), format!("/api/v1/config/teams/a/colour?{query}"));
     drop(fresh.whoami().await);
@@ -143,19 +143,23 @@ async fn read_options_appear_in_query_string() {
         limit: Some(5),
         cursor: Some("c".to_owned()),
     };
-    drop(client.keys(&namespace, &filter, &paging).await);
+    drop(client.list_keys(&namespace, &filter, &paging).await);
     let expected = "/api/v1/config/teams/a?prefix=co&recursive=true&limit=5&cursor=c";
     assert_eq!(path(), expected);
-    drop(client.values(&namespace, &filter, &Paging::default()).await);
+    drop(client.list_values(&namespace, &filter, &Paging::default()).await);
     assert_eq!(path(), "/api/v1/config/teams/a?prefix=co&recursive=true&values=true");
     let wait = Duration::from_secs(1);
     drop(client.wait_for_keys(&namespace, &filter, 9, wait).await);
     let expected = "/api/v1/config/teams/a?prefix=co&recursive=true&wait=1000ms&index=9";
     assert_eq!(path(), expected);
-    drop(client.history(&namespace, &key, true, &paging).await);
+    drop(client.list_versions(&namespace, &key, true, &paging).await);
     assert_eq!(path(), "/api/v1/history/teams/a/colour?values=true&limit=5&cursor=c");
     let oldest = AuditOrder::OldestFirst;
-    drop(client.audit(&namespace, &AuditQuery::default(), oldest, &paging).await);
+    drop(
+        client
+            .list_audit_events(&namespace, &AuditQuery::default(), oldest, &paging)
+            .await,
+    );
     assert_eq!(path(), "/api/v1/audit/teams/a?order=oldest&limit=5&cursor=c");
 }
 
@@ -163,12 +167,16 @@ async fn read_options_appear_in_query_string() {
 async fn representation_is_requested_with_accept_header() {
     let (client, sent) = recording_client();
     let (namespace, key) = sample_key();
-    drop(client.formatted_value(&namespace, &key, Representation::Octets).await);
+    drop(
+        client
+            .get_formatted_value(&namespace, &key, Representation::Octets)
+            .await,
+    );
     let octets = sent.recv().expect("it was sent");
     assert_eq!(octets.path, "/api/v1/config/teams/a/colour");
     assert_eq!(octets.header("accept"), Some("application/octet-stream"));
     let form = ViewRepresentation::Dotenv;
-    drop(client.effective_file(&namespace, form).await);
+    drop(client.get_effective_file(&namespace, form).await);
     let file = sent.recv().expect("it was sent");
     assert_eq!(file.path, "/api/v1/effective/teams/a");
     assert_eq!(file.header("accept"), Some(form.media_type()));

@@ -2,8 +2,8 @@
 
 pub(super) mod delete_draft;
 pub(super) mod delete_entry;
-pub(super) mod describe_entry;
-pub(super) mod note_rotation;
+pub(super) mod mark_rotation_due;
 pub(super) mod put_draft;
 pub(super) mod put_entry;
 pub(super) mod roll_back_entry;
+pub(super) mod update_entry_metadata;

@@ -9,7 +9,7 @@ use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups, new_request_id};
 use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::steps::{submission_step, withdraw};
+use crate::apply::steps::{submission_step, withdraw_open_request};
 use crate::audit::AuditAction;
 use crate::cluster::ClusterRecord;
 use crate::digest::Digest;
@@ -54,14 +54,14 @@ impl DesiredNamespace<'_> {
             claim: self.claim(),
             governance_stamp: self.stamp_digest(),
             stamped_at: self.claim.map(|(_, stamp)| stamp.statement.time),
-            loosens: Loosening::summary(&loosened),
-            loosened: Loosening::attribute(loosened, earlier_loosenings, &self.caller.names()),
+            loosens: Loosening::summarize(&loosened),
+            loosened: Loosening::assign_authors(loosened, earlier_loosenings, &self.caller.principal_and_login()),
         }
     }
 }
 
 /// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin go into a governance request.
-pub(crate) fn create<V: StateView>(
+pub(crate) fn create_namespace<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
     ancestors: &Lineage,
@@ -73,18 +73,18 @@ pub(crate) fn create<V: StateView>(
     check_path_is_not_key(context, desired.path)?;
     let governance = &desired.settings.governance;
     check_workflow_in_hierarchy(context, desired.path, governance.workflow, ancestors)?;
-    if let Some(detail) = rules::looser_than_inherited(governance, ancestors, context.cluster()?) {
+    if let Some(detail) = rules::find_inherited_workflow_loosening(governance, ancestors, context.cluster()?) {
         Err(loosening_needs_approval(format!(
             "{detail}; create it with the inherited settings, then request this change"
         )))?;
     }
     rules::check_new_schema(context, actor, None, governance)?;
-    let below = context
+    let descendants = context
         .view
         .namespaces_below(desired.path)
         .map_err(ApplyError::Storage)?;
-    check_descendants(context, desired, actor, parent, &below)?;
-    check_existing_history(context, desired, ancestors, &below)?;
+    check_descendants(context, desired, actor, parent, &descendants)?;
+    check_existing_history(context, desired, ancestors, &descendants)?;
     let mut namespace = ConfigNamespace {
         path: desired.path.clone(),
         claim: desired.claim(),
@@ -98,7 +98,7 @@ pub(crate) fn create<V: StateView>(
         governance_request: None,
     };
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
-    let partial = initial_roles::partial_grant(context, &lineage_of(&namespace))?;
+    let partial = initial_roles::split_initial_roles(context, &lineage_of(&namespace))?;
     if let Some(partial) = &partial {
         // As when an object adopts a namespace: its claim and stamp take effect with the approval.
         (namespace.claim, namespace.governance_stamp) = (None, None);
@@ -110,7 +110,7 @@ pub(crate) fn create<V: StateView>(
         .change(rules::settings_audit_change(None, &namespace.settings));
     let mut journal = Journal::new(context);
     write_namespace(&mut journal, namespace.clone());
-    journal.record(event);
+    journal.record_event(event);
     let Some(partial) = partial else {
         return Ok(journal.finish(declared_outcome(&namespace)));
     };
@@ -118,17 +118,17 @@ pub(crate) fn create<V: StateView>(
     let mut change = desired.to_settings_change(loosened, &[]);
     change.loosens = format!("{}: {}", partial.reason, change.loosens);
     let change = GovernanceChange::Settings(change);
-    open_request(context, journal, desired.caller, &lineage_of(&namespace), change)
+    open_governance_request(context, journal, desired.caller, &lineage_of(&namespace), change)
 }
 
 fn check_path_is_not_key<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> ApplyResult<(), V> {
-    let Some((above, name)) = path.split_last() else {
+    let Some((parent, name)) = path.split_last() else {
         return Ok(());
     };
     let Ok(key) = ConfigKey::parse(name) else {
         return Ok(());
     };
-    match context.entry(&above, &key)? {
+    match context.entry(&parent, &key)? {
         Some(entry) if entry.live.is_some() => Err(Rejection::NameTaken { path: path.to_string() })?,
         Some(_) | None => Ok(()),
     }
@@ -140,11 +140,11 @@ fn check_existing_history<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
     ancestors: &Lineage,
-    below: &Lineage,
+    descendants: &Lineage,
 ) -> ApplyResult<(), V> {
     let governance = &desired.settings.governance;
     let has_history = context.view.has_entries(desired.path).map_err(ApplyError::Storage)?;
-    if !has_history && below.is_empty() {
+    if !has_history && descendants.is_empty() {
         return Ok(());
     }
     let inherited = effective_retention(iter_lineage(ancestors));
@@ -171,12 +171,12 @@ fn check_descendants<V: StateView>(
     desired: &DesiredNamespace<'_>,
     actor: &Actor,
     parent: &ConfigNamespace,
-    below: &Lineage,
+    descendants: &Lineage,
 ) -> ApplyResult<(), V> {
-    let Some(first) = below.first() else {
+    let Some(first) = descendants.first() else {
         return Ok(());
     };
-    for child in below {
+    for child in descendants {
         authorize(actor, Action::Govern, &context.lineage(&child.path)?, &child.path)?;
     }
     let governance = &desired.settings.governance;
@@ -196,7 +196,7 @@ fn check_descendants<V: StateView>(
 }
 
 /// Updates the first namespace of `lineage` immediately, or opens a governance request if the change is a loosening.
-pub(crate) fn update<V: StateView>(
+pub(crate) fn update_namespace<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
     lineage: &Lineage,
@@ -219,12 +219,12 @@ pub(crate) fn update<V: StateView>(
     let before = &current.settings.governance;
     rules::check_new_schema(context, actor, Some(before), governance)?;
     let mut journal = Journal::new(context);
-    let last = current.governance_request.as_ref();
-    let earlier_loosenings = withdraw_pending(context, &mut journal, last, desired.caller)?;
+    let last_request = current.governance_request.as_ref();
+    let earlier_loosenings = withdraw_pending_request(context, &mut journal, last_request, desired.caller)?;
     let loosened = find_loosenings(context, current, desired.settings, ancestors)?;
     if !loosened.is_empty() {
         let change = GovernanceChange::Settings(desired.to_settings_change(loosened, &earlier_loosenings));
-        return open_request(context, journal, desired.caller, lineage, change);
+        return open_governance_request(context, journal, desired.caller, lineage, change);
     }
     let groups = granting_groups(actor, Action::Govern, lineage);
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, desired.caller.principal(), desired.path)
@@ -242,7 +242,7 @@ pub(crate) fn update<V: StateView>(
         ..ConfigNamespace::clone(current)
     };
     write_namespace(&mut journal, namespace.clone());
-    journal.record(event);
+    journal.record_event(event);
     Ok(journal.finish(declared_outcome(&namespace)))
 }
 
@@ -272,18 +272,18 @@ pub(crate) fn write_namespace(journal: &mut Journal, namespace: ConfigNamespace)
     journal.put(Change::PutNamespace(Box::new(namespace)));
 }
 
-pub(crate) fn open_request<V: StateView>(
+pub(crate) fn open_governance_request<V: StateView>(
     context: &Context<'_, V>,
     journal: Journal,
     caller: &Caller,
     lineage: &Lineage,
     change: GovernanceChange,
 ) -> ApplyResult<StateUpdate, V> {
-    open_request_with_verdict(context, journal, caller, lineage, change, None)
+    open_governance_request_with_verdict(context, journal, caller, lineage, change, None)
 }
 
-/// Like `open_request`, for a change that the leader has validated against the schemas.
-pub(crate) fn open_request_with_verdict<V: StateView>(
+/// Like `open_governance_request`, for a change that the leader has validated against the schemas.
+pub(crate) fn open_governance_request_with_verdict<V: StateView>(
     context: &Context<'_, V>,
     mut journal: Journal,
     caller: &Caller,
@@ -307,8 +307,8 @@ pub(crate) fn open_request_with_verdict<V: StateView>(
         })),
         GovernanceChange::Entry { .. } | GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) => None,
     };
-    let writers = change.loosened().iter().flat_map(|loosened| &loosened.written_by);
-    let contributors = writers.cloned().chain(caller.names()).collect();
+    let writers = change.loosenings().iter().flat_map(|loosened| &loosened.written_by);
+    let contributors = writers.cloned().chain(caller.principal_and_login()).collect();
     let spec_digest = Digest::of_canonical(&change);
     let digest = content_digest(context, &current.path, &change, current.revision)?;
     let mut request = PublishRequest {
@@ -344,7 +344,7 @@ pub(crate) fn open_request_with_verdict<V: StateView>(
     let groups = granting_groups(&caller.actor, Action::Govern, lineage);
     let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &current.path);
     let event = event.caller(caller, groups).for_request(&request);
-    journal.record(event.comment(reason.as_deref()));
+    journal.record_event(event.comment(reason.as_deref()));
     journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?;
     journal.put_all(link);
     let outcome = Outcome::GovernancePending {
@@ -357,7 +357,7 @@ pub(crate) fn open_request_with_verdict<V: StateView>(
 
 /// Withdraws the `last` governance request if it is still open, because newer settings replace it. Returns its
 /// loosenings unless it was published, so that they keep their authors if they are requested again.
-pub(crate) fn withdraw_pending<V: StateView>(
+pub(crate) fn withdraw_pending_request<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     last: Option<&RequestId>,
@@ -367,7 +367,7 @@ pub(crate) fn withdraw_pending<V: StateView>(
         return Ok(Vec::new());
     };
     let not_granted = match &request.subject {
-        Subject::Governance(change) => change.loosened().to_vec(),
+        Subject::Governance(change) => change.loosenings().to_vec(),
         Subject::Key(_) => Vec::new(),
     };
     match request.state {
@@ -376,7 +376,7 @@ pub(crate) fn withdraw_pending<V: StateView>(
         RequestState::Published => return Ok(Vec::new()),
     }
     let comment = Some("newer settings were asked for");
-    withdraw(context, journal, Some(caller), comment, &mut request);
+    withdraw_open_request(context, journal, Some(caller), comment, &mut request);
     Ok(not_granted)
 }
 
@@ -384,7 +384,7 @@ fn load_last_request<V: StateView>(
     context: &Context<'_, V>,
     last: Option<&RequestId>,
 ) -> ApplyResult<Option<PublishRequest>, V> {
-    last.map(|id| context.request(id)).transpose()
+    last.map(|id| context.load_request(id)).transpose()
 }
 
 /// Returns `GovernancePending` if `stamp` opened the `last` governance request and that request is still open.

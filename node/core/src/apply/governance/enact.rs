@@ -1,7 +1,7 @@
 //! Writes the state changes of an approved governance change, with one function for each kind of change.
 
 use crate::access::Role;
-use crate::apply::context::{ApplyResult, Context, retained_version};
+use crate::apply::context::{ApplyResult, Context, load_retained_version};
 use crate::apply::journal::Journal;
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster::{ClusterGovernance, ClusterRecord, StampKey};
@@ -75,10 +75,10 @@ pub(crate) fn apply_entry_meta<V: StateView>(
         key: key.clone(),
     })?;
     check_pins(context, &entry, meta)?;
-    let described = write_entry_meta(context, journal, entry, meta);
+    let audit_change = write_entry_meta(context, journal, entry, meta);
     Ok(GovernanceAudit {
         action: AuditAction::EntryDescribed,
-        change: described,
+        change: audit_change,
     })
 }
 
@@ -89,7 +89,7 @@ pub(crate) fn check_pins<V: StateView>(
     meta: &EntryMeta,
 ) -> ApplyResult<(), V> {
     let mut pinned = meta.pins.difference(&entry.meta.pins);
-    pinned.try_for_each(|number| retained_version(context, &entry.namespace, &entry.key, *number).map(drop))
+    pinned.try_for_each(|number| load_retained_version(context, &entry.namespace, &entry.key, *number).map(drop))
 }
 
 /// Writes a key's metadata, and deletes unpinned versions that are already past retention.
@@ -165,7 +165,7 @@ pub(crate) fn apply_cluster_governance<V: StateView>(
         write_namespace(
             journal,
             ConfigNamespace {
-                settings: with_admins(root, governance),
+                settings: with_root_admins(root, governance),
                 governance_stamp: None,
                 updated_at: context.time,
                 updated_by: requested_by.clone(),
@@ -194,7 +194,7 @@ pub(crate) fn apply_stamp_key<V: StateView>(
     })
 }
 
-pub(crate) fn with_admins(root: &ConfigNamespace, desired: &ClusterGovernance) -> NamespaceSettings {
+pub(crate) fn with_root_admins(root: &ConfigNamespace, desired: &ClusterGovernance) -> NamespaceSettings {
     let mut settings = root.settings.clone();
     settings
         .governance

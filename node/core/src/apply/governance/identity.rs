@@ -13,21 +13,21 @@ use crate::state::StateView;
 /// Validates `given` and returns the identity settings that take effect if it is approved.
 pub(crate) fn resolve_desired<V: StateView>(context: &Context<'_, V>, given: &Identity) -> Result<Identity, Rejection> {
     let cluster = context.cluster()?;
-    let (needed, version) = (given.cluster_version(), cluster.version);
+    let (needed, version) = (given.min_cluster_version(), cluster.version);
     if needed > version {
         return Err(Rejection::NewerClusterVersion { needed, version });
     }
-    let desired = given.replacing(&cluster.identity);
+    let desired = given.resolve_against(&cluster.identity);
     desired
         .validate()
-        .and_then(|()| desired.check_adoption())
+        .and_then(|()| desired.check_preset_adoption())
         .map_err(|error| invalid_field("identity", error.to_string()))?;
     Ok(desired)
 }
 
 /// Checks that a person who requests or approves `desired` still counts as one under it, so that the same admins can
 /// revert it.
-pub(crate) fn check_stays_a_person(current: &Identity, desired: &Identity, admin: &Caller) -> Result<(), Rejection> {
+pub(crate) fn check_remains_person(current: &Identity, desired: &Identity, admin: &Caller) -> Result<(), Rejection> {
     let (login, groups) = (&admin.login, &admin.actor.groups);
     if desired.preset.is_none() || current.check_person(login, groups).is_err() {
         return Ok(());
@@ -50,11 +50,11 @@ pub(crate) fn is_sole_admin_adoption(before: &ClusterGovernance, desired: &Ident
     let admins = &before.root_admins;
     // The EKS preset gives AWS sessions the roles of the users they name. An admin who is such a session has no
     // other choice.
-    let is_session = |admin| desired.canonical(admin) != current.canonical(admin);
+    let is_session = |admin| desired.resolve_person(admin) != current.resolve_person(admin);
     let may_adopt = desired.preset != Some(Preset::Eks) || admins.iter().any(is_session);
     let only_tightens = current.preset.is_none() && may_adopt && *desired == only_preset;
     let people = admins.iter().filter(|admin| current.is_human(admin));
-    let people: BTreeSet<_> = people.map(|admin| current.canonical(admin)).collect();
+    let people: BTreeSet<_> = people.map(|admin| current.resolve_person(admin)).collect();
     only_tightens && people.len() == 1 && admins.iter().all(|admin| admin.kind != PrincipalKind::Group)
 }
 

@@ -2,9 +2,9 @@
 //! the parent's values.
 
 use crate::access::{Action, Role};
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, retained_version};
-use crate::apply::inheritance::effect_of;
-use crate::cluster_version::EFFECTIVE_VIEWS;
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, load_retained_version};
+use crate::apply::inheritance::effect_of_edit;
+use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use crate::effect::{Edit, is_protected};
 use crate::namespace::{ConfigNamespace, RoleAssignments, grants_new_right, is_new_right};
 use crate::principal::Principal;
@@ -17,21 +17,22 @@ pub(crate) struct PartialGrant {
 }
 
 /// Splits the roles of the new namespace at the start of `lineage`. Returns `None` if all can be granted immediately.
-pub(crate) fn partial_grant<V: StateView>(
+pub(crate) fn split_initial_roles<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
 ) -> ApplyResult<Option<PartialGrant>, V> {
     let [new, ancestors @ ..] = lineage else {
         return Ok(None);
     };
-    if context.cluster()?.version < EFFECTIVE_VIEWS {
+    if context.cluster()?.version < EFFECTIVE_VIEWS_VERSION {
         return Ok(None);
     }
     let roles = &new.settings.governance.roles;
-    let shows_secrets = grants_new_right(roles, ancestors, Action::ReadPublished) && inherits_secret(context, lineage)?;
+    let exposes_secrets =
+        grants_new_right(roles, ancestors, Action::ReadPublished) && inherits_secret(context, lineage)?;
     let overrides_parent =
-        grants_new_right(roles, ancestors, Action::Publish) && could_be_profile(context, new, ancestors)?;
-    let reason = match (shows_secrets, overrides_parent) {
+        grants_new_right(roles, ancestors, Action::Publish) && could_be_spring_profile(context, new, ancestors)?;
+    let reason = match (exposes_secrets, overrides_parent) {
         (true, _) => "it inherits secrets",
         (false, true) => "as a Spring profile it would override the values that its parent's readers get",
         (false, false) => return Ok(None),
@@ -39,7 +40,7 @@ pub(crate) fn partial_grant<V: StateView>(
     let mut granted = roles.clone();
     for (role, subjects) in &mut granted {
         subjects.retain(|subject| {
-            let reads_secrets = shows_secrets && is_new_right(ancestors, *role, subject, Action::ReadPublished);
+            let reads_secrets = exposes_secrets && is_new_right(ancestors, *role, subject, Action::ReadPublished);
             let overrides = overrides_parent && is_new_right(ancestors, *role, subject, Action::Publish);
             !reads_secrets && !overrides
         });
@@ -52,11 +53,11 @@ pub(crate) fn partial_grant<V: StateView>(
 }
 
 fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> ApplyResult<bool, V> {
-    let Some(effect) = effect_of(context, lineage, &Edit::Create, None)? else {
+    let Some(effect) = effect_of_edit(context, lineage, &Edit::Create, None)? else {
         return Ok(false);
     };
-    for (key, origin) in effect.own().keys().filter_map(|it| Some((it.key(), it.after()?))) {
-        if retained_version(context, &origin.namespace, key, origin.version)?.is_secret() {
+    for (key, origin) in effect.own_view().keys().filter_map(|it| Some((it.key(), it.after()?))) {
+        if load_retained_version(context, &origin.namespace, key, origin.version)?.is_secret() {
             return Ok(true);
         }
     }
@@ -67,7 +68,7 @@ fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) ->
 ///
 /// A Spring application reads the children of its namespace as profiles, without any change on its side. Nothing marks
 /// such a parent, so any with keys and viewers of its own counts.
-fn could_be_profile<V: StateView>(
+fn could_be_spring_profile<V: StateView>(
     context: &Context<'_, V>,
     new: &ConfigNamespace,
     ancestors: &Lineage,

@@ -17,7 +17,7 @@ use crate::namespace::{
 };
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
-use crate::safeguards::{GOVERNED_SAFEGUARDS, MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, Safeguards};
+use crate::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, SAFEGUARDS_MIN_CLUSTER_VERSION, Safeguards};
 use crate::schema::max_schema_bytes;
 use crate::schema_text::load_referenced;
 use crate::state::StateView;
@@ -72,8 +72,8 @@ pub(crate) fn check_settings<V: StateView>(
             format!("{subjects} subjects given, the limit is {limit}"),
         ));
     }
-    check_labels(labels, governs_safeguards(context))?;
-    WebhookTarget::check_all(webhooks).map_err(|error| invalid_field("webhooks", error.to_string()))?;
+    check_labels(labels, supports_safeguards(context))?;
+    WebhookTarget::validate_targets(webhooks).map_err(|error| invalid_field("webhooks", error.to_string()))?;
     if let Some(SchemaBinding::Inline(text)) = schema {
         check_schema_length(context, "schema.inline", text)?;
     }
@@ -102,21 +102,21 @@ pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) 
     Ok(())
 }
 
-fn governs_safeguards<V: StateView>(context: &Context<'_, V>) -> bool {
+fn supports_safeguards<V: StateView>(context: &Context<'_, V>) -> bool {
     let cluster = context.cluster_if_initialised();
-    cluster.is_some_and(|cluster| cluster.version >= GOVERNED_SAFEGUARDS)
+    cluster.is_some_and(|cluster| cluster.version >= SAFEGUARDS_MIN_CLUSTER_VERSION)
 }
 
 /// Empty before cluster version 3, when their label had no meaning.
-pub(crate) fn safeguards<V: StateView>(context: &Context<'_, V>, settings: &NamespaceSettings) -> Safeguards {
-    if governs_safeguards(context) {
+pub(crate) fn effective_safeguards<V: StateView>(context: &Context<'_, V>, settings: &NamespaceSettings) -> Safeguards {
+    if supports_safeguards(context) {
         settings.safeguards()
     } else {
         Safeguards::default()
     }
 }
 
-fn check_labels(labels: &BTreeMap<String, String>, governs_safeguards: bool) -> Result<(), Rejection> {
+fn check_labels(labels: &BTreeMap<String, String>, supports_safeguards: bool) -> Result<(), Rejection> {
     let (given, limit) = (labels.len(), NamespaceSettings::MAX_LABELS);
     if given > limit {
         return Err(invalid_field("labels", format!("{given} given, the limit is {limit}")));
@@ -125,7 +125,7 @@ fn check_labels(labels: &BTreeMap<String, String>, governs_safeguards: bool) -> 
         if name.is_empty() {
             return Err(invalid_field("labels", "a name is empty"));
         }
-        if governs_safeguards && name == SAFEGUARDS_LABEL {
+        if supports_safeguards && name == SAFEGUARDS_LABEL {
             check_length("labels", Some(value), MAX_SAFEGUARDS_BYTES)?;
             let reserved = |error| invalid_field("labels", format!("{name} is reserved for the operator: {error}"));
             return Safeguards::parse(value).map(drop).map_err(reserved);
@@ -142,18 +142,18 @@ pub(crate) fn check_new_schema<V: StateView>(
     before: Option<&Governance>,
     governance: &Governance,
 ) -> ApplyResult<(), V> {
-    if let Some(reference) = governance.newly_bound(before)
-        && !context.may_read(actor, &reference.path)?
+    if let Some(reference) = governance.newly_bound_schema(before)
+        && !context.can_read(actor, &reference.path)?
     {
         Err(schema_not_found(reference))?;
     }
-    if let Some(text) = governance.newly_inlined(before) {
-        check_references(context, actor, text)?;
+    if let Some(text) = governance.new_inline_schema(before) {
+        check_schema_references(context, actor, text)?;
     }
-    if let Some(reference) = governance.newly_bound(before)
+    if let Some(reference) = governance.newly_bound_schema(before)
         && let Some(stored) = context.view.schema(reference).map_err(ApplyError::Storage)?
     {
-        check_references(context, actor, &stored.text)?;
+        check_schema_references(context, actor, &stored.text)?;
     }
     check_schema_exists(context, governance)
 }
@@ -169,7 +169,7 @@ pub(crate) fn check_schema_length<V: StateView>(
 }
 
 /// Rejects a schema that refers to a stored schema that is missing or that `actor` may not read.
-pub(crate) fn check_references<V: StateView>(
+pub(crate) fn check_schema_references<V: StateView>(
     context: &Context<'_, V>,
     actor: &Actor,
     text: &str,
@@ -178,7 +178,7 @@ pub(crate) fn check_references<V: StateView>(
         return Ok(());
     }
     let read = |reference: &SchemaReference| -> ApplyResult<Option<String>, V> {
-        if !context.may_read(actor, &reference.path)? {
+        if !context.can_read(actor, &reference.path)? {
             return Ok(None);
         }
         let stored = context.view.schema(reference).map_err(ApplyError::Storage)?;
@@ -222,12 +222,15 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Reje
             "it must be 1 or more",
         ));
     }
-    if workflow.longest_undo_window() > Workflow::MAX_UNDO_WINDOW {
+    if workflow.effective_max_undo_window() > Workflow::MAX_UNDO_WINDOW {
         let detail = format!("it must be at most {}", Workflow::MAX_UNDO_WINDOW);
         return Err(invalid_field(&format!("{field}.maxUndoWindow"), detail));
     }
-    if workflow.default_undo_window > Some(workflow.longest_undo_window()) {
-        let detail = format!("it must be at most maxUndoWindow ({})", workflow.longest_undo_window());
+    if workflow.default_undo_window > Some(workflow.effective_max_undo_window()) {
+        let detail = format!(
+            "it must be at most maxUndoWindow ({})",
+            workflow.effective_max_undo_window()
+        );
         return Err(invalid_field(&format!("{field}.defaultUndoWindow"), detail));
     }
     if (1..=limit).contains(&workflow.min_approvers) {
@@ -245,18 +248,21 @@ pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
     workflow: Option<Workflow>,
     ancestors: &Lineage,
 ) -> ApplyResult<(), V> {
-    check_floor(workflow, ancestors)?;
+    check_workflow_floor(workflow, ancestors)?;
     let Some(open) = workflow.and_then(|workflow| workflow.channels) else {
         return Ok(());
     };
-    for below in context.view.namespaces_below(path).map_err(ApplyError::Storage)? {
-        let lineage = context.lineage(&below.path)?;
-        let own = below.own_workflow().and_then(|workflow| workflow.channels);
+    for descendant in context.view.namespaces_below(path).map_err(ApplyError::Storage)? {
+        let lineage = context.lineage(&descendant.path)?;
+        let own = descendant.own_workflow().and_then(|workflow| workflow.channels);
         // Without configured channels, only the managing channel is open, and the new setting would change that.
         let is_unset = effective_workflow(iter_lineage(&lineage)).channels.is_none();
         let own = own.or_else(|| is_unset.then(|| effective_channels(iter_lineage(&lineage))));
         if own.is_some_and(|own| !((own.kubernetes && open.kubernetes) || (own.http && open.http))) {
-            let detail = format!("none would be left open in {}; change its channels first", below.path);
+            let detail = format!(
+                "none would be left open in {}; change its channels first",
+                descendant.path
+            );
             Err(invalid_field("workflow.channels", detail))?;
         }
     }
@@ -264,7 +270,7 @@ pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
 }
 
 /// Rejects a workflow that is looser than the floor, the minimum that each ancestor's workflow sets.
-fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Rejection> {
+fn check_workflow_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Rejection> {
     let Some(own) = workflow else {
         return Ok(());
     };
@@ -273,29 +279,37 @@ fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Re
             continue;
         };
         if floor.require_approval && !own.require_approval {
-            return Err(below_floor("workflow.requireApproval", "true", &ancestor.path));
+            return Err(below_floor_rejection(
+                "workflow.requireApproval",
+                "true",
+                &ancestor.path,
+            ));
         }
         if own.min_approvers < floor.min_approvers {
             let min = floor.min_approvers.to_string();
-            return Err(below_floor("workflow.minApprovers", &min, &ancestor.path));
+            return Err(below_floor_rejection("workflow.minApprovers", &min, &ancestor.path));
         }
         if floor.publish == Some(PublishMode::Manual) && own.publish == Some(PublishMode::Automatic) {
-            return Err(below_floor("workflow.publish", "manual", &ancestor.path));
+            return Err(below_floor_rejection("workflow.publish", "manual", &ancestor.path));
         }
         if floor.rollback == Some(RollbackMode::Reviewed) && own.rollback == Some(RollbackMode::Instant) {
-            return Err(below_floor("workflow.rollback", "reviewed", &ancestor.path));
+            return Err(below_floor_rejection("workflow.rollback", "reviewed", &ancestor.path));
         }
         if floor.protect_inherited == Some(true) && own.protect_inherited == Some(false) {
-            return Err(below_floor("workflow.protectInherited", "true", &ancestor.path));
+            return Err(below_floor_rejection(
+                "workflow.protectInherited",
+                "true",
+                &ancestor.path,
+            ));
         }
         if floor.denies_warnings() && own.warnings == Some(WarningMode::Warn) {
-            return Err(below_floor("workflow.warnings", "deny", &ancestor.path));
+            return Err(below_floor_rejection("workflow.warnings", "deny", &ancestor.path));
         }
         if let Some(max) = floor
             .max_keys_per_request
             .filter(|max| own.max_keys_per_request > Some(*max))
         {
-            return Err(below_floor(
+            return Err(below_floor_rejection(
                 "workflow.maxKeysPerRequest",
                 &max.to_string(),
                 &ancestor.path,
@@ -305,22 +319,30 @@ fn check_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Re
             ("maxUndoWindow", own.max_undo_window),
             ("defaultUndoWindow", own.default_undo_window),
         ] {
-            if own > Some(floor.longest_undo_window()) {
-                let max = floor.longest_undo_window().to_string();
-                return Err(below_floor(&format!("workflow.{field}"), &max, &ancestor.path));
+            if own > Some(floor.effective_max_undo_window()) {
+                let max = floor.effective_max_undo_window().to_string();
+                return Err(below_floor_rejection(
+                    &format!("workflow.{field}"),
+                    &max,
+                    &ancestor.path,
+                ));
             }
         }
         let (Some(open), Some(requested)) = (floor.channels, own.channels) else {
             continue;
         };
         if (requested.kubernetes && !open.kubernetes) || (requested.http && !open.http) {
-            return Err(below_floor("workflow.channels", "what is open there", &ancestor.path));
+            return Err(below_floor_rejection(
+                "workflow.channels",
+                "what is open there",
+                &ancestor.path,
+            ));
         }
     }
     Ok(())
 }
 
-fn below_floor(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection {
+fn below_floor_rejection(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection {
     Rejection::BelowFloor {
         field: field.to_owned(),
         floor: floor.to_owned(),
@@ -334,7 +356,7 @@ pub(crate) fn find_loosenings<V: StateView>(
     new: &NamespaceSettings,
     ancestors: &Lineage,
 ) -> Result<Vec<Loosening>, Rejection> {
-    let weakened = safeguards(context, &old.settings).weakened_by(&safeguards(context, new));
+    let weakened = effective_safeguards(context, &old.settings).find_loosenings(&effective_safeguards(context, new));
     let (before, new) = (&old.settings.governance, &new.governance);
     let mut updated = old.clone();
     updated.settings.governance.workflow = new.workflow;
@@ -352,7 +374,7 @@ pub(crate) fn find_loosenings<V: StateView>(
         (Some(_), None) => Channels::BOTH,
     };
     let workflow = workflow_loosenings(old_workflow, new_workflow, context.cluster()?)
-        .chain(opened_channels(old_channels, new_channels));
+        .chain(channel_loosenings(old_channels, new_channels));
     let workflow = describe_field_change("workflow", new.workflow.is_some(), workflow);
     let retention = retention_loosening(
         effective_retention(lineage(old)),
@@ -368,12 +390,16 @@ pub(crate) fn find_loosenings<V: StateView>(
     Ok(lines
         .map(Loosening::new)
         .chain(schema_loosening(before.schema.as_ref(), new.schema.as_ref()))
-        .chain(lifted_freeze(before.freeze.as_ref(), new.freeze.as_ref(), context.time))
+        .chain(freeze_loosening(
+            before.freeze.as_ref(),
+            new.freeze.as_ref(),
+            context.time,
+        ))
         .chain(weakened)
         .collect())
 }
 
-fn lifted_freeze(before: Option<&Freeze>, after: Option<&Freeze>, now: Timestamp) -> Option<Loosening> {
+fn freeze_loosening(before: Option<&Freeze>, after: Option<&Freeze>, now: Timestamp) -> Option<Loosening> {
     before.filter(|before| before.is_lifted_by(after, now))?;
     Some(match after {
         Some(after) => Loosening::with_content("freeze is shortened", &(after.from, after.until)),
@@ -391,13 +417,17 @@ fn describe_field_change(field: &str, is_set: bool, lines: impl Iterator<Item = 
     vec![format!("{field} is taken away")]
 }
 
-/// Describes the first way in which a new namespace's workflow is looser than the inherited one. `check_floor` checks
+/// Describes the first way in which a new namespace's workflow is looser than the inherited one. `check_workflow_floor` checks
 /// the floors.
-pub(crate) fn looser_than_inherited(new: &Governance, ancestors: &Lineage, cluster: &ClusterRecord) -> Option<String> {
+pub(crate) fn find_inherited_workflow_loosening(
+    new: &Governance,
+    ancestors: &Lineage,
+    cluster: &ClusterRecord,
+) -> Option<String> {
     let inherited = effective_workflow(iter_lineage(ancestors));
-    let effective = new.workflow.map_or(inherited, |own| own.stricter(inherited));
+    let effective = new.workflow.map_or(inherited, |own| own.merge_strictest(inherited));
     let opens = match (inherited.channels, effective.channels) {
-        (Some(old_channels), Some(new_channels)) => opened_channels(old_channels, new_channels).next(),
+        (Some(old_channels), Some(new_channels)) => channel_loosenings(old_channels, new_channels).next(),
         // By default only the managing channel is open, so opening both is a loosening.
         (None, Some(new_channels)) => (new_channels.kubernetes && new_channels.http)
             .then(|| "workflow.channels opens more than where it is managed from".to_owned()),
@@ -428,7 +458,7 @@ fn workflow_loosenings(
         Some(max) => format!("workflow.maxKeysPerRequest rises to {max}"),
         None => "workflow.maxKeysPerRequest is removed".to_owned(),
     };
-    let undo_window = after.longest_undo_window();
+    let undo_window = after.effective_max_undo_window();
     let looser = [
         (max_keys(after) > max_keys(before)).then_some(more_keys),
         is_unreviewed.then(|| "workflow.requireApproval is switched off".to_owned()),
@@ -437,14 +467,15 @@ fn workflow_loosenings(
         is_instant.then(|| "workflow.rollback becomes instant".to_owned()),
         is_unset.then(|| "workflow.rollback may be instant below".to_owned()),
         (before.denies_warnings() && !after.denies_warnings()).then(|| "workflow.warnings becomes warn".to_owned()),
-        (undo_window > before.longest_undo_window()).then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
+        (undo_window > before.effective_max_undo_window())
+            .then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
         (cluster.protects_inherited(before) && !cluster.protects_inherited(after))
             .then(|| "workflow.protectInherited is turned off".to_owned()),
     ];
     looser.into_iter().flatten()
 }
 
-fn opened_channels(before: Channels, after: Channels) -> impl Iterator<Item = String> {
+fn channel_loosenings(before: Channels, after: Channels) -> impl Iterator<Item = String> {
     let opened = [
         (after.kubernetes && !before.kubernetes).then_some("kubernetes"),
         (after.http && !before.http).then_some("http"),
@@ -475,7 +506,7 @@ pub(crate) fn retention_loosening(before: Option<HistoryRetention>, after: Optio
 /// Describes each subject that gains a role, strongest role first. Empty if roles only shrink.
 fn role_loosenings(before: &RoleAssignments, after: &RoleAssignments) -> Vec<String> {
     let before = strongest_role_by_subject(before);
-    let gains = |(subject, role): &(&Principal, Role)| before.get(subject).is_none_or(|was| was < role);
+    let gains = |(subject, role): &(&Principal, Role)| before.get(subject).is_none_or(|previous| previous < role);
     let mut wider: Vec<_> = strongest_role_by_subject(after).into_iter().filter(gains).collect();
     wider.sort_by_key(|(_, role)| Reverse(*role));
     let lines = wider

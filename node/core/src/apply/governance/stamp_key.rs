@@ -12,7 +12,7 @@ use crate::principal::Principal;
 use crate::state::{Change, StateView};
 
 /// Rejects a key that has an invalid ID, is not a valid Ed25519 key, has expired, or expires too far in the future.
-pub(crate) fn validate(key: &StampKey, now: Timestamp) -> Result<(), Rejection> {
+pub(crate) fn validate_stamp_key(key: &StampKey, now: Timestamp) -> Result<(), Rejection> {
     let is_id_byte = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     if !(1..=64).contains(&key.key_id.len()) || !key.key_id.bytes().all(is_id_byte) {
         return Err(invalid_field("keyId", "it must match [A-Za-z0-9._-]{1,64}"));
@@ -39,7 +39,7 @@ pub(crate) fn validate(key: &StampKey, now: Timestamp) -> Result<(), Rejection> 
 
 /// Validates `key` and returns whether this exact key is already stored. Fails if another key has its ID.
 pub(crate) fn is_registered<V: StateView>(context: &Context<'_, V>, key: &StampKey) -> ApplyResult<bool, V> {
-    validate(key, context.time)?;
+    validate_stamp_key(key, context.time)?;
     match context.view.stamp_key(&key.key_id).map_err(ApplyError::Storage)? {
         None => Ok(false),
         Some(stored) if stored == *key => Ok(true),
@@ -51,10 +51,10 @@ pub(crate) fn is_registered<V: StateView>(context: &Context<'_, V>, key: &StampK
 }
 
 /// Stores a key and audits it as the operator's action. `reason` says what signed or retired the key.
-pub(crate) fn write_key(journal: &mut Journal, key: &StampKey, reason: &str) {
+pub(crate) fn write_stamp_key(journal: &mut Journal, key: &StampKey, reason: &str) {
     journal.put(Change::PutStampKey(key.clone()));
     let (operator, root) = (Principal::operator(), NamespacePath::root());
     let event = AuditEventBuilder::new(AuditAction::StampKeyRegistered, &operator, &root);
     let comment = format!("{} {reason}", key.key_id);
-    journal.record(event.comment(Some(&comment)));
+    journal.record_event(event.comment(Some(&comment)));
 }

@@ -12,12 +12,12 @@ use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestSpec, RequestState, StepKind, Subject};
-use crate::reviewers::{Approvals, approvals};
+use crate::reviewers::{Approvals, count_approvals};
 use crate::state::{Change, StateView};
 
 use super::review::Review;
 
-pub(crate) struct Tally {
+pub(crate) struct ApprovalTally {
     pub(crate) approvals: Approvals,
     /// True if the request still needs a manual publish once it has enough approvals.
     pub(crate) waits_for_publisher: bool,
@@ -29,11 +29,11 @@ pub(crate) fn tally_approvals<V: StateView>(
     request: &mut PublishRequest,
     lineage: &Lineage,
     effect: Option<&Effect>,
-) -> ApplyResult<Tally, V> {
+) -> ApplyResult<ApprovalTally, V> {
     if let Some(effect) = effect {
         request.raise_requirements(effect, context.cluster()?);
     }
-    let approvals = approvals(request, lineage, &context.cluster()?.identity);
+    let approvals = count_approvals(request, lineage, &context.cluster()?.identity);
     request.required_approvals = approvals.required;
     let waits_for_publisher = match request.subject {
         Subject::Key(_) => {
@@ -41,7 +41,7 @@ pub(crate) fn tally_approvals<V: StateView>(
         }
         Subject::Governance(_) => false,
     };
-    Ok(Tally {
+    Ok(ApprovalTally {
         approvals,
         waits_for_publisher,
     })
@@ -71,12 +71,12 @@ pub(crate) fn stale_reason<V: StateView>(
     request: &PublishRequest,
     effect: Option<&Effect>,
 ) -> ApplyResult<Option<String>, V> {
-    let moved = stale_base_reason(context, request)?;
-    Ok(moved.or_else(|| effect.and_then(|effect| stale_reveal_reason(request, effect))))
+    let base_reason = stale_base_reason(context, request)?;
+    Ok(base_reason.or_else(|| effect.and_then(|effect| stale_reveal_reason(request, effect))))
 }
 
 fn stale_reveal_reason(request: &PublishRequest, effect: &Effect) -> Option<String> {
-    if let Some(key) = request.outdated_reveals(effect).next() {
+    if let Some(key) = request.keys_with_outdated_inheritance(effect).next() {
         return Some(format!(
             "deleting {key} would now reveal another value than at submission"
         ));
@@ -86,7 +86,7 @@ fn stale_reveal_reason(request: &PublishRequest, effect: &Effect) -> Option<Stri
 }
 
 /// Returns `RevisionMismatch` if `spec` expects a content revision that the namespace is not at.
-pub(crate) fn revision_mismatch<V: StateView>(
+pub(crate) fn find_revision_mismatch<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     spec: &RequestSpec,
@@ -114,7 +114,7 @@ fn stale_base_reason<V: StateView>(
                 check_key_is_not_namespace(context, &request.namespace, key)?;
                 let last = context.last_version(&request.namespace, key)?;
                 if last != base {
-                    let of_key = if request.is_set() {
+                    let of_key = if request.is_change_set() {
                         format!(" of {key}")
                     } else {
                         String::new()
@@ -124,8 +124,9 @@ fn stale_base_reason<V: StateView>(
                     )));
                 }
             }
-            let moved = revision_mismatch(context, &request.namespace, spec)?;
-            Ok(moved.map(|_| "the request is about the whole namespace, and other keys have changed since".to_owned()))
+            let has_changed = find_revision_mismatch(context, &request.namespace, spec)?;
+            Ok(has_changed
+                .map(|_| "the request is about the whole namespace, and other keys have changed since".to_owned()))
         }
         Subject::Governance(change) => {
             let namespace = context.namespace(&request.namespace)?;
@@ -135,15 +136,15 @@ fn stale_base_reason<V: StateView>(
                 return Ok(Some(note));
             }
             let now = content_digest(context, &request.namespace, change, base)?;
-            let moved = now != request.digest;
-            Ok(moved.then(|| "what the request changes was changed since".to_owned()))
+            let has_changed = now != request.digest;
+            Ok(has_changed.then(|| "what the request changes was changed since".to_owned()))
         }
     }
 }
 
 /// Closes a request whose base has changed. Publishing it would overwrite an update that no reviewer has seen.
-pub(crate) fn supersede<V: StateView>(context: &Context<'_, V>, review: Review<'_>, note: &str) -> StateUpdate {
-    let groups = review.groups();
+pub(crate) fn supersede_request<V: StateView>(context: &Context<'_, V>, review: Review<'_>, note: &str) -> StateUpdate {
+    let groups = review.authorizing_groups();
     let Review {
         mut request, reviewer, ..
     } = review;
@@ -153,7 +154,7 @@ pub(crate) fn supersede<V: StateView>(context: &Context<'_, V>, review: Review<'
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, reviewer.principal(), &request.namespace);
     let event = event.caller(&reviewer, groups).for_request(&request);
-    journal.record(event.comment(Some(note)));
+    journal.record_event(event.comment(Some(note)));
     journal.put(Change::PutRequest(Box::new(request.clone())));
     journal.finish(Outcome::Request(Box::new(request)))
 }

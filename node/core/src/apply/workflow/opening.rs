@@ -6,14 +6,14 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{
-    ApplyError, ApplyResult, Context, Lineage, granting_groups, invalid_field, live_digest, retained_version,
+    ApplyError, ApplyResult, Context, Lineage, granting_groups, invalid_field, live_digest, load_retained_version,
 };
-use crate::apply::inheritance::effect_of;
+use crate::apply::inheritance::effect_of_edit;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{new_step, submission_step};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict, rules_for_key};
 use crate::audit::AuditAction;
-use crate::cluster_version::EFFECTIVE_VIEWS;
+use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use crate::digest::Digest;
 use crate::effect::{Edit, Effect};
 use crate::entry::{Version, VersionHead};
@@ -31,7 +31,7 @@ use crate::value::ConfigValue;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
-use super::decide::revision_mismatch;
+use super::decide::find_revision_mismatch;
 use super::publish::check_not_final;
 use super::spec::check_key_count;
 use super::terms::{self, check_terms};
@@ -87,8 +87,8 @@ pub(crate) fn open_request<V: StateView>(
     for change in submission.spec.changes() {
         let key = resolve_change(context, &submission, change, &mut contributors)?;
         bytes += key.value().map_or(0, |value| value.canonical_bytes().len());
-        if bytes > RequestSpec::MAX_SET_BYTES {
-            let limit = RequestSpec::MAX_SET_BYTES;
+        if bytes > RequestSpec::MAX_CHANGE_SET_BYTES {
+            let limit = RequestSpec::MAX_CHANGE_SET_BYTES;
             Err(invalid_field(
                 "changes",
                 format!("the values have more than {limit} bytes in total"),
@@ -116,10 +116,13 @@ fn initial_contributors<V: StateView>(
     submission: &Submission<'_>,
 ) -> Result<BTreeSet<Principal>, Rejection> {
     let identity = &context.cluster()?.identity;
-    let mut contributors = on_behalf_of(submission)?;
+    let mut contributors = parse_on_behalf_of(submission)?;
     contributors.insert(submission.caller.login.clone());
     // Also record the people that these logins resolve to now, since aliases may change later.
-    let persons: Vec<_> = contributors.iter().map(|login| identity.canonical(login)).collect();
+    let persons: Vec<_> = contributors
+        .iter()
+        .map(|login| identity.resolve_person(login))
+        .collect();
     contributors.extend(persons);
     Ok(contributors)
 }
@@ -157,7 +160,7 @@ fn resolve_change<V: StateView>(
             state.is_unchanged = live.is_some() && live_digest(live.as_ref()) == digest;
         }
         Operation::Rollback => {
-            let version = rollback_target(context, namespace, key, live.as_ref(), change.to_version.unwrap_or(0))?;
+            let version = load_rollback_target(context, namespace, key, live.as_ref(), change.to_version.unwrap_or(0))?;
             (state.value, state.is_sensitive) = (version.value, version.is_sensitive);
         }
         Operation::Delete => state.is_unchanged = live.is_none() && submission.object.is_some(),
@@ -167,7 +170,7 @@ fn resolve_change<V: StateView>(
 }
 
 /// Parses `onBehalfOf`, which has Kubernetes user names in an object and role subjects over HTTP.
-fn on_behalf_of(submission: &Submission<'_>) -> Result<BTreeSet<Principal>, Rejection> {
+fn parse_on_behalf_of(submission: &Submission<'_>) -> Result<BTreeSet<Principal>, Rejection> {
     let names = submission.spec.on_behalf_of.iter();
     if submission.object.is_some() {
         return Ok(names.map(|name| Principal::from_kubernetes_username(name)).collect());
@@ -206,7 +209,7 @@ fn determine_initial_state<V: StateView>(
         }
         check_expected_version(key)?;
     }
-    if let Some(mismatch) = revision_mismatch(context, submission.namespace, submission.spec)? {
+    if let Some(mismatch) = find_revision_mismatch(context, submission.namespace, submission.spec)? {
         Err(mismatch)?;
     }
     Ok(InitialState::Pending)
@@ -225,7 +228,7 @@ fn find_earlier_application<V: StateView>(
         .view
         .applied_spec(&object.kubernetes_namespace, &object.name, digest)
         .map_err(ApplyError::Storage)?;
-    let earlier = applied.map(|id| context.request(&id)).transpose()?;
+    let earlier = applied.map(|id| context.load_request(&id)).transpose()?;
     // The object's `ConfigNamespace` may have been recreated for another path.
     Ok(earlier.filter(|earlier| earlier.namespace == *submission.namespace))
 }
@@ -234,7 +237,7 @@ fn find_earlier_application<V: StateView>(
 /// version of its deletion, which unlike 0 does not recur after another write and deletion.
 fn check_expected_version(key: &ProposedChange, cluster_version: u16) -> Result<(), Rejection> {
     let live = key.live_version();
-    let is_last = |expected| cluster_version >= EFFECTIVE_VIEWS && expected == key.state.base_version;
+    let is_last = |expected| cluster_version >= EFFECTIVE_VIEWS_VERSION && expected == key.state.base_version;
     match key.change.expected_version {
         Some(expected) if expected != live && !is_last(expected) => Err(Rejection::VersionMismatch {
             key: key.change.key.clone(),
@@ -257,11 +260,11 @@ fn validate_changes<V: StateView>(
         context.time,
     )?;
     let edit = Edit::Values(keys.iter().map(|key| (&key.change.key, key.value())).collect());
-    let effect = effect_of(context, submission.lineage, &edit, submission.verdict)?;
+    let effect = effect_of_edit(context, submission.lineage, &edit, submission.verdict)?;
     let target = ValidationTarget {
         namespace: submission.namespace,
         lineage: submission.lineage,
-        live: keys.first().map_or(0, ProposedChange::live_version),
+        live_version: keys.first().map_or(0, ProposedChange::live_version),
         effect: effect.as_ref(),
     };
     check_verdict(context, &target, submission.verdict)?;
@@ -293,11 +296,11 @@ fn build_request<V: StateView>(
         resubmits,
         verdict,
     } = submission;
-    let hidden = |key: ProposedChange| KeyState {
-        is_sensitive: key.state.is_sensitive || rules_for_key(verdict, &key.change.key).is_hidden(),
+    let with_sensitivity = |key: ProposedChange| KeyState {
+        is_sensitive: key.state.is_sensitive || rules_for_key(verdict, &key.change.key).is_masked(),
         ..key.state
     };
-    let mut states: Vec<KeyState> = keys.into_iter().map(hidden).collect();
+    let mut states: Vec<KeyState> = keys.into_iter().map(with_sensitivity).collect();
     let (state, closing_step) = resolve_initial_state(initial_state, &mut states);
     let (requester, cluster) = (caller.principal(), context.cluster()?);
     let first = submission_step(context, &cluster.identity, caller, spec.reason.as_deref());
@@ -363,7 +366,7 @@ fn resolve_initial_state(
 }
 
 /// The row that marks the object's spec as published, so that a later object with the same name and spec is recognised.
-pub(crate) fn applied_spec(request: &PublishRequest) -> Option<Change> {
+pub(crate) fn applied_spec_row(request: &PublishRequest) -> Option<Change> {
     let object = request.object.as_ref()?;
     Some(Change::PutAppliedSpec {
         kubernetes_namespace: object.kubernetes_namespace.clone(),
@@ -382,7 +385,7 @@ fn store_request<V: StateView>(
     let mut journal = Journal::new(context);
     let groups = granting_groups(&caller.actor, Action::Submit, lineage);
     let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &request.namespace);
-    journal.record(
+    journal.record_event(
         event
             .caller(caller, groups)
             .for_request(&request)
@@ -390,7 +393,7 @@ fn store_request<V: StateView>(
     );
     match request.state {
         RequestState::PendingReview => journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?,
-        RequestState::Published => journal.put_all(applied_spec(&request)),
+        RequestState::Published => journal.put_all(applied_spec_row(&request)),
         RequestState::Approved | RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => {}
     }
     journal.put(Change::PutRequest(Box::new(request.clone())));
@@ -399,7 +402,7 @@ fn store_request<V: StateView>(
 
 /// Loads the version to roll back to. Rejects a no-op: the version is live, or it is a deletion and the key is already
 /// deleted.
-pub(crate) fn rollback_target<V: StateView>(
+pub(crate) fn load_rollback_target<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
     key: &ConfigKey,
@@ -409,7 +412,7 @@ pub(crate) fn rollback_target<V: StateView>(
     if live.is_some_and(|live| live.number == number) {
         Err(invalid_field("toVersion", format!("version {number} is live")))?;
     }
-    let version = retained_version(context, namespace, key, number)?;
+    let version = load_retained_version(context, namespace, key, number)?;
     if live.is_none() && version.value.is_none() {
         let detail = format!("version {number} is a deletion, and the key is deleted already");
         Err(invalid_field("toVersion", detail))?;

@@ -20,7 +20,7 @@ pub(crate) struct NewVersion<'a> {
     pub(crate) namespace: &'a NamespacePath,
     pub(crate) key: &'a ConfigKey,
     /// Number of the currently live version, 0 for none.
-    pub(crate) live: u64,
+    pub(crate) live_version: u64,
     /// `None` for a tombstone.
     pub(crate) value: Option<ConfigValue>,
     pub(crate) published_by: &'a Principal,
@@ -36,8 +36,8 @@ pub(crate) fn publish_version<V: StateView>(
     lineage: &Lineage,
     new: NewVersion<'_>,
 ) -> ApplyResult<VersionHead, V> {
-    let before = context.entry_with_live_version(new.namespace, new.key, new.live)?;
-    let (last, oldest, meta, noted) = before.map_or((0, 1, EntryMeta::default(), 0), |entry| {
+    let before = context.entry_with_live_version(new.namespace, new.key, new.live_version)?;
+    let (last, oldest, meta, rotation_noted) = before.map_or((0, 1, EntryMeta::default(), 0), |entry| {
         (
             entry.last_version,
             entry.oldest_version,
@@ -66,7 +66,7 @@ pub(crate) fn publish_version<V: StateView>(
         last_version: version.number,
         oldest_version: oldest,
         meta,
-        rotation_noted: noted,
+        rotation_noted,
     };
     let head = version.head();
     journal.put(Change::PutVersion(Box::new(version)));
@@ -140,7 +140,7 @@ pub(crate) fn check_not_final<V: StateView>(
     key: &ConfigKey,
 ) -> ApplyResult<(), V> {
     for ancestor in inheritance_chain(iter_lineage(lineage)).skip(1) {
-        let entry = context.described_entry(&ancestor.path, key)?;
+        let entry = context.non_plain_entry(&ancestor.path, key)?;
         let is_final = entry.is_some_and(|entry| entry.meta.is_final && entry.live.is_some());
         if is_final {
             Err(Rejection::FinalKey {

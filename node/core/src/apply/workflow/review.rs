@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::access::Action;
-use crate::apply::caller::{Caller, check_channel, is_managed_from};
+use crate::apply::caller::{Caller, can_channel_manage, check_channel};
 use crate::apply::context::{
     ApplyResult, Context, authorize, check_digest_matches, check_length, check_stamp_field, granting_groups,
     invalid_stamp,
 };
-use crate::apply::governance::identity::check_stays_a_person;
+use crate::apply::governance::identity::check_remains_person;
 use crate::apply::steps::new_step;
 use crate::digest::Digest;
 use crate::identity::Identity;
@@ -19,7 +19,9 @@ use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::proposal::{AuthenticatedReview, Review as Given, ReviewRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState, Step as RequestStep, StepKind, Subject};
-use crate::reviewers::{check_distinguishable, contributed_as, has_approved, may_review, review_action, step_persons};
+use crate::reviewers::{
+    can_review, check_distinguishable, find_contributor_name, has_approved, resolve_step_authors, review_action,
+};
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
 
@@ -36,10 +38,10 @@ pub(crate) struct Review<'a> {
     identity: &'a Identity,
 }
 
-type Check = fn(&Review<'_>) -> Result<(), Rejection>;
+type ReviewCheck = fn(&Review<'_>) -> Result<(), Rejection>;
 
 /// Run in order; the first failure is returned.
-const APPROVAL_CHECKS: &[Check] = &[
+const APPROVAL_CHECKS: &[ReviewCheck] = &[
     check_request_is_open,
     check_reviewer_is_human,
     check_reviewer_is_not_contributor,
@@ -52,7 +54,7 @@ const APPROVAL_CHECKS: &[Check] = &[
 
 /// The checks that a rejection must pass. It publishes nothing, so it is allowed even for a contributor (whom others
 /// may have named as one), through a closed channel, or with an unmapped identity.
-const REJECTION_CHECKS: &[Check] = &[
+const REJECTION_CHECKS: &[ReviewCheck] = &[
     check_request_is_open,
     check_reviewer_is_human,
     check_reviewer_is_not_requester,
@@ -68,10 +70,10 @@ impl<'a> Review<'a> {
         decision: Decision,
     ) -> ApplyResult<Self, V> {
         let identity = &context.cluster()?.identity;
-        let request = context.request(&command.request_id)?;
+        let request = context.load_request(&command.request_id)?;
         let (reviewer, digest, comment) = match &command.review {
             Given::Stamped(signed) => {
-                verify_review(context, signed, &request, decision)?;
+                verify_review_stamp(context, signed, &request, decision)?;
                 let statement = &signed.statement;
                 let reviewer = context.stamped_caller(&statement.user, &signed.key_id)?;
                 (reviewer, statement.digest, statement.comment.as_deref())
@@ -128,9 +130,9 @@ impl<'a> Review<'a> {
 
     /// Authorizes an undo by a publisher, or by the requester if they may still submit. Machines may undo. Returns the
     /// groups that grant the right.
-    pub(crate) fn check_undoer(&self) -> Result<BTreeSet<Principal>, Rejection> {
+    pub(crate) fn authorize_undo(&self) -> Result<BTreeSet<Principal>, Rejection> {
         let actor = &self.reviewer.actor;
-        let is_requester = self.identity.canonical(&self.request.requested_by) == actor.principal;
+        let is_requester = self.identity.resolve_person(&self.request.requested_by) == actor.principal;
         let action = if is_requester { Action::Submit } else { Action::Rollback };
         authorize(actor, action, &self.lineage, &self.request.namespace)?;
         check_reviewed_digest(self)?;
@@ -138,20 +140,20 @@ impl<'a> Review<'a> {
         Ok(granting_groups(actor, action, &self.lineage))
     }
 
-    pub(crate) fn action(&self) -> Action {
+    pub(crate) fn required_action(&self) -> Action {
         review_action(&self.request)
     }
 
     /// The reviewer's groups that grant the right to review.
-    pub(crate) fn groups(&self) -> BTreeSet<Principal> {
-        granting_groups(&self.reviewer.actor, self.action(), &self.lineage)
+    pub(crate) fn authorizing_groups(&self) -> BTreeSet<Principal> {
+        granting_groups(&self.reviewer.actor, self.required_action(), &self.lineage)
     }
 
     /// Builds this review's history step, with the groups that grant the right to review or make the reviewer a person.
     pub(crate) fn to_step<V: StateView>(&self, context: &Context<'_, V>, kind: StepKind) -> RequestStep {
         let reviewer = self.reviewer.principal();
         let login = &self.reviewer.login;
-        let mut groups = self.groups();
+        let mut groups = self.authorizing_groups();
         groups.extend(self.identity.people_groups(&self.reviewer.actor.groups).cloned());
         RequestStep {
             login: (login != reviewer).then(|| login.clone()),
@@ -163,20 +165,20 @@ impl<'a> Review<'a> {
     /// Returns whether this person has already approved, so that approving again is a no-op.
     pub(crate) fn is_duplicate_approval(&self) -> bool {
         if self.request.state.is_final() {
-            return self.is_recorded(StepKind::Approved);
+            return self.has_step_by_reviewer(StepKind::Approved);
         }
         has_approved(&self.request, &self.lineage, self.identity, self.reviewer.principal())
     }
 
-    pub(crate) fn is_recorded(&self, kind: StepKind) -> bool {
+    pub(crate) fn has_step_by_reviewer(&self, kind: StepKind) -> bool {
         let reviewer = self.reviewer.principal();
         let mut steps = self.request.steps.iter().filter(|step| step.kind == kind);
-        steps.any(|step| step_persons(self.identity, step).contains(reviewer))
+        steps.any(|step| resolve_step_authors(self.identity, step).contains(reviewer))
     }
 }
 
 /// Verifies the review stamp's signature, and that it refers to `request` and carries `decision`.
-pub(crate) fn verify_review<V: StateView>(
+pub(crate) fn verify_review_stamp<V: StateView>(
     context: &Context<'_, V>,
     signed: &Signed<ReviewStatement>,
     request: &PublishRequest,
@@ -231,14 +233,14 @@ fn check_reviewer_under_new_identity(review: &Review<'_>) -> Result<(), Rejectio
     let Some(desired) = desired.filter(|desired| desired.preset.is_some() && *desired != review.identity) else {
         return Ok(());
     };
-    check_stays_a_person(review.identity, desired, &review.reviewer)?;
+    check_remains_person(review.identity, desired, &review.reviewer)?;
     let (login, person) = (&review.reviewer.login, review.reviewer.principal());
-    if let Some(principal) = contributed_as(&review.request, desired, login) {
+    if let Some(principal) = find_contributor_name(&review.request, desired, login) {
         return Err(Rejection::SelfApproval { principal });
     }
-    let principal = desired.canonical(login);
+    let principal = desired.resolve_person(login);
     let mut others = review.request.approvals().filter(|step| step.actor != *person);
-    if others.any(|step| step_persons(desired, step).contains(&principal)) {
+    if others.any(|step| resolve_step_authors(desired, step).contains(&principal)) {
         return Err(Rejection::AlreadyReviewed { principal });
     }
     check_distinguishable(&review.request, desired, login)
@@ -247,7 +249,7 @@ fn check_reviewer_under_new_identity(review: &Review<'_>) -> Result<(), Rejectio
 
 /// The four-eyes rule. No role or setting overrides it.
 fn check_reviewer_is_not_contributor(review: &Review<'_>) -> Result<(), Rejection> {
-    match contributed_as(&review.request, review.identity, &review.reviewer.login) {
+    match find_contributor_name(&review.request, review.identity, &review.reviewer.login) {
         Some(principal) => Err(Rejection::SelfApproval { principal }),
         None => Ok(()),
     }
@@ -255,7 +257,7 @@ fn check_reviewer_is_not_contributor(review: &Review<'_>) -> Result<(), Rejectio
 
 /// The requester must withdraw the request instead of rejecting it.
 fn check_reviewer_is_not_requester(review: &Review<'_>) -> Result<(), Rejection> {
-    let principal = review.identity.canonical(&review.request.requested_by);
+    let principal = review.identity.resolve_person(&review.request.requested_by);
     if principal == *review.reviewer.principal() {
         return Err(Rejection::SelfApproval { principal });
     }
@@ -272,12 +274,12 @@ fn check_reviewed_digest(review: &Review<'_>) -> Result<(), Rejection> {
 }
 
 fn check_reviewer_has_role(review: &Review<'_>) -> Result<(), Rejection> {
-    if may_review(&review.request, &review.lineage, &review.reviewer.actor) {
+    if can_review(&review.request, &review.lineage, &review.reviewer.actor) {
         return Ok(());
     }
     Err(Rejection::Forbidden {
         principal: review.reviewer.principal().clone(),
-        action: review.action(),
+        action: review.required_action(),
         namespace: review.request.namespace.clone(),
     })
 }
@@ -291,7 +293,7 @@ fn check_review_channel(review: &Review<'_>) -> Result<(), Rejection> {
     };
     let open_by_default = match review.reviewer.channel {
         Channel::Kubernetes => review.request.review_stamp_binding().is_some(),
-        Channel::Http => is_governance || is_managed_from(&review.lineage, &review.reviewer),
+        Channel::Http => is_governance || can_channel_manage(&review.lineage, &review.reviewer),
     };
     check_channel(&review.lineage, &review.reviewer, open_by_default)
 }

@@ -25,7 +25,7 @@ pub(crate) fn check_spec(spec: &RequestSpec, max_bytes: usize) -> Result<(), Rej
     }
     for (index, change) in spec.change_refs().enumerate() {
         check_change(&change, max_bytes).map_err(|(field, detail)| {
-            let prefix = if spec.is_set() {
+            let prefix = if spec.is_change_set() {
                 format!("changes[{index}].")
             } else {
                 String::new()
@@ -49,15 +49,15 @@ pub(crate) fn check_spec(spec: &RequestSpec, max_bytes: usize) -> Result<(), Rej
 fn check_change(change: &KeyChangeRef<'_>, max_bytes: usize) -> Result<(), (&'static str, String)> {
     let (operation, to_version) = (change.operation, change.to_version);
     let (has_value, has_draft) = (change.value.is_some(), change.draft.is_some());
-    let needs = |field, detail: &str| Err((field, format!("operation {operation:?} {detail}")));
+    let invalid = |field, detail: &str| Err((field, format!("operation {operation:?} {detail}")));
     match operation {
-        Operation::Put if has_value == has_draft => needs("value", "needs a value or a draft, and not both"),
+        Operation::Put if has_value == has_draft => invalid("value", "needs a value or a draft, and not both"),
         Operation::Put | Operation::Delete if to_version.is_some() => {
-            needs("toVersion", "has no version to go back to")
+            invalid("toVersion", "has no version to go back to")
         }
-        Operation::Delete | Operation::Rollback if has_value || has_draft => needs("value", "has no value"),
-        Operation::Rollback if to_version.is_none() => needs("toVersion", "needs the version to go back to"),
-        Operation::Govern => needs("operation", "is requested by changing the namespace"),
+        Operation::Delete | Operation::Rollback if has_value || has_draft => invalid("value", "has no value"),
+        Operation::Rollback if to_version.is_none() => invalid("toVersion", "needs the version to go back to"),
+        Operation::Govern => invalid("operation", "is requested by changing the namespace"),
         Operation::Put | Operation::Delete | Operation::Rollback => Ok(()),
     }?;
     match change.value.map(|value| value.canonical_bytes().len()) {

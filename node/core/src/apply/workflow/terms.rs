@@ -12,7 +12,7 @@ pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage) -> Terms {
     let workflow = effective_workflow(iter_lineage(lineage));
     let default = workflow
         .default_undo_window
-        .map(|window| window.min(workflow.longest_undo_window()));
+        .map(|window| window.min(workflow.effective_max_undo_window()));
     Terms {
         undo_window: requested
             .undo_window
@@ -25,7 +25,7 @@ pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage) -> Terms {
 /// Rejects terms that the workflow or rollout of the first namespace of `lineage` cannot honour.
 pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
     let workflow = effective_workflow(iter_lineage(lineage));
-    let longest = workflow.longest_undo_window();
+    let longest = workflow.effective_max_undo_window();
     if let Some(window) = terms.undo_window.filter(|window| *window > longest) {
         let fix = if longest == Period::ZERO { "remove" } else { "shorten" };
         let detail = format!("{window} is longer than workflow.maxUndoWindow ({longest}); {fix} it");
@@ -33,7 +33,7 @@ pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Re
     }
     if terms.auto_undo {
         let missing = || invalid_field("autoUndo", "it needs an undo window; set undoWindow, such as 1h");
-        check_outlasts_soak(terms.undo_window.ok_or_else(missing)?, lineage)?;
+        check_window_outlasts_soak(terms.undo_window.ok_or_else(missing)?, lineage)?;
     }
     let detail = match terms.publish_at {
         Some(time) if time <= now => {
@@ -47,7 +47,7 @@ pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Re
     Err(invalid_field("publishAt", detail))
 }
 
-fn check_outlasts_soak(window: Period, lineage: &Lineage) -> Result<(), Rejection> {
+fn check_window_outlasts_soak(window: Period, lineage: &Lineage) -> Result<(), Rejection> {
     let label = lineage.first().and_then(|own| own.settings.labels.get(SOAK_LABEL));
     match label.and_then(|soak| Period::parse(soak).ok()) {
         Some(soak) if window <= soak => Err(invalid_field(

@@ -4,12 +4,16 @@ use std::collections::BTreeSet;
 
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, retained_version};
-use crate::apply::inheritance::{display_name, effect_of, final_override_reason};
+use crate::apply::context::{
+    ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, load_retained_version,
+};
+use crate::apply::inheritance::{effect_of_edit, final_override_reason, path_or_placeholder};
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::validation::{ValidationTarget, check_protected, check_schemas, current_rules, rules_for_key};
+use crate::apply::validation::{
+    ValidationTarget, check_protected, check_schemas, check_verdict_is_current, rules_for_key,
+};
 use crate::audit::{AuditAction, AuditChange};
-use crate::cluster_version::EFFECTIVE_VIEWS;
+use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use crate::effect::{Edit, Effect};
 use crate::namespace::{effective_workflow, iter_lineage, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
@@ -21,14 +25,14 @@ use crate::webhook::WebhookEvent;
 
 use super::publish::{NewVersion, check_not_final, publish_version};
 
-const INSTEAD: &str = "submit a revert for review instead";
+const REVERT_HINT: &str = "submit a revert for review instead";
 
 /// An undo whose caller is already authorized.
-pub(crate) struct Undo<'a> {
+pub(crate) struct UndoInput<'a> {
     pub(crate) request: PublishRequest,
     pub(crate) lineage: &'a Lineage,
     /// The caller and the groups that authorize them; `None` for the operator.
-    pub(crate) by: Option<(&'a Caller, BTreeSet<Principal>)>,
+    pub(crate) caller: Option<(&'a Caller, BTreeSet<Principal>)>,
     pub(crate) comment: Option<&'a str>,
     pub(crate) verdict: Option<&'a Verdict>,
 }
@@ -52,18 +56,22 @@ pub(crate) fn check_undo_available<V: StateView>(
             request.state
         )))?;
     }
-    let is_recreated = lineage.first().is_some_and(|namespace| request.predates(namespace));
-    if is_recreated && context.cluster()?.version >= EFFECTIVE_VIEWS {
+    let is_recreated = lineage
+        .first()
+        .is_some_and(|namespace| request.predates_namespace(namespace));
+    if is_recreated && context.cluster()?.version >= EFFECTIVE_VIEWS_VERSION {
         let namespace = &request.namespace;
         Err(undo_unavailable(format!(
-            "its undo window ended when {namespace} was deleted; {INSTEAD}"
+            "its undo window ended when {namespace} was deleted; {REVERT_HINT}"
         )))?;
     }
     // The stricter policy applies, as it does to approvals.
-    let end = request.undo_until(effective_workflow(iter_lineage(lineage)).longest_undo_window());
-    let end = end.ok_or_else(|| undo_unavailable(format!("it was approved without an undoWindow; {INSTEAD}")))?;
+    let end = request.undo_deadline(effective_workflow(iter_lineage(lineage)).effective_max_undo_window());
+    let end = end.ok_or_else(|| undo_unavailable(format!("it was approved without an undoWindow; {REVERT_HINT}")))?;
     if context.time >= end {
-        Err(undo_unavailable(format!("its undo window ended at {end}; {INSTEAD}")))?;
+        Err(undo_unavailable(format!(
+            "its undo window ended at {end}; {REVERT_HINT}"
+        )))?;
     }
     for change in request.effective_changes() {
         let last = context.last_version(&request.namespace, change.key)?;
@@ -88,10 +96,10 @@ pub(crate) fn check_undo_effect<V: StateView>(
 ) -> ApplyResult<Option<Effect>, V> {
     let bases = request.replaced_values(context.view).map_err(ApplyError::Storage)?;
     let edit = Edit::Values(bases.iter().map(|(key, value)| (*key, value.as_ref())).collect());
-    let Some(effect) = effect_of(context, lineage, &edit, verdict)? else {
+    let Some(effect) = effect_of_edit(context, lineage, &edit, verdict)? else {
         return Ok(None);
     };
-    let reject = |cause: String| Err(undo_unavailable(format!("{cause}; {INSTEAD}")));
+    let reject = |cause: String| Err(undo_unavailable(format!("{cause}; {REVERT_HINT}")));
     let mut deleted = bases.iter().filter(|(_, value)| value.is_none());
     if let Some((key, _)) = deleted.find(|(key, _)| request.inherits_other_value(key, &effect)) {
         reject(format!(
@@ -100,17 +108,21 @@ pub(crate) fn check_undo_effect<V: StateView>(
     }
     final_override_reason(&effect, caller).map_or(Ok(()), reject)?;
     let cluster = context.cluster()?;
-    let required = request.approvals_for(&effect, cluster);
+    let required = request.required_approvals_for(&effect, cluster);
     if required > request.required_approvals {
-        let strictest = effect.protected(cluster).max_by_key(|view| view.required_approvals());
-        let name = strictest.map(|view| display_name(view, caller)).unwrap_or_default();
+        let strictest = effect
+            .protected_views(cluster)
+            .max_by_key(|view| view.required_approvals());
+        let name = strictest
+            .map(|view| path_or_placeholder(view, caller))
+            .unwrap_or_default();
         reject(format!(
             "it would change the values of {name}, which requires more approvals than the request got"
         ))?;
     }
-    for view in effect.protected(cluster) {
-        if request.undo_until(view.workflow().longest_undo_window()) <= Some(context.time) {
-            let name = display_name(view, caller);
+    for view in effect.protected_views(cluster) {
+        if request.undo_deadline(view.workflow().effective_max_undo_window()) <= Some(context.time) {
+            let name = path_or_placeholder(view, caller);
             reject(format!(
                 "it would change the values of {name}, whose workflow.maxUndoWindow has passed"
             ))?;
@@ -120,29 +132,29 @@ pub(crate) fn check_undo_effect<V: StateView>(
 }
 
 /// Restores all keys atomically in this log entry. Neither a freeze nor warnings block an undo.
-pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> ApplyResult<StateUpdate, V> {
+pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput<'_>) -> ApplyResult<StateUpdate, V> {
     let (request, lineage) = (&undo.request, undo.lineage);
-    let by = undo
-        .by
+    let principal = undo
+        .caller
         .as_ref()
         .map_or_else(Principal::operator, |(caller, _)| caller.principal().clone());
-    if request.undone.as_ref().is_some_and(|undone| undone.by == by) {
+    if request.undone.as_ref().is_some_and(|undone| undone.by == principal) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(undo.request))));
     }
     check_undo_available(context, request, lineage)?;
-    let caller = undo.by.as_ref().map(|(caller, _)| *caller);
+    let caller = undo.caller.as_ref().map(|(caller, _)| *caller);
     let effect = check_undo_effect(context, request, lineage, caller, undo.verdict)?;
     let effect = effect.as_ref();
     let is_exact = is_exact_restore(context, request, lineage, effect)?;
     let views = undo.verdict.and_then(|verdict| verdict.views.as_ref());
     let target = ValidationTarget::for_request(context, request, lineage, effect)?;
     if is_exact && !views.is_some_and(|views| views.forbids_undo) {
-        current_rules(context, &target, undo.verdict)?;
+        check_verdict_is_current(context, &target, undo.verdict)?;
     } else {
         check_schemas(context, &target, undo.verdict)?;
     }
-    let mut event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, &by, &request.namespace);
-    if let Some((caller, groups)) = &undo.by {
+    let mut event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, &principal, &request.namespace);
+    if let Some((caller, groups)) = &undo.caller {
         event = event.caller(caller, groups.clone());
     }
     let event = event.for_request(request).comment(undo.comment);
@@ -150,14 +162,14 @@ pub(crate) fn undo<V: StateView>(context: &Context<'_, V>, undo: Undo<'_>) -> Ap
     // Until cluster version 3, an exact undo could store a secret in plain text.
     let allows_plain = is_exact && effect.is_none();
     for (position, requested) in (1..).zip(request.effective_changes()) {
-        let change = restore_key(context, &mut journal, &undo, &requested, &by, allows_plain)?;
-        journal.record(event.clone().for_change(&requested, position).change(change));
+        let change = restore_key(context, &mut journal, &undo, &requested, &principal, allows_plain)?;
+        journal.record_event(event.clone().for_change(&requested, position).change(change));
     }
     journal.index_for_descendants(effect);
     journal.enqueue_webhooks(context, lineage, WebhookEvent::RolledBack)?;
     let request = Box::new(PublishRequest {
         undone: Some(Box::new(UndoRecord {
-            by,
+            by: principal,
             at: context.time,
             position: context.position,
             comment: undo.comment.map(str::to_owned),
@@ -196,15 +208,15 @@ fn is_exact_restore<V: StateView>(
 fn restore_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
-    undo: &Undo<'_>,
+    undo: &UndoInput<'_>,
     requested: &RequestedChange<'_>,
-    by: &Principal,
+    principal: &Principal,
     allows_plain: bool,
 ) -> ApplyResult<AuditChange, V> {
     let (namespace, key) = (&undo.request.namespace, requested.key);
     let (value, was_sensitive) = match requested.base_version {
         0 => (None, false),
-        number => retained_version(context, namespace, key, number).map(|base| (base.value, base.is_sensitive))?,
+        number => load_retained_version(context, namespace, key, number).map(|base| (base.value, base.is_sensitive))?,
     };
     let rules = rules_for_key(undo.verdict, key);
     if let Some(value) = &value {
@@ -215,16 +227,16 @@ fn restore_key<V: StateView>(
         }
     }
     let live = context.live_head(namespace, key)?;
-    let published = retained_version(context, namespace, key, requested.base_version + 1)?;
+    let published = load_retained_version(context, namespace, key, requested.base_version + 1)?;
     let new = NewVersion {
         namespace,
         key,
-        live: live.map_or(0, |version| version.number),
+        live_version: live.map_or(0, |version| version.number),
         value,
-        published_by: by,
+        published_by: principal,
         request_id: Some(&undo.request.id),
         approvers: published.approvers,
-        is_sensitive: was_sensitive || rules.is_hidden(),
+        is_sensitive: was_sensitive || rules.is_masked(),
     };
     let version = publish_version(context, journal, undo.lineage, new)?;
     Ok(AuditChange::from_versions(live.as_ref(), &version))

@@ -13,11 +13,11 @@ fn identity(settings: Value) -> Identity {
     identity
 }
 
-/// Returns the person's name, or the name of the `NotAPerson` variant.
+/// Returns the person's name, or the name of the `NonPersonReason` variant.
 fn classify(identity: &Identity, login: &Principal, groups: &[&str]) -> String {
     let groups = groups.iter().map(|group| Principal::group(group)).collect();
     match identity.check_person(login, &groups) {
-        Ok(()) => identity.canonical(login).name,
+        Ok(()) => identity.resolve_person(login).name,
         Err(reason) => format!("{reason:?}")
             .chars()
             .take_while(char::is_ascii_alphabetic)

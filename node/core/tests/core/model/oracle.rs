@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_core::digest::Digest;
-use confman_core::publish_request::{Content, Operation, change_set_digest, content_digest};
+use confman_core::publish_request::{KeyChangeContent, Operation, change_set_digest, content_digest};
 use confman_testing::builders::{cluster_id, key, path, value};
 
 use super::action::Action;
@@ -52,7 +52,7 @@ impl Oracle {
                 let drafted = self.draft.iter().filter(|(value, _)| *value == number);
                 contributors.extend(drafted.flat_map(|(_, contributors)| contributors.iter().copied()));
                 let content = |name| {
-                    content_digest(&Content {
+                    content_digest(&KeyChangeContent {
                         cluster_id: &cluster_id("c1"),
                         namespace: &path("/payments"),
                         key: &key(name),

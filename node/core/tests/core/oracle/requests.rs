@@ -10,7 +10,7 @@ use confman_core::outcome::Outcome;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Review, ReviewRequest, RollBackEntry, SubmitRequest};
 use confman_core::publish_request::{
-    Content, Decision, Operation, PublishRequest, RequestSpec, RequestState, change_set_digest, content_digest,
+    Decision, KeyChangeContent, Operation, PublishRequest, RequestSpec, RequestState, change_set_digest, content_digest,
 };
 use confman_core::value::ConfigValue;
 use confman_testing::builders::spec;
@@ -93,9 +93,9 @@ impl Oracle {
             };
             let base = self.keys.last_version(&location);
             let live = (base > 0).then(|| self.keys.value(&location, base)).flatten();
-            let changes = !spec.is_set() || live != value;
+            let changes = !spec.is_change_set() || live != value;
             contents.extend(changes.then(|| {
-                content_digest(&Content {
+                content_digest(&KeyChangeContent {
                     cluster_id: self.cluster.as_ref().expect("a cluster"),
                     namespace,
                     key: &change.key,
@@ -112,7 +112,7 @@ impl Oracle {
                 changes,
             });
         }
-        let digest = if spec.is_set() {
+        let digest = if spec.is_change_set() {
             change_set_digest(&contents)
         } else {
             contents[0]

@@ -10,8 +10,8 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::schema_lineage;
 use confman_core::principal::Actor;
 use confman_core::proposal::{
-    AddStampKey, Command, DeleteDraft, DeleteEntry, DeleteNamespace, DescribeEntry, IssueApiKey, OpenRequest,
-    Precondition, PutDraft, PutNamespace, PutSchema, RevokeApiKey, RollBackEntry, SetIdentity,
+    AddStampKey, Command, DeleteDraft, DeleteEntry, DeleteNamespace, IssueApiKey, OpenRequest, Precondition, PutDraft,
+    PutNamespace, PutSchema, RevokeApiKey, RollBackEntry, SetIdentity, UpdateEntryMetadata,
 };
 use confman_core::publish_request::{Operation, RequestSpec};
 use confman_core::schema::{KeyRules, Violation};
@@ -158,7 +158,7 @@ impl Step<'_> {
     fn describe(&self, actor: Actor) -> Command {
         let (namespace, key) = self.key_path();
         let numbers = self.list("pins").into_iter();
-        Command::DescribeEntry(DescribeEntry {
+        Command::DescribeEntry(UpdateEntryMetadata {
             actor,
             namespace,
             key,

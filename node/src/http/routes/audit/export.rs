@@ -12,7 +12,7 @@ use confman_core::audit::{AuditEvent, AuditHead};
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
-use confman_store::{AuditPosition, AuditRange, FilterAction, Order, SnapshotView, StateReader};
+use confman_store::{AuditPosition, AuditRange, FilterAction, ScanOrder, SnapshotView, StateReader};
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderValue, Response};
 use tokio::sync::Semaphore;
@@ -30,7 +30,7 @@ pub(super) struct ExportScope {
     /// Events outside this namespace and its descendants are hidden.
     pub(super) namespace: NamespacePath,
     /// Whether the query leaves out events that the caller could read.
-    pub(super) filtered: bool,
+    pub(super) is_filtered: bool,
     /// The additional filter and access check for events inside `namespace`.
     pub(super) is_visible: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
 }
@@ -51,7 +51,7 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
     }
     let reason = "is for pages; an export is always the whole chain";
     reject_parameters(ctx, &["cursor", "limit"], reason)?;
-    if ctx.flag("values")? {
+    if ctx.bool_parameter("values")? {
         let reason = "is for pages; an export has only the hashed fields, so that it can be verified";
         return Err(bad_parameter("values", reason));
     }
@@ -77,7 +77,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         format: AuditBegin::FORMAT,
         cluster_id: cluster.cluster_id.clone(),
         namespace: scope.namespace.clone(),
-        filtered: scope.filtered,
+        filtered: scope.is_filtered,
     });
     let mut first = Vec::new();
     begin.write(&mut first).map_err(|error| {
@@ -89,7 +89,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         permits: Arc::clone(app.audit_permits()),
         scope,
         head,
-        last: None,
+        last_position: None,
         lines: first,
         exported: 0,
         hidden: 0,
@@ -109,7 +109,7 @@ struct AuditExporter {
     permits: Arc<Semaphore>,
     scope: ExportScope,
     head: AuditHead,
-    last: Option<AuditPosition>,
+    last_position: Option<AuditPosition>,
     /// Encoded lines that have not been sent yet.
     lines: Vec<u8>,
     exported: u64,
@@ -144,13 +144,13 @@ impl AuditExporter {
         let (mut failed, exported_before) = (None, self.exported);
         if exported_before < self.head.count {
             let range = AuditRange {
-                from: self.last.map_or(Bound::Unbounded, Bound::Excluded),
+                from: self.last_position.map_or(Bound::Unbounded, Bound::Excluded),
                 to: Bound::Unbounded,
-                order: Order::OldestFirst,
+                order: ScanOrder::OldestFirst,
                 limit: BATCH_SIZE,
                 walk: BATCH_SIZE,
             };
-            let page = view.audit_below(&NamespacePath::root(), range, |event| {
+            let page = view.audit_in_subtree(&NamespacePath::root(), range, |event| {
                 if self.exported == self.head.count {
                     return FilterAction::End;
                 }
@@ -183,10 +183,10 @@ impl AuditExporter {
             AuditLine::Event(Box::new(event.clone()))
         } else {
             self.hidden += 1;
-            AuditLine::Hidden(event.stub())
+            AuditLine::Hidden(event.to_stub())
         };
         self.exported += 1;
-        self.last = Some(AuditPosition {
+        self.last_position = Some(AuditPosition {
             index: event.position.index,
             seq: event.seq,
         });

@@ -4,7 +4,7 @@ use confman_api::problem::Problem;
 use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::ids::{ConfigKey, RequestId, Timestamp};
 use confman_core::principal::Principal;
-use confman_store::Order;
+use confman_store::ScanOrder;
 use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
 use serde::de::value::Error;
@@ -47,22 +47,22 @@ impl AuditFilter {
     pub(super) fn matches(&self, event: &AuditEvent) -> bool {
         let (key, request) = (
             event.resource.key.as_ref(),
-            event.workflow.as_ref().map(|it| &it.request_id),
+            event.workflow.as_ref().map(|workflow| &workflow.request_id),
         );
         self.actor.as_ref().is_none_or(|actor| event.actor.principal == *actor)
-            && self.key.as_ref().is_none_or(|wanted| key == Some(wanted))
+            && self.key.as_ref().is_none_or(|expected| key == Some(expected))
             && self.action.is_none_or(|action| event.action == action)
-            && self.request.as_ref().is_none_or(|wanted| request == Some(wanted))
+            && self.request.as_ref().is_none_or(|expected| request == Some(expected))
             && self.from.is_none_or(|from| event.time >= from)
             && self.to.is_none_or(|to| event.time < to)
     }
 
     /// Returns `true` if `event` and all that follow it in `order` are outside the time range. Event times never
     /// decrease along the chain.
-    pub(super) fn is_past(&self, event: &AuditEvent, order: Order) -> bool {
+    pub(super) fn is_past_time_range(&self, event: &AuditEvent, order: ScanOrder) -> bool {
         match order {
-            Order::OldestFirst => self.to.is_some_and(|to| event.time >= to),
-            Order::NewestFirst => self.from.is_some_and(|from| event.time < from),
+            ScanOrder::OldestFirst => self.to.is_some_and(|to| event.time >= to),
+            ScanOrder::NewestFirst => self.from.is_some_and(|from| event.time < from),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use confman_api::audit::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
-use confman_api::history::is_hidden;
+use confman_api::history::is_value_hidden;
 use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_core::audit::{AuditAction, AuditEvent};
@@ -27,9 +27,9 @@ const PUBLISHING_ACTIONS: [AuditAction; 3] = [
     AuditAction::ConfigRolledBack,
 ];
 
-/// Adds values to `page`, truncating it once they reach [`limits::AUDIT_VALUES`]. The caller must be allowed to see the
+/// Adds values to `page`, truncating it once they reach [`limits::AUDIT_PAGE_VALUE_BYTES`]. The caller must be allowed to see the
 /// values of every event on the page.
-pub(super) async fn add(
+pub(super) async fn add_to_page(
     app: &App,
     page: Page<AuditEvent, AuditPosition>,
 ) -> Result<Page<AuditEventWithValues, AuditPosition>, Problem> {
@@ -39,7 +39,7 @@ pub(super) async fn add(
             view,
             validator: &validator,
             schemas: BTreeMap::new(),
-            bytes: 0,
+            bytes_read: 0,
         };
         Ok(loader.load_page(page))
     })
@@ -52,7 +52,7 @@ struct ValueLoader<'a, 'r> {
     /// The result of [`masking_schemas`] for each namespace seen so far.
     schemas: BTreeMap<NamespacePath, Vec<SchemaSet>>,
     /// Size of the values read so far. Masked ones count too, since they come from the disk.
-    bytes: usize,
+    bytes_read: usize,
 }
 
 impl ValueLoader<'_, '_> {
@@ -62,7 +62,7 @@ impl ValueLoader<'_, '_> {
     ) -> Result<Page<AuditEventWithValues, AuditPosition>, Problem> {
         let (mut items, mut last) = (Vec::new(), None);
         for event in page.items {
-            if self.bytes >= limits::AUDIT_VALUES.value {
+            if self.bytes_read >= limits::AUDIT_PAGE_VALUE_BYTES.value {
                 return Ok(Page { items, next: last });
             }
             last = Some(AuditPosition {
@@ -77,11 +77,11 @@ impl ValueLoader<'_, '_> {
     fn load_event(&mut self, event: AuditEvent) -> Result<AuditEventWithValues, Problem> {
         let (previous, new) = match (&event.resource.key, &event.change) {
             (Some(key), Some(change)) if PUBLISHING_ACTIONS.contains(&event.action) => {
-                let mut value = |number| self.load_value(&event.resource.namespace, key, number);
+                let mut load = |number| self.load_value(&event.resource.namespace, key, number);
                 // A deletion has a version, but no digest and no value.
                 let previous = change.previous_digest.and(change.previous_version);
                 let new = change.new_digest.and(change.new_version);
-                (previous.map(&mut value).transpose()?, new.map(value).transpose()?)
+                (previous.map(&mut load).transpose()?, new.map(load).transpose()?)
             }
             _ => (None, None),
         };
@@ -96,15 +96,16 @@ impl ValueLoader<'_, '_> {
     fn load_value(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<AuditValue, Problem> {
         let version = self.view.version(namespace, key, number);
         let version = version.map_err(|error| storage_problem(&error))?;
-        let Some((is_secret, value)) = version.and_then(|version| Some((is_hidden(&version), version.value?))) else {
+        let Some((is_secret, value)) = version.and_then(|version| Some((is_value_hidden(&version), version.value?)))
+        else {
             return Ok(AuditValue::Omitted(OmissionReason::Expired));
         };
         if is_secret || self.is_secret_now(namespace, key)? {
-            self.bytes += value.canonical_bytes().len();
+            self.bytes_read += value.canonical_bytes().len();
             return Ok(AuditValue::Omitted(OmissionReason::Secret));
         }
         let json = value.to_json_text();
-        self.bytes += json.len();
+        self.bytes_read += json.len();
         Ok(AuditValue::Shown {
             value: RawValue::from_string(json).map_err(|error| storage_problem(&error))?,
             value_type: value.value_type(),
@@ -116,7 +117,7 @@ impl ValueLoader<'_, '_> {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => entry.insert(masking_schemas(self.view, self.validator, namespace)?),
         };
-        Ok(schemas.iter().any(|set| set.key_rules(key.as_str()).is_hidden()))
+        Ok(schemas.iter().any(|set| set.key_rules(key.as_str()).is_masked()))
     }
 }
 
@@ -127,9 +128,11 @@ fn masking_schemas(
     namespace: &NamespacePath,
 ) -> Result<Vec<SchemaSet>, Problem> {
     let descendants = inheriting_descendants(view, namespace).map_err(|error| storage_problem(&error))?;
-    let owners = descendants.iter().filter(|it| it.settings.governance.schema.is_some());
+    let with_schema = descendants
+        .iter()
+        .filter(|descendant| descendant.settings.governance.schema.is_some());
     std::iter::once(namespace)
-        .chain(owners.map(|owner| &owner.path))
-        .map(|path| validator.schemas(path).map_err(|error| storage_problem(&error)))
+        .chain(with_schema.map(|descendant| &descendant.path))
+        .map(|path| validator.schema_set(path).map_err(|error| storage_problem(&error)))
         .collect()
 }

@@ -7,10 +7,10 @@ use confman_api::audit::{AuditHeadView, AuditVerifyView, BrokenView};
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::access::Action;
-use confman_core::audit::{AuditHead, Chain, ChainError};
+use confman_core::audit::{AuditHead, ChainError, VerifiedChain};
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
-use confman_store::{AuditPosition, AuditRange, FilterAction, Order, ReadError, SnapshotView, StateReader};
+use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView, StateReader};
 use http::Response;
 
 use super::parse_position;
@@ -24,15 +24,15 @@ const BATCH_SIZE: usize = 256;
 
 #[derive(Default)]
 struct ChainVerifier {
-    chain: Chain,
-    last: Option<AuditPosition>,
-    broken: Option<ChainError>,
+    chain: VerifiedChain,
+    last_position: Option<AuditPosition>,
+    error: Option<ChainError>,
 }
 
 /// Verifies from the first event, or from the cursor, towards the current head. Returns a cursor if events remain.
 pub async fn verify(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let start = cursor::decode(ctx)?.map(|text| parse_cursor(&text)).transpose()?;
-    let actor = ctx.actor()?;
+    let actor = ctx.authenticated()?;
     let root = NamespacePath::root();
     let may_read = |namespaces: &Namespaces| is_allowed(namespaces, actor, Action::ReadPublished, &root);
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
@@ -45,10 +45,12 @@ pub async fn verify(app: &App, ctx: &RequestContext) -> Result<Response<Body>, P
         let detail = "only an admin of / may have the whole chain verified";
         return Err(Problem::new(ProblemType::Forbidden, detail));
     }
-    let (head, mut verifier) = app.read_blocking(move |view| begin(view, start)).await?;
+    let (head, mut verifier) = app.read_blocking(move |view| start_verification(view, start)).await?;
     let first = verifier.chain.count();
-    let end = head.count.min(first.saturating_add(limits::AUDIT_VERIFY.value as u64));
-    while verifier.broken.is_none() && verifier.chain.count() < end {
+    let end = head
+        .count
+        .min(first.saturating_add(limits::AUDIT_EVENTS_VERIFIED.value as u64));
+    while verifier.error.is_none() && verifier.chain.count() < end {
         let permit = app.audit_permits().acquire().await;
         let head = head.clone();
         verifier = app
@@ -56,30 +58,30 @@ pub async fn verify(app: &App, ctx: &RequestContext) -> Result<Response<Body>, P
             .await?;
         drop(permit);
     }
-    reply::json_with_freshness(read_point, &to_view(ctx, &head, &verifier))
+    reply::json_with_freshness(read_point, &build_verify_view(ctx, &head, &verifier))
 }
 
 /// Verifies the entire chain in `state`, and returns the number of events.
 pub(crate) fn verify_chain(state: &StateReader) -> Result<Result<u64, ChainError>, ReadError> {
     state.read(|view| {
-        let (head, mut verifier) = begin(view, None)?;
-        while verifier.broken.is_none() && verifier.chain.count() < head.count {
+        let (head, mut verifier) = start_verification(view, None)?;
+        while verifier.error.is_none() && verifier.chain.count() < head.count {
             verifier = verifier.verify_batch(view, &head)?;
         }
-        let ended = verifier.broken.map_or_else(|| verifier.chain.finish(&head), Err);
+        let ended = verifier.error.map_or_else(|| verifier.chain.finish(&head), Err);
         Ok(ended.map(|()| head.count))
     })
 }
 
-fn to_view(ctx: &RequestContext, head: &AuditHead, verifier: &ChainVerifier) -> AuditVerifyView {
+fn build_verify_view(ctx: &RequestContext, head: &AuditHead, verifier: &ChainVerifier) -> AuditVerifyView {
     let count = verifier.chain.count();
     let complete = count >= head.count;
-    let mut broken = verifier.broken.clone();
+    let mut broken = verifier.error.clone();
     if complete && broken.is_none() {
         broken = verifier.chain.finish(head).err();
     }
     let has_more = !complete && broken.is_none();
-    let next = verifier.last.filter(|_| has_more);
+    let next = verifier.last_position.filter(|_| has_more);
     AuditVerifyView {
         ok: broken.is_none(),
         complete,
@@ -90,7 +92,7 @@ fn to_view(ctx: &RequestContext, head: &AuditHead, verifier: &ChainVerifier) -> 
             time: head.time,
         },
         broken: broken.map(|error| BrokenView {
-            event: error.event().map(str::to_owned),
+            event: error.event_id().map(str::to_owned),
             detail: error.to_string(),
         }),
         next_cursor: next.map(|AuditPosition { index, seq }| cursor::encode(ctx, &format!("{count}.{index}.{seq}"))),
@@ -105,7 +107,7 @@ fn parse_cursor(text: &str) -> Result<(u64, AuditPosition), Problem> {
     Ok((count, parse_position(rest)?))
 }
 
-fn begin(
+fn start_verification(
     view: &SnapshotView<'_>,
     start: Option<(u64, AuditPosition)>,
 ) -> Result<(AuditHead, ChainVerifier), ReadError> {
@@ -116,15 +118,15 @@ fn begin(
     let range = AuditRange {
         from: Bound::Included(at),
         to: Bound::Included(at),
-        order: Order::OldestFirst,
+        order: ScanOrder::OldestFirst,
         limit: 1,
         walk: 1,
     };
-    let page = view.audit_below(&NamespacePath::root(), range, |_| FilterAction::Keep)?;
+    let page = view.audit_in_subtree(&NamespacePath::root(), range, |_| FilterAction::Keep)?;
     let verifier = page.items.first().map(|last| ChainVerifier {
-        chain: Chain::after(count, last),
-        last: Some(at),
-        broken: None,
+        chain: VerifiedChain::resume_after(count, last),
+        last_position: Some(at),
+        error: None,
     });
     Ok((head, verifier.unwrap_or_default()))
 }
@@ -133,26 +135,26 @@ impl ChainVerifier {
     /// Verifies the next batch. Events missing at the end are reported as a chain that ends too early.
     fn verify_batch(mut self, view: &SnapshotView<'_>, head: &AuditHead) -> Result<Self, ReadError> {
         let range = AuditRange {
-            from: self.last.map_or(Bound::Unbounded, Bound::Excluded),
+            from: self.last_position.map_or(Bound::Unbounded, Bound::Excluded),
             to: Bound::Unbounded,
-            order: Order::OldestFirst,
+            order: ScanOrder::OldestFirst,
             limit: BATCH_SIZE,
             walk: BATCH_SIZE,
         };
         let before = self.chain.count();
-        view.audit_below(&NamespacePath::root(), range, |event| {
-            if self.chain.count() == head.count || self.broken.is_some() {
+        view.audit_in_subtree(&NamespacePath::root(), range, |event| {
+            if self.chain.count() == head.count || self.error.is_some() {
                 return FilterAction::End;
             }
-            self.broken = self.chain.push(event).err();
-            self.last = Some(AuditPosition {
+            self.error = self.chain.push(event).err();
+            self.last_position = Some(AuditPosition {
                 index: event.position.index,
                 seq: event.seq,
             });
             FilterAction::PassOver
         })?;
-        if self.broken.is_none() && self.chain.count() == before {
-            self.broken = self.chain.finish(head).err();
+        if self.error.is_none() && self.chain.count() == before {
+            self.error = self.chain.finish(head).err();
         }
         Ok(self)
     }

@@ -3,14 +3,16 @@
 use std::ops::Bound;
 
 use axum::body::Body;
-use confman_api::config::{KeyView, render};
+use confman_api::config::{KeyView, write_value_view};
 use confman_api::listing::Pagination;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
-use confman_store::{AuditPosition, AuditRange, FilterAction, LiveRange, Order, PageBudget, ReadError, SnapshotView};
+use confman_store::{
+    AuditPosition, AuditRange, FilterAction, LiveRange, PageBudget, ReadError, ScanOrder, SnapshotView,
+};
 use http::Response;
 
 use super::App;
@@ -24,12 +26,12 @@ use crate::raft::read::ReadPoint;
 use crate::secrets::Secrets;
 
 /// Read limit for a page without values. Values are still read from disk, though only one is in memory at a time.
-const MAX_READ_BYTES: usize = 8 * PageBudget::BYTES;
+const MAX_READ_BYTES: usize = 8 * PageBudget::DEFAULT_BYTES;
 
 /// Maximum audit pages searched for a change set. A listing that is further behind must restart.
 const MAX_AUDIT_PAGES: usize = 100;
 
-struct Listing {
+struct KeyListQuery {
     caller: AuthenticatedCaller,
     namespace: NamespacePath,
     start: ListPosition,
@@ -62,32 +64,38 @@ pub(super) async fn list(
         return Err(bad_parameter("version", "is for keys; the path names a namespace"));
     }
     let limit = ctx.page_limit()?;
-    let with_values = ctx.flag("values")?;
-    let (start, since) = start_position(ctx, namespace)?;
-    if since.is_some_and(|since| since > app.validator().applied().index) {
+    let with_values = ctx.bool_parameter("values")?;
+    let (start, previous_index) = start_position(ctx, namespace)?;
+    if previous_index.is_some_and(|previous_index| previous_index > app.validator().applied_position().index) {
         // The previous page came from a node that is ahead of this one.
         app.read_barrier().await?;
     }
-    let listing = Listing {
-        caller: ctx.actor()?.clone(),
+    let query = KeyListQuery {
+        caller: ctx.authenticated()?.clone(),
         namespace: namespace.clone(),
         start,
-        recursive: ctx.flag("recursive")?,
+        recursive: ctx.bool_parameter("recursive")?,
         secrets: with_values.then(|| app.validator().secrets().clone()),
         prefix: ctx.parameter("prefix").unwrap_or("").to_owned(),
     };
     let page = app.read_blocking(move |view| {
-        let is_torn = since.map(|since| listing.has_change_set(view, since)).transpose()?;
-        let index = view.applied().map_or(0, |applied| applied.index);
-        Ok((listing.collect(view, limit)?, is_torn == Some(true), index))
+        let splits_change_set = previous_index
+            .map(|previous_index| query.has_change_set_since(view, previous_index))
+            .transpose()?;
+        let index = view.applied_position().map_or(0, |applied| applied.index);
+        Ok((
+            query.serialize_page(view, limit)?,
+            splits_change_set == Some(true),
+            index,
+        ))
     });
-    let (partial, is_torn, index) = page.await?;
-    if is_torn {
+    let (partial, splits_change_set, index) = page.await?;
+    if splits_change_set {
         let detail = "a change set may have been published since the last page; start again without a cursor";
         return Err(Problem::new(ProblemType::Conflict, detail).field("cursor"));
     }
     let PartialPage { mut body, next } = partial?;
-    let suffix = cursor::state_suffix(app.reader.state(), index);
+    let suffix = cursor::index_suffix(app.reader.state(), index);
     let next_cursor = next.map(|position| cursor::encode(ctx, &(position.to_cursor_text() + &suffix)));
     body.extend_from_slice(b"],\"pagination\":");
     let pagination = Pagination {
@@ -97,7 +105,7 @@ pub(super) async fn list(
     };
     serde_json::to_writer(&mut body, &pagination).map_err(|error| storage_problem(&error))?;
     body.push(b'}');
-    let mut response = listing::from_json(ctx.headers(), body).await?;
+    let mut response = listing::respond_with_json(ctx.headers(), body).await?;
     if with_values {
         // The values may include secrets.
         reply::set_no_store(&mut response);
@@ -106,11 +114,11 @@ pub(super) async fn list(
     Ok(response)
 }
 
-impl Listing {
+impl KeyListQuery {
     /// Whether a change set may have been published, after log index `since`, in the namespace where the previous page
     /// ended. Pages are ordered by namespace, so no other namespace can be split. Single-key changes do not restart a
     /// listing.
-    fn has_change_set(&self, view: &SnapshotView<'_>, since: u64) -> Result<bool, ReadError> {
+    fn has_change_set_since(&self, view: &SnapshotView<'_>, since: u64) -> Result<bool, ReadError> {
         let Some(namespace) = self.start.key.as_ref().map(|_| &self.start.namespace) else {
             return Ok(false);
         };
@@ -120,7 +128,7 @@ impl Listing {
                 seq: u32::MAX,
             }),
             to: Bound::Unbounded,
-            order: Order::OldestFirst,
+            order: ScanOrder::OldestFirst,
             limit: 1,
             walk: 1000,
         };
@@ -128,9 +136,12 @@ impl Listing {
             return Ok(false);
         }
         for _ in 0..MAX_AUDIT_PAGES {
-            let found = view.audit_below(namespace, range, |event| {
-                let is_of_set = event.workflow.as_ref().is_some_and(|it| it.set_position.is_some());
-                if is_of_set && event.resource.namespace == *namespace {
+            let found = view.audit_in_subtree(namespace, range, |event| {
+                let is_in_change_set = event
+                    .workflow
+                    .as_ref()
+                    .is_some_and(|workflow| workflow.set_position.is_some());
+                if is_in_change_set && event.resource.namespace == *namespace {
                     FilterAction::Keep
                 } else {
                     FilterAction::PassOver
@@ -145,10 +156,10 @@ impl Listing {
     }
 
     /// Serializes one page of live versions from a single state, ordered by namespace and key.
-    fn collect(&self, view: &SnapshotView<'_>, limit: usize) -> Result<Result<PartialPage, Problem>, ReadError> {
+    fn serialize_page(&self, view: &SnapshotView<'_>, limit: usize) -> Result<Result<PartialPage, Problem>, ReadError> {
         let mut body = b"{\"items\":[".to_vec();
         let mut written = Ok(());
-        let next = self.walk(view, limit, |version| {
+        let next = self.visit_live_versions(view, limit, |version| {
             if written.is_ok() {
                 written = self.write_item(version, &mut body);
             }
@@ -157,16 +168,16 @@ impl Listing {
     }
 
     /// Passes live versions to `take` until the page is full, and returns the position of the next page.
-    fn walk(
+    fn visit_live_versions(
         &self,
         view: &SnapshotView<'_>,
         limit: usize,
-        mut take: impl FnMut(Version),
+        mut visit: impl FnMut(Version),
     ) -> Result<Option<ListPosition>, ReadError> {
         let mut budget = PageBudget {
             items: limit,
             bytes: if self.secrets.is_some() {
-                PageBudget::BYTES
+                PageBudget::DEFAULT_BYTES
             } else {
                 MAX_READ_BYTES
             },
@@ -184,7 +195,7 @@ impl Listing {
                 prefix: &self.prefix,
                 after: self.start.key.as_ref().filter(|_| *namespace == self.start.namespace),
             };
-            let last_key = view.live_versions(range, &mut budget, &mut take)?;
+            let last_key = view.visit_live_versions(range, &mut budget, &mut visit)?;
             if last_key.is_some() {
                 return Ok(Some(position(last_key)));
             }
@@ -193,12 +204,12 @@ impl Listing {
     }
 
     fn visible_namespaces<'n>(&'n self, namespaces: &'n Namespaces) -> impl Iterator<Item = &'n NamespacePath> {
-        let top = &self.namespace;
+        let root = &self.namespace;
         namespaces
             .range(self.start.namespace.clone()..)
             .map(|(path, _)| path)
-            .take_while(move |path| self.recursive || *path == top)
-            .filter(move |path| *path == top || path.is_below(top))
+            .take_while(move |path| self.recursive || *path == root)
+            .filter(move |path| *path == root || path.is_below(root))
             .filter(|path| is_allowed(namespaces, &self.caller, Action::ReadPublished, path))
     }
 
@@ -209,9 +220,9 @@ impl Listing {
             body.push(b',');
         }
         let written = if let Some(secrets) = &self.secrets {
-            render(&decrypt_version(secrets, version)?, body)
+            write_value_view(&decrypt_version(secrets, version)?, body)
         } else {
-            let view = KeyView::of(&version);
+            let view = KeyView::from_version(&version);
             view.is_some_and(|view| serde_json::to_writer(&mut *body, &view).is_ok())
         };
         if !written {
@@ -235,7 +246,7 @@ fn start_position(ctx: &RequestContext, namespace: &NamespacePath) -> Result<(Li
         return Ok((ListPosition { namespace, key: None }, None));
     };
     let (path, rest) = text.split_once(' ').ok_or_else(cursor::invalid_cursor)?;
-    let (key, since) = cursor::split_state(rest)?;
+    let (key, since) = cursor::split_index_suffix(rest)?;
     let key = match key {
         "" => None,
         key => Some(ConfigKey::parse(key).map_err(|_| cursor::invalid_cursor())?),

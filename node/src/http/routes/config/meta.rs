@@ -8,19 +8,20 @@ use confman_core::access::Action;
 use confman_core::digest::Digest;
 use confman_core::entry::EntryMeta;
 use confman_core::outcome::Outcome;
-use confman_core::proposal::{Command, DescribeEntry, Precondition};
+use confman_core::proposal::{Command, Precondition, UpdateEntryMetadata};
 use confman_core::state::StateView as _;
 use http::{Response, StatusCode};
 
 use super::super::write;
 use super::PREFIX;
+pub use crate::compat::http_routes_config_meta::*;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::response::reply;
 
 /// The path suffix that addresses a key's metadata.
-pub const SUFFIX: &str = target::META;
+pub const SUFFIX: &str = target::META_SUFFIX;
 
 /// Maximum read-modify-write attempts when concurrent requests change the same key.
 const MAX_ATTEMPTS: u32 = 8;
@@ -36,9 +37,9 @@ fn load_meta(app: &App, KeyTarget { namespace, key }: &KeyTarget) -> Result<Entr
 }
 
 /// Applies a JSON merge patch (RFC 7396) to a key's metadata. Clearing `final` or a pin requires approval.
-pub async fn describe(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+pub async fn patch(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let path = target::strip_route_prefix(ctx.path(), PREFIX);
-    let target = target::suffixed_key(path, SUFFIX)?.ok_or_else(|| {
+    let target = target::parse_suffixed_key(path, SUFFIX)?.ok_or_else(|| {
         let detail = "only a key's metadata can be patched: the path must end with :meta";
         Problem::new(ProblemType::InvalidPath, detail)
             .field("path")
@@ -52,7 +53,7 @@ pub async fn describe(app: &App, ctx: &RequestContext, body: Body) -> Result<Res
         let before = load_meta(app, &target)?;
         let expected = Precondition::Digest(Digest::of_canonical(&before));
         let patched = changes.clone().apply_to(before);
-        let command = Command::DescribeEntry(DescribeEntry {
+        let command = Command::DescribeEntry(UpdateEntryMetadata {
             actor: incoming.actor.clone(),
             namespace: target.namespace.clone(),
             key: target.key.clone(),

@@ -24,7 +24,7 @@ pub(super) async fn list(
     let after = cursor::decode_key(ctx)?;
     let namespace = namespace.clone();
     let page = app
-        .read_blocking(move |view| view.drafts(&namespace, after.as_ref(), limit))
+        .read_blocking(move |view| view.list_drafts(&namespace, after.as_ref(), limit))
         .await?;
     let next_cursor = page.next.map(|key| cursor::encode(ctx, key.as_str()));
     let items = page.items.into_iter().map(|draft| draft_view(app, draft));

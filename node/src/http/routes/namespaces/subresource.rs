@@ -56,7 +56,7 @@ impl Subresource {
     }
 }
 
-pub(super) fn show(
+pub(super) fn read(
     app: &App,
     subresource: Subresource,
     namespace: &ConfigNamespace,
@@ -67,7 +67,8 @@ pub(super) fn show(
             let lineage = lineage(&app.reader.state().namespaces(), &namespace.path);
             let cluster = app.reader.state().cluster();
             reply::json(
-                &NamespaceView::with_effective_settings(namespace, &lineage, now()).in_cluster(cluster.as_deref()),
+                &NamespaceView::with_effective_settings(namespace, &lineage, now())
+                    .with_cluster_defaults(cluster.as_deref()),
             )
         }
         Subresource::Roles => reply::json(&RolesView {

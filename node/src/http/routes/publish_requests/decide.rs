@@ -34,7 +34,7 @@ fn parse_decision(action: &str) -> Option<Decision> {
 pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let rest = ctx.path().strip_prefix(PREFIX).unwrap_or("");
     let (id, action) = rest.split_once('/').unwrap_or((rest, ""));
-    let id = target::request_id(id)?;
+    let id = target::parse_request_id(id)?;
     let decision = parse_decision(action).ok_or_else(|| {
         let detail = "a publish request takes approve, reject, withdraw, publish and undo";
         Problem::new(ProblemType::NotFound, detail).field("action")
@@ -84,11 +84,11 @@ fn superseded_problem(request: &PublishRequest) -> Problem {
 /// Loads a request, catching up on a miss in case it was just opened through another node.
 async fn find_request(app: &App, id: &RequestId) -> Result<PublishRequest, Problem> {
     let state = app.reader.state();
-    if let Some(request) = state.request(id).map_err(|error| storage_problem(&error))? {
+    if let Some(request) = state.get_request(id).map_err(|error| storage_problem(&error))? {
         return Ok(request);
     }
     app.read_barrier().await?;
-    let request = state.request(id).map_err(|error| storage_problem(&error))?;
+    let request = state.get_request(id).map_err(|error| storage_problem(&error))?;
     request.ok_or_else(not_found)
 }
 

@@ -1,7 +1,7 @@
 //! Explains why the caller may not approve, reject, publish, withdraw or undo a request.
 
 use confman_api::publish_request::{RefusalView, RefusalsView};
-use confman_core::apply::decision_refusal;
+use confman_core::apply::check_review_permission;
 use confman_core::ids::LogPosition;
 use confman_core::proposal::{AuthenticatedReview, Proposal};
 use confman_core::publish_request::{Decision, PublishRequest};
@@ -14,14 +14,14 @@ use crate::time::now;
 
 /// Returns the rejection that each decision by `caller` would get now. A Kubernetes login can only decide requests that
 /// are backed by a Kubernetes object.
-pub(super) fn for_caller(
+pub(super) fn compute_for_caller(
     view: &SnapshotView<'_>,
-    at: LogPosition,
+    position: LogPosition,
     request: &PublishRequest,
     caller: &AuthenticatedCaller,
     is_kubernetes_login: bool,
 ) -> Result<RefusalsView, ReadError> {
-    let has_no_channel = is_kubernetes_login && request.review_stamp_binding().is_none();
+    let is_http_only = is_kubernetes_login && request.review_stamp_binding().is_none();
     let denial = |decision| {
         let review = AuthenticatedReview {
             actor: caller.login.clone(),
@@ -34,16 +34,18 @@ pub(super) fn for_caller(
             idempotency: None,
             command: decision_command(decision, request.id.clone(), review),
         };
-        let rejected = decision_refusal(view, at, &proposal)?.as_ref().map(RefusalView::of);
+        let rejected = check_review_permission(view, position, &proposal)?
+            .as_ref()
+            .map(RefusalView::from_rejection);
         Ok::<_, ReadError>(rejected.or_else(|| {
-            has_no_channel.then(|| RefusalView {
+            is_http_only.then(|| RefusalView {
                 code: "kubernetesLogin".to_owned(),
                 message: format!("this request was made over HTTP; {}", CredentialError::KubernetesOnly),
             })
         }))
     };
     // The status of a governed object only accepts approvals and rejections.
-    let needs_old_spec = (is_kubernetes_login && request.object.is_none()).then(|| RefusalView {
+    let governance_withdrawal = (is_kubernetes_login && request.object.is_none()).then(|| RefusalView {
         code: "kubernetesLogin".to_owned(),
         message: "to withdraw a governance change, apply the object's earlier spec again".to_owned(),
     });
@@ -51,7 +53,7 @@ pub(super) fn for_caller(
         approve: denial(Decision::Approve)?,
         reject: denial(Decision::Reject)?,
         publish: denial(Decision::Publish)?,
-        withdraw: denial(Decision::Withdraw)?.or(needs_old_spec),
+        withdraw: denial(Decision::Withdraw)?.or(governance_withdrawal),
         undo: denial(Decision::Undo)?,
     })
 }

@@ -13,7 +13,7 @@ use crate::changes;
 use crate::validate::{MayRead, Validator};
 
 /// Maximum number of indirect changes in a response.
-const MAX_LISTED: usize = 200;
+const MAX_INDIRECT_CHANGES: usize = 200;
 
 /// Names the affected descendants that the caller may read, and counts the others.
 pub(super) fn impact_view(effect: &Effect, may_read: MayRead<'_>) -> ImpactView {
@@ -34,10 +34,10 @@ pub(super) fn indirect_changes(
     effect: &Effect,
     may_read: MayRead<'_>,
 ) -> Result<Vec<EffectiveChangeView>, ReadError> {
-    let own = effect.own();
-    let current = crate::auth::access::layers(state.namespaces(), own.path());
+    let own = effect.own_view();
+    let current_layers = crate::auth::access::inheritance_layers(state.namespaces(), own.path());
     // Until `inherit` is enabled, this namespace's readers may not see the ancestors' keys.
-    let is_visible = |path: &_| current.contains(path) || may_read(path);
+    let is_visible = |path: &_| current_layers.contains(path) || may_read(path);
     let mut listed = Vec::new();
     let requested: BTreeMap<_, _> = request.changes().map(|change| (change.key, change)).collect();
     let views = Some(own).filter(|_| effect.is_governance()).into_iter();
@@ -45,20 +45,21 @@ pub(super) fn indirect_changes(
     for view in views.filter(|view| is_visible(view.path())) {
         let is_own = view.path() == own.path();
         for change in view.changes() {
-            let same = own.key(change.key());
-            let is_repeat = same.is_some_and(|it| it.before() == change.before() && it.after() == change.after());
-            if (is_repeat && !is_own) || change.after().is_some_and(|after| !is_visible(&after.namespace)) {
+            let own_change = own.key(change.key());
+            let is_duplicate =
+                own_change.is_some_and(|it| it.before() == change.before() && it.after() == change.after());
+            if (is_duplicate && !is_own) || change.after().is_some_and(|after| !is_visible(&after.namespace)) {
                 continue;
             }
-            if listed.len() == MAX_LISTED {
+            if listed.len() == MAX_INDIRECT_CHANGES {
                 return Ok(listed);
             }
-            let schemas = validator.schemas_in(state, view.path()).ok();
+            let schemas = validator.schema_set_in(state, view.path()).ok();
             let requested = requested.get(change.key());
-            let is_secret = schemas.is_none_or(|it| it.key_rules(change.key().as_str()).is_hidden())
-                || requested.is_some_and(RequestedChange::is_hidden);
-            let result = changes::diff_for_effect(state, change, requested.and_then(|it| it.value))?;
-            listed.push(result.mask_if(is_secret).view(view.path()));
+            let is_secret = schemas.is_none_or(|it| it.key_rules(change.key().as_str()).is_masked())
+                || requested.is_some_and(RequestedChange::is_masked);
+            let diff = changes::diff_for_effect(state, change, requested.and_then(|it| it.value))?;
+            listed.push(diff.mask_if(is_secret).to_view(view.path()));
         }
     }
     Ok(listed)

@@ -12,7 +12,7 @@ use confman_core::cluster::ClusterRecord;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState};
-use confman_core::reviewers::waits_for;
+use confman_core::reviewers::is_waiting_for;
 use confman_core::state::StateView as _;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
@@ -25,14 +25,14 @@ use crate::http::extract::cursor;
 use crate::http::response::listing;
 
 /// Maximum bytes of requests scanned for one page.
-const MAX_READ_BYTES: usize = 8 * PageBudget::BYTES;
+const MAX_READ_BYTES: usize = 8 * PageBudget::DEFAULT_BYTES;
 
 /// A position in the listing: the submission's log index and the request ID.
 type ListPosition = (u64, RequestId);
 
-struct Listing {
+struct RequestListQuery {
     actor: AuthenticatedCaller,
-    below: NamespacePath,
+    subtree: NamespacePath,
     state: Option<RequestState>,
     submitter: Option<Principal>,
     waiting_for_me: bool,
@@ -42,28 +42,28 @@ struct Listing {
 /// Returns one page. The scan is bounded, so a page may be short or empty without being the last.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
-    let listing = Listing::from_query(ctx)?;
+    let query = RequestListQuery::from_query(ctx)?;
     let has_namespace = ctx.parameter("namespace").is_some();
     let may_wait = |namespaces: &Namespaces| {
-        let reads_any = || namespaces.keys().any(|path| listing.may_read(namespaces, path));
-        listing.may_list(namespaces) || (!has_namespace && reads_any())
+        let reads_any = || namespaces.keys().any(|path| query.may_read(namespaces, path));
+        query.may_list(namespaces) || (!has_namespace && reads_any())
     };
     let read_point = app.wait_for_consistency(ctx, may_wait).await?;
     // Without a `namespace` parameter, list whatever the caller may read.
-    if has_namespace && !listing.may_list(&app.reader.state().namespaces()) {
+    if has_namespace && !query.may_list(&app.reader.state().namespaces()) {
         let detail = "the parameter namespace names none that the caller may read";
         return Err(Problem::new(ProblemType::NotFound, detail).field("namespace"));
     }
-    let page = app.read_blocking(move |view| listing.collect(view, limit)).await?;
+    let page = app.read_blocking(move |view| query.read_page(view, limit)).await?;
     let next_cursor = page
         .next
         .map(|(submitted, id)| cursor::encode(ctx, &format!("{submitted}.{id}")));
     listing::respond(ctx.headers(), read_point, Page::new(page.items, limit, next_cursor)).await
 }
 
-impl Listing {
+impl RequestListQuery {
     fn from_query(ctx: &RequestContext) -> Result<Self, Problem> {
-        let below = match ctx.parameter("namespace") {
+        let subtree = match ctx.parameter("namespace") {
             None => NamespacePath::root(),
             Some(text) => NamespacePath::parse(text)
                 .map_err(|error| bad_parameter("namespace", &format!("is no namespace: {error}")))?,
@@ -77,8 +77,8 @@ impl Listing {
             Some(_) => return Err(bad_parameter("waiting-for", "must be me")),
         };
         Ok(Self {
-            actor: ctx.actor()?.clone(),
-            below,
+            actor: ctx.authenticated()?.clone(),
+            subtree,
             state,
             submitter,
             waiting_for_me,
@@ -87,7 +87,7 @@ impl Listing {
     }
 
     fn may_list(&self, namespaces: &Namespaces) -> bool {
-        namespaces.contains_key(&self.below) && self.may_read(namespaces, &self.below)
+        namespaces.contains_key(&self.subtree) && self.may_read(namespaces, &self.subtree)
     }
 
     fn may_read(&self, namespaces: &Namespaces, path: &NamespacePath) -> bool {
@@ -98,13 +98,13 @@ impl Listing {
         self.waiting_for_me || self.state.is_some_and(|state| !state.is_final())
     }
 
-    fn collect(
+    fn read_page(
         &self,
         view: &SnapshotView<'_>,
         limit: usize,
     ) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
         let range = RequestRange {
-            below: &self.below,
+            below: &self.subtree,
             only_open: self.is_open_only(),
             before: self.before.as_ref(),
         };
@@ -113,18 +113,18 @@ impl Listing {
             bytes: MAX_READ_BYTES,
         };
         let cluster = view.cluster()?;
-        view.requests_below(range, limit, &mut budget, |request| {
+        view.list_requests_in_subtree(range, limit, &mut budget, |request| {
             let is_listed = self.matches(&request, cluster.as_ref())
                 && self.may_read(view.namespaces(), &request.namespace)
                 && (!self.waiting_for_me || self.awaits_caller(&request, view.namespaces(), cluster.as_ref()));
-            is_listed.then(|| PublishRequestItem::of(&request))
+            is_listed.then(|| PublishRequestItem::from_request(&request))
         })
     }
 
     /// Applies the state and submitter filters. A submitter matches under any of their logins.
     fn matches(&self, request: &PublishRequest, cluster: Option<&Arc<ClusterRecord>>) -> bool {
         let person = |login: &Principal| match cluster {
-            Some(cluster) => cluster.identity.canonical(login),
+            Some(cluster) => cluster.identity.resolve_person(login),
             None => login.clone(),
         };
         let by_submitter = |submitter: &Principal| person(submitter) == person(&request.requested_by);
@@ -138,7 +138,7 @@ impl Listing {
         cluster: Option<&Arc<ClusterRecord>>,
     ) -> bool {
         let lineage = lineage(namespaces, &request.namespace);
-        cluster.is_some_and(|cluster| waits_for(request, &lineage, &cluster.identity, &self.actor.login))
+        cluster.is_some_and(|cluster| is_waiting_for(request, &lineage, &cluster.identity, &self.actor.login))
     }
 }
 

@@ -27,7 +27,7 @@ use crate::validate::ValidationError;
 
 /// Opens a publish request. Its changes are given directly, or computed from `reverts` or `restoreTo`.
 pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let is_dry_run = ctx.flag("dryRun")?;
+    let is_dry_run = ctx.bool_parameter("dryRun")?;
     // The namespace is in the body, so the body must be read before the caller can be authorized.
     let bytes = body::read(ctx, body).await?;
     body::expect_json(ctx.headers())?;
@@ -93,7 +93,7 @@ async fn dry_run(app: &App, ctx: &RequestContext, mut command: Command) -> Resul
     };
     // Replace the generated ID, which a real request at the next log index could also get.
     request.id = RequestId::parse("dry-run").map_err(|error| storage_problem(&error))?;
-    reply::json(&view_with_review(app, *request, Some(ctx.actor()?)).await?)
+    reply::json(&view_with_review(app, *request, Some(ctx.authenticated()?)).await?)
 }
 
 /// Detects the fields that only a change set body has.
@@ -140,7 +140,7 @@ fn invalid_changes(detail: impl Into<String>) -> Problem {
 
 fn check_key_count(keys: usize) -> Result<(), Problem> {
     if keys > limits::REQUEST_KEYS.value {
-        return Err(invalid_changes(format!("the request has {keys} keys")).limit(limits::REQUEST_KEYS.text()));
+        return Err(invalid_changes(format!("the request has {keys} keys")).limit(limits::REQUEST_KEYS.format_value()));
     }
     Ok(())
 }
@@ -187,7 +187,7 @@ fn parse_change_value(change: &KeyChangeBody, field_prefix: &str) -> Result<Opti
     let with_field = |field: &str, value: Result<ConfigValue, ValueError>| {
         value
             .map(Some)
-            .map_err(|error| body::invalid_value(&error).field(format!("{field_prefix}{field}")))
+            .map_err(|error| body::invalid_value_problem(&error).field(format!("{field_prefix}{field}")))
     };
     match (&change.value, &change.text, &change.binary, &change.secret_ref) {
         (None, None, None, None) => Ok(None),

@@ -6,12 +6,12 @@ use std::ops::Bound;
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::audit::AuditEvent;
-use confman_core::cluster_version::EFFECTIVE_VIEWS;
+use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{KeyChange, RequestState};
 use confman_core::state::StateView as _;
-use confman_store::{AuditRange, FilterAction, Order, ReadError, SnapshotView};
+use confman_store::{AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
 
 use crate::http::App;
 use crate::http::extract::context::storage_problem;
@@ -24,29 +24,31 @@ pub(super) async fn changes_to_revert(
     id: &RequestId,
 ) -> Result<Vec<KeyChange>, Problem> {
     app.read_barrier().await?;
-    let request = app.reader.state().request(id);
+    let request = app.reader.state().get_request(id);
     let request = request.map_err(|error| storage_problem(&error))?;
     let request = request.filter(|request| request.namespace == *namespace);
     let request =
         request.ok_or_else(|| Problem::from_rejection(Rejection::RequestNotFound { request_id: id.clone() }))?;
-    let mut changes: Vec<KeyChange> = request.inverse().collect();
+    let mut changes: Vec<KeyChange> = request.inverse_changes().collect();
     if request.state != RequestState::Published || changes.is_empty() {
         let detail = format!("publish request {id} has not published any value");
         return Err(Problem::new(ProblemType::Conflict, detail).field("reverts"));
     }
-    let can_expect_deletions = app.reader.state().cluster_version() >= EFFECTIVE_VIEWS;
+    let can_expect_deletions = app.reader.state().cluster_version() >= EFFECTIVE_VIEWS_VERSION;
     let checked = app.read_blocking(move |view| {
-        let published = request.effective_changes().map(|it| (it.key, it.published_version));
+        let published = request
+            .effective_changes()
+            .map(|change| (change.key, change.published_version));
         let published: BTreeMap<_, _> = published.collect();
         for change in &mut changes {
             let published = published.get(&change.key).copied().flatten();
-            let last = view
+            let last_version = view
                 .entry(&request.namespace, &change.key)?
                 .map(|entry| entry.last_version);
             // The state machine rejects later versions through `expectedVersion`, but there every deletion counts as
             // version 0. Check that case here.
-            if change.expected_version == Some(0) && last != published {
-                return Ok(Err((change.key.clone(), last.unwrap_or(0))));
+            if change.expected_version == Some(0) && last_version != published {
+                return Ok(Err((change.key.clone(), last_version.unwrap_or(0))));
             }
             if can_expect_deletions {
                 change.expected_version = published;
@@ -54,9 +56,10 @@ pub(super) async fn changes_to_revert(
         }
         Ok(Ok(changes))
     });
-    checked.await?.map_err(|(key, last)| {
-        let detail =
-            format!("{key} has changed since publish request {id}, to version {last}; submit the values that you want");
+    checked.await?.map_err(|(key, last_version)| {
+        let detail = format!(
+            "{key} has changed since publish request {id}, to version {last_version}; submit the values that you want"
+        );
         Problem::new(ProblemType::Conflict, detail).field("reverts")
     })
 }
@@ -76,11 +79,14 @@ pub(super) async fn plan_restore(
 ) -> Result<RestorePlan, Problem> {
     app.read_barrier().await?;
     let path = namespace.clone();
-    match app.read_blocking(move |view| changes_since(view, &path, time)).await? {
+    match app
+        .read_blocking(move |view| compute_restore_plan(view, &path, time))
+        .await?
+    {
         None => {
             let detail = format!("{namespace} has too many audit events after {time}; choose a later time");
             let problem = Problem::new(ProblemType::InvalidBody, detail).field("restoreTo");
-            Err(problem.limit(limits::RESTORE_WALK.text()))
+            Err(problem.limit(limits::RESTORE_EVENTS_SCANNED.format_value()))
         }
         Some(restore) if restore.changes.is_empty() => {
             let detail = format!("{namespace} already has the values of {time}");
@@ -91,7 +97,7 @@ pub(super) async fn plan_restore(
 }
 
 /// Scans the audit log back to `time`. Returns `None` if it has too many events since then.
-fn changes_since(
+fn compute_restore_plan(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,
     time: Timestamp,
@@ -99,20 +105,20 @@ fn changes_since(
     let range = AuditRange {
         from: Bound::Unbounded,
         to: Bound::Unbounded,
-        order: Order::NewestFirst,
+        order: ScanOrder::NewestFirst,
         limit: 1,
-        walk: limits::RESTORE_WALK.value,
+        walk: limits::RESTORE_EVENTS_SCANNED.value,
     };
     // The oldest event of each key is visited last, and records the version that it replaced.
     let mut earlier = BTreeMap::new();
-    let scan = view.audit_below(namespace, range, |event: &AuditEvent| {
+    let scan = view.audit_in_subtree(namespace, range, |event: &AuditEvent| {
         if event.time <= time {
             return FilterAction::End;
         }
         let published = event.change.as_ref().filter(|change| change.new_version.is_some());
         if let (Some(key), Some(change)) = (&event.resource.key, published)
             && event.resource.namespace == *namespace
-            && confman_api::watch::ChangeKind::of(event.action) == confman_api::watch::ChangeKind::Values
+            && confman_api::watch::ChangeKind::from_action(event.action) == confman_api::watch::ChangeKind::Values
         {
             earlier.insert(key.clone(), (change.previous_version, change.previous_digest));
         }
@@ -123,13 +129,15 @@ fn changes_since(
     }
     let mut changes = Vec::new();
     for (key, (version, digest)) in earlier {
-        let live = view.live(namespace, &key)?;
+        let live = view.get_live_version(namespace, &key)?;
         if live.as_ref().and_then(|live| live.digest) != digest {
             let live = live.map_or(0, |live| live.number);
-            changes.push(KeyChange::restoring(key, version.unwrap_or(0), live));
+            changes.push(KeyChange::for_restore(key, version.unwrap_or(0), live));
         }
     }
-    let is_supported = view.cluster()?.is_some_and(|it| it.version >= EFFECTIVE_VIEWS);
+    let is_supported = view
+        .cluster()?
+        .is_some_and(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);
     let revision = is_supported.then(|| view.content_revision(namespace)).transpose()?;
     Ok(Some(RestorePlan { changes, revision }))
 }

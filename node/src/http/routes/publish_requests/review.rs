@@ -9,16 +9,16 @@ use confman_api::publish_request::{ReviewView, WaitingView};
 use confman_api::watch::ChangeKind;
 use confman_core::cluster::{ClusterGovernance, ClusterRecord};
 use confman_core::diff::diff;
-use confman_core::effect::{Effect, FROZEN_DESCENDANT};
+use confman_core::effect::{Effect, FROZEN_DESCENDANT_MESSAGE};
 use confman_core::hold::Hold;
 use confman_core::identity::Identity;
 use confman_core::ids::ConfigKey;
 use confman_core::json::pointer_token;
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
-use confman_core::reviewers::{approvals, eligible_subjects};
+use confman_core::reviewers::{count_approvals, eligible_subjects};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
-use confman_store::{AuditPosition, AuditRange, FilterAction, Order, ReadError, SnapshotView};
+use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
 use serde::Serialize;
 
 use crate::auth::access::lineage;
@@ -35,50 +35,57 @@ pub(super) fn review_view(
 ) -> Result<ReviewView, ReadError> {
     let lineage = lineage(view.namespaces(), &request.namespace);
     let cluster = view.cluster()?;
-    let unknown = Identity::default();
-    let identity = cluster.as_ref().map_or(&unknown, |cluster| &cluster.identity);
-    let counted = approvals(request, &lineage, identity);
+    let default_identity = Identity::default();
+    let identity = cluster.as_ref().map_or(&default_identity, |cluster| &cluster.identity);
+    let counted = count_approvals(request, &lineage, identity);
     let eligible_approvers = if request.state.is_final() {
         BTreeSet::new()
     } else {
         eligible_subjects(request, &lineage, identity)
     };
     let (mut last_version, mut outdated_keys) = (None, Vec::new());
-    if !(request.is_set() && request.state.is_final()) {
+    if !(request.is_change_set() && request.state.is_final()) {
         for change in request.changes() {
             let last = view
                 .entry(&request.namespace, change.key)?
                 .map_or(0, |entry| entry.last_version);
-            if !request.is_set() {
+            if !request.is_change_set() {
                 last_version = Some(last);
             } else if last != change.base_version {
                 outdated_keys.push(change.key.clone());
             }
         }
     }
-    let reveals = effect.into_iter().flat_map(|effect| request.outdated_reveals(effect));
-    for key in reveals.cloned().chain(changed_since_revision(view, request)?) {
+    let outdated_deletions = effect
+        .into_iter()
+        .flat_map(|effect| request.keys_with_outdated_inheritance(effect));
+    for key in outdated_deletions
+        .cloned()
+        .chain(keys_changed_since_revision(view, request)?)
+    {
         if !outdated_keys.contains(&key) {
             outdated_keys.push(key);
         }
     }
-    let results = request
+    let key_diffs = request
         .effective_changes()
         .map(|change| changes::diff_for_request(view, request, &change, effect));
-    let results = results.collect::<Result<Vec<_>, _>>()?;
-    let inherited = results.iter().filter(|it| it.involves_inheritance(&request.namespace));
+    let key_diffs = key_diffs.collect::<Result<Vec<_>, _>>()?;
+    let inherited = key_diffs
+        .iter()
+        .filter(|key_diff| key_diff.involves_inheritance(&request.namespace));
     let diff = match &request.subject {
-        Subject::Key(_) => diff_keys(request, &results),
+        Subject::Key(_) => diff_keys(request, &key_diffs),
         Subject::Governance(change) => diff_governance(view, request, change, cluster.as_deref())?,
     };
     let may_wait = request.spec().is_some() && !request.state.is_final();
     let hold = Hold::find(request.terms.publish_at, &lineage, now()).filter(|_| may_wait);
-    let frozen_below = effect
+    let descendant_freeze = effect
         .zip(cluster.as_deref())
         .and_then(|(effect, cluster)| blocking_freeze(request, effect, cluster, may_read));
     let waiting = match hold {
-        Some(Hold::Frozen(..)) => hold.map(WaitingView::of),
-        Some(Hold::Scheduled(_)) | None => frozen_below.or(hold.map(WaitingView::of)),
+        Some(Hold::Frozen(..)) => hold.map(WaitingView::from_hold),
+        Some(Hold::Scheduled(_)) | None => descendant_freeze.or(hold.map(WaitingView::from_hold)),
     };
     Ok(ReviewView {
         diff,
@@ -88,7 +95,7 @@ pub(super) fn review_view(
         eligible_approvers,
         outdated_keys,
         impact: None,
-        effective: inherited.map(|it| it.view(&request.namespace)).collect(),
+        effective: inherited.map(|key_diff| key_diff.to_view(&request.namespace)).collect(),
         needs_admin: request.needs_admin(),
         waiting,
         refusals: None,
@@ -96,7 +103,7 @@ pub(super) fn review_view(
 }
 
 /// Returns up to one page of the keys that changed after the revision that an open request expects.
-fn changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Vec<ConfigKey>, ReadError> {
+fn keys_changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Vec<ConfigKey>, ReadError> {
     let expected = request.spec().and_then(|spec| spec.expected_revision);
     let Some(index) = expected.filter(|_| !request.state.is_final()) else {
         return Ok(Vec::new());
@@ -111,12 +118,12 @@ fn changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest) -> 
             index: revision,
             seq: u32::MAX,
         }),
-        order: Order::NewestFirst,
-        limit: limits::PAGE_DEFAULT.value,
-        walk: limits::AUDIT_WALK.value,
+        order: ScanOrder::NewestFirst,
+        limit: limits::DEFAULT_PAGE_SIZE.value,
+        walk: limits::AUDIT_EVENTS_SCANNED.value,
     };
-    let page = view.audit_below(&request.namespace, range, |event| {
-        let is_change = ChangeKind::of(event.action) == ChangeKind::Values && event.change.is_some();
+    let page = view.audit_in_subtree(&request.namespace, range, |event| {
+        let is_change = ChangeKind::from_action(event.action) == ChangeKind::Values && event.change.is_some();
         if is_change && event.resource.namespace == request.namespace {
             FilterAction::Keep
         } else {
@@ -133,13 +140,13 @@ fn blocking_freeze(
     cluster: &ClusterRecord,
     may_read: MayRead<'_>,
 ) -> Option<WaitingView> {
-    let (view, hold) = effect.freeze(cluster, request.terms.publish_at.unwrap_or_default().max(now()))?;
-    let waiting = WaitingView::of(hold);
+    let (view, hold) = effect.longest_freeze(cluster, request.terms.publish_at.unwrap_or_default().max(now()))?;
+    let waiting = WaitingView::from_hold(hold);
     Some(if *view.path() == request.namespace || may_read(view.path()) {
         waiting
     } else {
         WaitingView {
-            message: FROZEN_DESCENDANT.to_owned(),
+            message: FROZEN_DESCENDANT_MESSAGE.to_owned(),
             until: None,
             ..waiting
         }
@@ -148,30 +155,31 @@ fn blocking_freeze(
 
 /// Diffs the effective values against the request's base. Returns `None` once retention has dropped one of them. A
 /// change set is diffed as one object with a member per key.
-fn diff_keys(request: &PublishRequest, results: &[KeyDiff<'_>]) -> Option<DiffView> {
-    let mut all = DiffView {
+fn diff_keys(request: &PublishRequest, key_diffs: &[KeyDiff<'_>]) -> Option<DiffView> {
+    let mut combined = DiffView {
         entries: Vec::new(),
         truncated: false,
         masked: false,
     };
-    for change in results {
+    for change in key_diffs {
         if !change.is_complete() {
             return None;
         }
         let [before, after] = [&change.before, &change.after].map(|side| side.as_ref()?.value.as_ref());
-        let key_diff = DiffView::of(diff(before, after, change.is_secret()), change.is_secret());
-        if !request.is_set() {
+        let key_diff = DiffView::from_diff(diff(before, after, change.is_secret()), change.is_secret());
+        if !request.is_change_set() {
             return Some(key_diff);
         }
-        all.truncated |= key_diff.truncated;
+        combined.truncated |= key_diff.truncated;
         let token = pointer_token(change.key.as_str());
-        all.entries
+        combined
+            .entries
             .extend(key_diff.entries.into_iter().map(|entry| DiffEntryView {
                 pointer: format!("{token}{}", entry.pointer),
                 ..entry
             }));
     }
-    Some(all)
+    Some(combined)
 }
 
 /// Diffs the requested governance against the current one. Returns `None` once the request is decided.
@@ -187,30 +195,36 @@ fn diff_governance(
     let (before, after) = match change {
         GovernanceChange::Settings(change) => {
             let namespace = view.namespace(&request.namespace)?;
-            let current = namespace.and_then(|namespace| to_value(&namespace.settings));
-            (current, to_value(&change.settings))
+            let current = namespace.and_then(|namespace| to_config_value(&namespace.settings));
+            (current, to_config_value(&change.settings))
         }
         GovernanceChange::Entry { key, meta } => {
             let entry = view.entry(&request.namespace, key)?;
-            (entry.and_then(|entry| to_value(&entry.meta)), to_value(meta))
+            (
+                entry.and_then(|entry| to_config_value(&entry.meta)),
+                to_config_value(meta),
+            )
         }
         GovernanceChange::Identity(identity) => (
-            cluster.and_then(|cluster| to_value(&cluster.identity)),
-            to_value(identity),
+            cluster.and_then(|cluster| to_config_value(&cluster.identity)),
+            to_config_value(identity),
         ),
-        GovernanceChange::StampKey(key) => (None, to_value(key)),
+        GovernanceChange::StampKey(key) => (None, to_config_value(key)),
         GovernanceChange::Cluster(change) => {
             let root = view.namespace(&request.namespace)?;
             let current = cluster.zip(root.as_deref());
             let before = current.map(|(cluster, root)| ClusterGovernance::in_force(cluster, root));
-            (before.as_ref().and_then(to_value), to_value(&change.governance))
+            (
+                before.as_ref().and_then(to_config_value),
+                to_config_value(&change.governance),
+            )
         }
     };
-    let diff_to = |after: ConfigValue| DiffView::of(diff(before.as_ref(), Some(&after), false), false);
+    let diff_to = |after: ConfigValue| DiffView::from_diff(diff(before.as_ref(), Some(&after), false), false);
     Ok(after.map(diff_to))
 }
 
-fn to_value(settings: &impl Serialize) -> Option<ConfigValue> {
+fn to_config_value(settings: &impl Serialize) -> Option<ConfigValue> {
     let text = serde_json::to_string(settings).ok()?;
     ConfigValue::from_json_text(&text).ok()
 }

@@ -8,7 +8,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use confman_api::limits;
 use confman_api::problem::Problem;
-use confman_api::watch::{CLOSED, ClosedReason, ClosedView, READY, RESET, ReadyView, ResetView};
+use confman_api::watch::{CLOSED_EVENT, ClosedReason, ClosedView, READY_EVENT, RESET_EVENT, ReadyView, ResetView};
 use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
@@ -28,10 +28,10 @@ use crate::time::now;
 
 const HEARTBEAT: Bytes = Bytes::from_static(b":\n\n");
 /// Clients reconnect after this many milliseconds plus up to as much jitter, so that they do not all return at once.
-const RETRY_MS: u64 = 1_000;
+const RECONNECT_DELAY_MS: u64 = 1_000;
 
 /// The recipient of a stream, who determines which events it may carry.
-pub(super) enum Viewer {
+pub(super) enum StreamRecipient {
     Client(ClientSession),
     /// The operator, which sees every event and its actor, but never a value.
     Operator,
@@ -45,7 +45,7 @@ pub(super) struct ClientSession {
     caller: Arc<AuthenticatedCaller>,
 }
 
-impl Viewer {
+impl StreamRecipient {
     pub(super) fn for_request(app: &App, ctx: &RequestContext) -> Result<Self, Problem> {
         let (caller, credential) = match &ctx.caller {
             Caller::Known(caller, credential) => (caller, Some(credential.clone())),
@@ -79,7 +79,7 @@ impl ClientSession {
     async fn authenticate(&mut self) -> Result<(), ClosedReason> {
         let caller = match &self.credential {
             Some(credential) => self.authenticator.authenticate(credential).await,
-            None => self.authenticator.anonymous(),
+            None => self.authenticator.anonymous_caller(),
         };
         match caller {
             Ok(caller) => {
@@ -104,24 +104,24 @@ impl ClientSession {
 
 pub(super) struct EventStream {
     watcher: Watcher,
-    viewer: Viewer,
+    recipient: StreamRecipient,
     with_values: bool,
     /// The first frame, until it has been sent.
-    opening: Option<Bytes>,
+    opening_frame: Option<Bytes>,
     /// When the next heartbeat and credential check are due.
     heartbeat_at: Instant,
-    ended: bool,
+    is_closed: bool,
 }
 
 impl EventStream {
-    pub(super) fn new(watcher: Watcher, viewer: Viewer, with_values: bool, start: WatchStart) -> Self {
+    pub(super) fn new(watcher: Watcher, recipient: StreamRecipient, with_values: bool, start: WatchStart) -> Self {
         Self {
             watcher,
-            viewer,
+            recipient,
             with_values,
-            opening: Some(opening_frame(start)),
+            opening_frame: Some(opening_frame(start)),
             heartbeat_at: next_heartbeat(),
-            ended: false,
+            is_closed: false,
         }
     }
 
@@ -135,39 +135,39 @@ impl EventStream {
 
     /// Returns the next frame, or `None` once the stream is closed.
     async fn next(&mut self) -> Option<Bytes> {
-        if self.ended {
+        if self.is_closed {
             return None;
         }
-        if let Some(opening) = self.opening.take() {
+        if let Some(opening) = self.opening_frame.take() {
             return Some(opening);
         }
         match self.next_frame().await {
             Ok(frame) => Some(frame),
             Err(reason) => {
-                self.ended = true;
-                Some(format_event(None, CLOSED, &ClosedView { reason }))
+                self.is_closed = true;
+                Some(format_event(None, CLOSED_EVENT, &ClosedView { reason }))
             }
         }
     }
 
     async fn next_frame(&mut self) -> Result<Bytes, ClosedReason> {
         loop {
-            let step = if Instant::now() < self.heartbeat_at {
+            let event = if Instant::now() < self.heartbeat_at {
                 timeout_at(self.heartbeat_at, self.watcher.next()).await.ok()
             } else {
                 None
             };
-            let Some(step) = step else {
+            let Some(event) = event else {
                 self.heartbeat_at = next_heartbeat();
                 // Boxed, because this large future is rarely needed.
-                Box::pin(self.viewer.authenticate()).await?;
+                Box::pin(self.recipient.authenticate()).await?;
                 self.check_access()?;
                 return Ok(HEARTBEAT);
             };
-            match step {
+            match event {
                 WatcherEvent::Change(change) => {
                     self.check_access()?;
-                    if self.viewer.may_read(self.watcher.feed(), &change.namespace) {
+                    if self.recipient.may_read(self.watcher.feed(), &change.namespace) {
                         return self.encode_change(&change);
                     }
                 }
@@ -178,9 +178,9 @@ impl EventStream {
     }
 
     fn check_access(&self) -> Result<(), ClosedReason> {
-        let (feed, namespace) = (self.watcher.feed(), &self.watcher.interest().namespace);
+        let (feed, namespace) = (self.watcher.feed(), &self.watcher.scope().namespace);
         let exists = feed.state().namespace(namespace).is_some();
-        if exists && self.viewer.may_read(feed, namespace) {
+        if exists && self.recipient.may_read(feed, namespace) {
             Ok(())
         } else {
             Err(ClosedReason::AccessLost)
@@ -199,10 +199,10 @@ impl EventStream {
     }
 
     fn encode_event(&self, change: &Change) -> Result<Bytes, ClosedReason> {
-        match &self.viewer {
-            Viewer::Operator => return Ok(change.frame_with_actor()),
-            Viewer::Client(_) if !self.with_values => return Ok(change.frame()),
-            Viewer::Client(_) => {}
+        match &self.recipient {
+            StreamRecipient::Operator => return Ok(change.frame_with_actor()),
+            StreamRecipient::Client(_) if !self.with_values => return Ok(change.frame()),
+            StreamRecipient::Client(_) => {}
         }
         let frame = change.frame_with_value(self.watcher.feed().state());
         frame.map_err(|error| {
@@ -213,15 +213,15 @@ impl EventStream {
 }
 
 fn next_heartbeat() -> Instant {
-    Instant::now() + limits::HEARTBEAT.duration()
+    Instant::now() + limits::HEARTBEAT_INTERVAL.duration()
 }
 
 /// Builds the first frame: the reconnect delay, and a `ready` or `reset` event with the start position.
 fn opening_frame(start: WatchStart) -> Bytes {
-    static STREAMS: AtomicU64 = AtomicU64::new(0);
+    static STREAM_COUNTER: AtomicU64 = AtomicU64::new(0);
     // Any multiplier that is coprime to `RETRY_MS` spreads clients evenly.
-    let spread = STREAMS.fetch_add(1, Ordering::Relaxed).wrapping_mul(617) % RETRY_MS;
-    let mut text = format!("retry: {}\n", RETRY_MS + spread).into_bytes();
+    let jitter = STREAM_COUNTER.fetch_add(1, Ordering::Relaxed).wrapping_mul(617) % RECONNECT_DELAY_MS;
+    let mut text = format!("retry: {}\n", RECONNECT_DELAY_MS + jitter).into_bytes();
     match start {
         WatchStart::After(position) => {
             let id = match position.seq {
@@ -229,11 +229,11 @@ fn opening_frame(start: WatchStart) -> Bytes {
                 seq => format!("{}.{seq}", position.index),
             };
             let index = position.index;
-            text.extend_from_slice(&format_event(Some(&id), READY, &ReadyView { index }));
+            text.extend_from_slice(&format_event(Some(&id), READY_EVENT, &ReadyView { index }));
         }
         WatchStart::Reset(reason, index) => {
             let id = index.to_string();
-            text.extend_from_slice(&format_event(Some(&id), RESET, &ResetView { reason, index }));
+            text.extend_from_slice(&format_event(Some(&id), RESET_EVENT, &ResetView { reason, index }));
         }
     }
     text.into()

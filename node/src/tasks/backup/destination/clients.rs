@@ -14,7 +14,7 @@ type ClientResult = object_store::Result<Arc<dyn ObjectStore>>;
 /// Builds a client from the authority (bucket) part of a backup URL.
 pub(super) type BuildClient = fn(&str, Option<&EgressProxy>) -> ClientResult;
 
-pub(super) fn s3(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResult {
+pub(super) fn build_s3(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResult {
     // Some S3-compatible stores lack DeleteObjects, which the client would use even for a single object.
     let mut builder = AmazonS3Builder::from_env().with_disable_bulk_delete(true);
     if let Some(proxy) = proxy {
@@ -25,7 +25,7 @@ pub(super) fn s3(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResult {
     Ok(Arc::new(builder.with_bucket_name(bucket).build()?))
 }
 
-pub(super) fn gcs(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResult {
+pub(super) fn build_gcs(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResult {
     let mut builder = GoogleCloudStorageBuilder::from_env();
     if let Some(proxy) = proxy {
         builder = builder
@@ -36,7 +36,7 @@ pub(super) fn gcs(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResult {
 }
 
 /// `container` is `CONTAINER@ACCOUNT.blob.core.windows.net`, or `CONTAINER` with the account in the environment.
-pub(super) fn azure(container: &str, proxy: Option<&EgressProxy>) -> ClientResult {
+pub(super) fn build_azure(container: &str, proxy: Option<&EgressProxy>) -> ClientResult {
     let mut builder = MicrosoftAzureBuilder::from_env().with_url(format!("az://{container}"));
     // AKS injects the host with a trailing slash, and the client appends another.
     if let Some(host) = builder.get_config_value(&AzureConfigKey::AuthorityHost) {

@@ -2,10 +2,10 @@
 
 use serde_json::{Map, Value, json};
 
-use super::EventFacts;
+use super::EventDetails;
 
-pub(super) fn body(facts: &EventFacts) -> Value {
-    let EventFacts {
+pub(super) fn render_body(details: &EventDetails) -> Value {
+    let EventDetails {
         event,
         event_id,
         time,
@@ -20,7 +20,7 @@ pub(super) fn body(facts: &EventFacts) -> Value {
         digest,
         cause,
         changes,
-    } = facts;
+    } = details;
     let data = [
         ("eventId", Some(json!(event_id))),
         ("clusterId", Some(json!(cluster_id))),

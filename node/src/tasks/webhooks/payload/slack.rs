@@ -5,10 +5,10 @@
 
 use serde_json::{Value, json};
 
-use super::{CHANGE_LABEL, EventFacts, LINK_TEXT};
+use super::{CHANGE_LABEL, EventDetails, LINK_TEXT};
 
-pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
-    let lines = facts.labelled_fields();
+pub(super) fn render_body(details: &EventDetails, link: Option<&str>) -> Value {
+    let lines = details.labelled_fields();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
     // A section holds at most ten fields, so changes get a separate section.
     let (changes, fields): (Vec<_>, Vec<_>) = lines.iter().partition(|(name, _)| *name == CHANGE_LABEL);
@@ -22,7 +22,7 @@ pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
         .filter(|(name, _)| matches!(*name, "Namespace" | "Key" | "By"));
     let summary: Vec<_> = summary.map(|(_, text)| escape(text)).collect();
     let mut blocks = vec![
-        json!({"type": "header", "text": plain(facts.title().to_owned())}),
+        json!({"type": "header", "text": plain(details.title().to_owned())}),
         json!({"type": "section", "fields": fields}),
     ];
     if !changes.is_empty() {
@@ -32,7 +32,7 @@ pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
     let link = link.map(|link| json!({"type": "mrkdwn", "text": format!("<{link}|{LINK_TEXT}>")}));
     blocks.extend(link.map(|text| json!({"type": "section", "text": text})));
     json!({
-        "text": format!("{}: {}", facts.title(), summary.join(" ")),
+        "text": format!("{}: {}", details.title(), summary.join(" ")),
         "mrkdwn": false,
         "unfurl_links": false,
         "unfurl_media": false,

@@ -5,17 +5,17 @@
 
 use serde_json::{Value, json};
 
-use super::{EventFacts, LINK_TEXT};
+use super::{EventDetails, LINK_TEXT};
 
-pub(super) fn body(facts: &EventFacts, link: Option<&str>) -> Value {
+pub(super) fn render_body(details: &EventDetails, link: Option<&str>) -> Value {
     let title = json!({
         "type": "TextBlock",
-        "text": facts.title(),
+        "text": details.title(),
         "size": "Medium",
         "weight": "Bolder",
         "wrap": true,
     });
-    let lines = facts.labelled_fields().into_iter().map(|(name, text)| {
+    let lines = details.labelled_fields().into_iter().map(|(name, text)| {
         json!({
             "type": "RichTextBlock",
             "spacing": "Small",

@@ -20,24 +20,24 @@ pub(super) fn check(golden: &mut Golden) {
         golden.check_file(&format!("key-{name}.hex"), key);
         seen.insert(key[0]);
     };
-    check("state-format", keys::STATE_FORMAT);
-    check("applied", keys::APPLIED);
-    check("cluster", keys::CLUSTER);
-    check("audit-head", keys::AUDIT_HEAD);
+    check("state-format", keys::STATE_FORMAT_KEY);
+    check("applied", keys::APPLIED_ROW_KEY);
+    check("cluster", keys::CLUSTER_RECORD_KEY);
+    check("audit-head", keys::AUDIT_HEAD_KEY);
     for (name, key) in sample_keys() {
         check(name, &key);
     }
     for state in RequestState::ALL {
-        let key = keys::request_by_state(state, &request_id("pr-1"));
+        let key = keys::request_state_index_key(state, &request_id("pr-1"));
         check(&format!("request-{state:?}").to_lowercase(), &key);
     }
     assert_eq!(seen, declared_prefixes(), "kinds of keys and samples differ");
 
-    golden.check_file("key-log-entry.hex", &keys::log_entry(u64::from(u32::MAX) + 9));
-    golden.check_file("key-log-vote.hex", keys::VOTE);
-    golden.check_file("key-log-purged.hex", keys::PURGED);
-    golden.check_file("key-log-committed.hex", keys::COMMITTED);
-    golden.check_file("key-log-format.hex", keys::LOG_FORMAT);
+    golden.check_file("key-log-entry.hex", &keys::log_entry_key(u64::from(u32::MAX) + 9));
+    golden.check_file("key-log-vote.hex", keys::VOTE_KEY);
+    golden.check_file("key-log-purged.hex", keys::PURGED_KEY);
+    golden.check_file("key-log-committed.hex", keys::COMMITTED_KEY);
+    golden.check_file("key-log-format.hex", keys::LOG_FORMAT_KEY);
 }
 
 fn declared_prefixes() -> BTreeSet<u8> {
@@ -59,35 +59,38 @@ fn sample_keys() -> Vec<(&'static str, Vec<u8>)> {
         revision: 258,
     };
     vec![
-        ("stamp-key", keys::stamp_key("key-1")),
-        ("nonce", keys::nonce("nonce-1")),
-        ("namespace", keys::namespace(&namespace)),
-        ("claim", keys::claim("payments", "main")),
-        ("entry", keys::entry(&namespace, &key)),
-        ("live", keys::live(&namespace, &key)),
-        ("request", keys::request(&request)),
+        ("stamp-key", keys::stamp_key_row_key("key-1")),
+        ("nonce", keys::nonce_key("nonce-1")),
+        ("namespace", keys::namespace_key(&namespace)),
+        ("claim", keys::claim_key("payments", "main")),
+        ("entry", keys::entry_key(&namespace, &key)),
+        ("live", keys::live_value_key(&namespace, &key)),
+        ("request", keys::request_key(&request)),
         (
             "request-of-subtree",
-            keys::request_of_subtree(&namespace, false, submitted),
+            keys::request_subtree_index_key(&namespace, false, submitted),
         ),
         (
             "open-request-of-subtree",
-            keys::request_of_subtree(&namespace, true, submitted),
+            keys::request_subtree_index_key(&namespace, true, submitted),
         ),
-        ("applied-spec", keys::applied_spec("payments", "main", digest)),
-        ("open-request", keys::open_request(&namespace, &request)),
-        ("content-revision", keys::content_revision(&namespace)),
-        ("draft", keys::draft(&namespace, &key)),
-        ("schema", keys::schema(&schema)),
-        ("last-schema", keys::last_schema(&namespace)),
-        ("api-key", keys::api_key("reader")),
-        ("api-key-by-hash", keys::api_key_by_hash(digest, "reader")),
-        ("delivery", keys::delivery("delivery-1")),
-        ("target-health", keys::target_health(&namespace, "chat")),
-        ("idempotency", keys::idempotency(digest)),
-        ("idempotency-by-end", keys::idempotency_by_end(time(0), digest)),
-        ("version", keys::version(&namespace, &key, 258)),
-        ("audit-event", keys::audit_event(258, 3)),
-        ("audit-of-subtree", keys::audit_in_subtree(&namespace, 258, 3)),
+        ("applied-spec", keys::applied_spec_key("payments", "main", digest)),
+        ("open-request", keys::open_request_index_key(&namespace, &request)),
+        ("content-revision", keys::content_revision_key(&namespace)),
+        ("draft", keys::draft_key(&namespace, &key)),
+        ("schema", keys::schema_key(&schema)),
+        ("last-schema", keys::latest_schema_revision_key(&namespace)),
+        ("api-key", keys::api_key_row_key("reader")),
+        ("api-key-by-hash", keys::api_key_hash_index_key(digest, "reader")),
+        ("delivery", keys::delivery_key("delivery-1")),
+        ("target-health", keys::target_health_key(&namespace, "chat")),
+        ("idempotency", keys::idempotency_record_key(digest)),
+        (
+            "idempotency-by-end",
+            keys::idempotency_expiry_index_key(time(0), digest),
+        ),
+        ("version", keys::version_key(&namespace, &key, 258)),
+        ("audit-event", keys::audit_event_key(258, 3)),
+        ("audit-of-subtree", keys::audit_subtree_index_key(&namespace, 258, 3)),
     ]
 }

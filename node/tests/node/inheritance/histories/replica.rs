@@ -16,7 +16,7 @@ use confman_core::value::ConfigValue;
 use confman_node::secrets::{KeyPath, Secrets};
 use confman_node::validate::{ValidationError, Validator};
 use confman_store::types::{CommittedLeaderId, Entry as LogEntry, LogId};
-use confman_store::{ApplyStep, EncodedProposal, Store};
+use confman_store::{ApplyEvent, EncodedProposal, Store};
 use openraft::EntryPayload;
 use openraft::storage::RaftStateMachine as _;
 use serde_json::{Value, json};
@@ -45,8 +45,8 @@ impl Replica {
         let store = confman_store::open(&directory.path().join("data"), &confman_store::Options::default());
         let store = store.expect("the store opens");
         let (sender, transitions) = channel();
-        store.stats.observe_applies(Box::new(move |step| {
-            if let ApplyStep::Decided { applied, .. } = step {
+        store.stats.set_apply_observer(Box::new(move |step| {
+            if let ApplyEvent::Decided { applied, .. } = step {
                 sender.send(applied.clone()).expect("the replica listens");
             }
         }));
@@ -143,19 +143,23 @@ impl Replica {
         let (namespace, key) = (&namespace_path(path), &config_key(key));
         let entry = self.store.reader.read(|view| view.entry(namespace, key));
         let entry = entry.expect("the state can be read")?;
-        let live = self.store.reader.live(namespace, key).expect("the state can be read");
+        let live = self
+            .store
+            .reader
+            .get_live_version(namespace, key)
+            .expect("the state can be read");
         let stored = live.as_ref().and_then(|live| live.value.as_ref());
         let plain = stored.map(|value| self.validator.secrets().decrypt(KeyPath { namespace, key }, value));
         Some(Entry {
             version: entry.last_version,
             value: plain.map(|value| value.expect("it decrypts").to_json_text().parse().expect("a number")),
-            is_encrypted: stored.is_some_and(ConfigValue::is_sealed),
+            is_encrypted: stored.is_some_and(ConfigValue::is_encrypted),
             is_final: entry.meta.is_final,
         })
     }
 
     pub(super) fn request(&self, id: &str) -> PublishRequest {
-        let request = self.store.reader.request(&RequestId::parse(id).expect("an ID"));
+        let request = self.store.reader.get_request(&RequestId::parse(id).expect("an ID"));
         request.expect("the state can be read").expect("the request exists")
     }
 

@@ -25,23 +25,23 @@ pub(super) async fn run<K: Governed>(
             .with_message("governance is approved or rejected: it applies once enough others approve"));
     }
     let object = connection.get::<K>(name).await?;
-    let address = object.qualified_name();
+    let qualified_name = object.qualified_name();
     let GovernanceState {
         path, pending, reviews, ..
     } = object.governance_state();
-    let pending = pending.ok_or_else(|| nothing_pending_error(&address))?;
+    let pending = pending.ok_or_else(|| nothing_pending_error(&qualified_name))?;
     let digest = &pending.digest;
-    input.check_digest(&address, digest)?;
+    input.check_digest(&qualified_name, digest)?;
     let change = GovernanceDiff::load(connection, &object, pending).await?;
     if input.prompt {
-        write(&change.describe(&address, path, pending))?;
+        write(&change.describe(&qualified_name, path, pending))?;
         let hint = format!("the nodes show it to admins, as publish request {}", pending.request_id);
-        input.confirm(&address, digest, change.is_truncated.then_some(hint))?;
+        input.confirm(&qualified_name, digest, change.is_truncated.then_some(hint))?;
     }
     let user = KubernetesUser::current(connection).await?;
     let digest_path = "/status/governance/digest";
     write_review::<K>(connection, name, digest_path, digest, reviews, &user.name, input).await?;
-    let advice = format!("review {address}");
+    let advice = format!("review {qualified_name}");
     let outcome = watch_until(connection, name, &advice, Some(input.timeout), |current: &K| {
         review_outcome(current, &user, input.decision, digest)
     })
@@ -50,7 +50,7 @@ pub(super) async fn run<K: Governed>(
 }
 
 /// Returns whether the nodes have accepted the user's latest approval, under whichever alias they count it.
-fn is_accepted(pending: &PendingGovernance, reviews: &[Review], user: &KubernetesUser) -> bool {
+fn is_approval_accepted(pending: &PendingGovernance, reviews: &[Review], user: &KubernetesUser) -> bool {
     // Operator 0.1 reports only the approvers' names.
     if pending.accepted_reviews.is_empty() {
         return user.is_among(&pending.approved_by);
@@ -62,25 +62,28 @@ fn is_accepted(pending: &PendingGovernance, reviews: &[Review], user: &Kubernete
 
 /// Derives the outcome of the user's review of `digest` from the object's status.
 fn review_outcome<K: Governed>(object: &K, user: &KubernetesUser, decision: Decision, digest: &str) -> WaitStep {
-    let address = object.qualified_name();
+    let qualified_name = object.qualified_name();
     let state = object.governance_state();
     if let Some(pending) = state.pending.filter(|pending| pending.digest == digest) {
-        if let Some(rejection) = review_rejection(state.rejected, state.reviews, &user.name) {
+        if let Some(rejection) = review_rejection(state.rejected_reviews, state.reviews, &user.name) {
             return ControlFlow::Break(Err(rejection));
         }
-        if decision == Decision::Approve && is_accepted(pending, state.reviews, user) {
+        if decision == Decision::Approve && is_approval_accepted(pending, state.reviews, user) {
             if let Some(reason) = state.hold_reason() {
-                return ControlFlow::Break(Ok(format!("{address}: {reason}")));
+                return ControlFlow::Break(Ok(format!("{qualified_name}: {reason}")));
             }
-            let message =
-                format!("{address}: you approved, and another admin must too; until then the old settings apply");
+            let message = format!(
+                "{qualified_name}: you approved, and another admin must too; until then the old settings apply"
+            );
             return ControlFlow::Break(Ok(message));
         }
-        return ControlFlow::Continue(format!("{address} is waiting for the cluster to record the review"));
+        return ControlFlow::Continue(format!(
+            "{qualified_name} is waiting for the cluster to record the review"
+        ));
     }
     if state.pending.is_some() {
         return ControlFlow::Break(Err(FailureKind::Rejected.with_message(format!(
-            "{address}: a different change is now pending.\nRead it: {KUBECTL_CONFMAN} review {address}"
+            "{qualified_name}: a different change is now pending.\nRead it: {KUBECTL_CONFMAN} review {qualified_name}"
         ))));
     }
     let stalled = state
@@ -88,17 +91,19 @@ fn review_outcome<K: Governed>(object: &K, user: &KubernetesUser, decision: Deci
         .iter()
         .find(|found| found.type_ == "Stalled" && found.status == "True");
     match (decision, object.is_applied()) {
-        (Decision::Approve, true) => ControlFlow::Break(Ok(format!("{address}: its spec is applied"))),
+        (Decision::Approve, true) => ControlFlow::Break(Ok(format!("{qualified_name}: its spec is applied"))),
         (Decision::Approve, false) => match stalled {
             Some(stalled) => ControlFlow::Break(Err(
-                FailureKind::Rejected.with_message(format!("{address}: {}", stalled.message))
+                FailureKind::Rejected.with_message(format!("{qualified_name}: {}", stalled.message))
             )),
-            None => ControlFlow::Continue(format!("{address} is reviewed, but not applied yet")),
+            None => ControlFlow::Continue(format!("{qualified_name} is reviewed, but not applied yet")),
         },
         (_, true) => ControlFlow::Break(Err(FailureKind::Rejected.with_message(format!(
-            "{address}: its spec is already applied: others approved it, or it was edited"
+            "{qualified_name}: its spec is already applied: others approved it, or it was edited"
         )))),
-        (_, false) => ControlFlow::Break(Ok(format!("{address}: rejected; the current settings still apply"))),
+        (_, false) => ControlFlow::Break(Ok(format!(
+            "{qualified_name}: rejected; the current settings still apply"
+        ))),
     }
 }
 

@@ -6,7 +6,7 @@ use confman_translate::terms;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use super::{DecisionArgs, DecisionInput, prompt, submit_decision};
+use super::{DecisionArgs, DecisionInput, prompt_yes_no, submit_decision};
 use crate::connection::Connection;
 use crate::difference::RequestDiff;
 use crate::failure::{Failure, FailureKind};
@@ -31,23 +31,23 @@ pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> R
         return Err(FailureKind::Usage
             .with_message("give the name of a published request; governance changes cannot be undone"));
     }
-    let object = select::undoable_request(connection, input.name).await?;
+    let object = select::find_undoable_request(connection, input.name).await?;
     let (name, digest) = (object.name_any(), status_digest(&object));
-    check_window(&object)?;
+    check_undo_window(&object)?;
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     verify_digest(&object, &namespace)?;
     input.check_digest(&name, &digest)?;
     if input.prompt {
         let restored = RequestDiff::from_status(&object).inverse();
         write(&RequestView::from_object(&object, &namespace.spec.path, restored, Timestamp::now()).render())?;
-        if !prompt(Decision::Undo, &name, &digest)? {
+        if !prompt_yes_no(Decision::Undo, &name, &digest)? {
             return Err(FailureKind::Rejected.with_message("nothing was undone"));
         }
     }
     submit_decision(connection, &object, &digest, input).await
 }
 
-fn check_window(object: &PublishRequest) -> Result<(), Failure> {
+fn check_undo_window(object: &PublishRequest) -> Result<(), Failure> {
     let status = object.status.clone().unwrap_or_default();
     terms::check_undoable(&status, crate::terms::now())
         .map_err(|why| FailureKind::Rejected.with_message(format!("cannot undo {}: {why}", object.name_any())))

@@ -38,7 +38,7 @@ impl Withdraw {
 /// Withdraws without showing the diff or prompting, because the request is the caller's own.
 pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
     let is_own = |request: &PublishRequest, user: &KubernetesUser| requester(request) == user.name;
-    let object = select::open_request(connection, input.name, "of yours is open", is_own).await?;
+    let object = select::find_open_request(connection, input.name, "of yours is open", is_own).await?;
     let digest = status_digest(&object);
     if digest.is_empty() {
         connection.delete_request(&object).await?;

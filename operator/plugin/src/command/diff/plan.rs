@@ -19,7 +19,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::connection::{Connection, Object, Options};
+use crate::connection::{Connection, NamespacedObject, Options};
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::manifests;
 use crate::nodes::{NodeConnection, collect_pages};
@@ -46,7 +46,7 @@ pub(super) struct ObjectPlan {
     pub(super) notes: Vec<String>,
 }
 
-pub(super) async fn plan(options: &Options, paths: &[PathBuf]) -> Result<Vec<ObjectPlan>, Failure> {
+pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Result<Vec<ObjectPlan>, Failure> {
     let objects = manifests::read_objects(paths)?;
     let (mut plans, mut connections, mut nodes_by_cluster) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
     let is_planned = |object: &&Value| matches!(object["kind"].as_str(), Some("ConfigSet" | "PublishRequest"));
@@ -66,7 +66,7 @@ pub(super) async fn plan(options: &Options, paths: &[PathBuf]) -> Result<Vec<Obj
             name: text(&object["metadata"]["name"]).unwrap_or_default(),
             ..ObjectPlan::default()
         };
-        match resulting_request(connection, object, &mut planned).await? {
+        match request_for_manifest(connection, object, &mut planned).await? {
             Ok(Some(spec)) => dry_run(connection, &spec, &objects, &mut nodes_by_cluster, &mut planned).await?,
             Ok(None) => {}
             Err(error) => planned.errors.push(error),
@@ -79,7 +79,7 @@ pub(super) async fn plan(options: &Options, paths: &[PathBuf]) -> Result<Vec<Obj
     Ok(plans)
 }
 
-async fn get_stored<K: Object>(connection: &Connection, name: &str) -> Result<Option<K>, Failure> {
+async fn get_stored<K: NamespacedObject>(connection: &Connection, name: &str) -> Result<Option<K>, Failure> {
     let found = connection.api::<K>().get_opt(name).await;
     found.map_err(|error| kube_failure(&format!("read {} {name}", K::kind(&())), &error))
 }
@@ -98,7 +98,7 @@ fn parse_strict<K: DeserializeOwned + Serialize>(object: &Value) -> Result<K, St
 }
 
 /// Returns the request that applying `object` would create, if any. The inner error is a problem with the manifest.
-async fn resulting_request(
+async fn request_for_manifest(
     connection: &Connection,
     object: &Value,
     planned: &mut ObjectPlan,
@@ -107,16 +107,16 @@ async fn resulting_request(
         return Ok(Err("metadata.name is missing".to_owned()));
     }
     let now = crate::terms::now();
-    let translated = |spec: &PublishRequestSpec| translate::request_spec(spec).map_err(|error| error.to_string());
+    let to_request_spec = |spec: &PublishRequestSpec| translate::request_spec(spec).map_err(|error| error.to_string());
     if planned.kind == "PublishRequest" {
         let stored = get_stored::<PublishRequest>(connection, &planned.name).await?;
-        let spec = parse_strict::<PublishRequest>(object).and_then(|request| translated(&request.spec));
+        let spec = parse_strict::<PublishRequest>(object).and_then(|request| to_request_spec(&request.spec));
         return Ok(spec.and_then(|spec| match stored {
             None => match translate::terms::check_schedule(spec.terms, now) {
                 Ok(()) => Ok(Some(spec)),
                 Err(error) => Err(error.to_string()),
             },
-            Some(stored) if translated(&stored.spec).as_ref() == Ok(&spec) => Ok(None),
+            Some(stored) if to_request_spec(&stored.spec).as_ref() == Ok(&spec) => Ok(None),
             Some(_) => {
                 Err("spec is immutable; give the request a new name, or keep the value in a ConfigSet".to_owned())
             }
@@ -148,7 +148,7 @@ async fn resulting_request(
                     .filter(|spec| !spec.changes.is_empty())
             }
         };
-        spec.as_ref().map(translated).transpose()
+        spec.as_ref().map(to_request_spec).transpose()
     }))
 }
 
@@ -192,7 +192,7 @@ async fn dry_run(
     };
     planned.path = Some(path.clone());
     let what = format!("plan {}", planned.name);
-    match plan_on_nodes(nodes, path, spec).await {
+    match dry_run_on_nodes(nodes, path, spec).await {
         Ok(Some(request)) => fill_plan(request, spec, planned),
         Ok(None) => {}
         Err(error) => {
@@ -206,7 +206,7 @@ async fn dry_run(
 
 /// Dry-runs the change set, or returns `None` if no change is left. Deletions of missing keys are dropped first: an
 /// object may contain them, but an HTTP request may not.
-async fn plan_on_nodes(
+async fn dry_run_on_nodes(
     nodes: &NodeConnection,
     path: NamespacePath,
     spec: &RequestSpec,
@@ -214,7 +214,8 @@ async fn plan_on_nodes(
     let mut changes: Vec<_> = spec.changes().collect();
     let is_deletion = |change: &KeyChange| change.operation == Operation::Delete;
     if changes.iter().any(is_deletion) {
-        let live = collect_pages(async |paging| nodes.client.keys(&path, &KeyFilter::default(), &paging).await).await?;
+        let live =
+            collect_pages(async |paging| nodes.client.list_keys(&path, &KeyFilter::default(), &paging).await).await?;
         let live: BTreeSet<_> = live.into_iter().map(|item| item.key).collect();
         changes.retain(|change| !is_deletion(change) || live.contains(&change.key));
     }
@@ -222,7 +223,7 @@ async fn plan_on_nodes(
         return Ok(None);
     }
     let body = ChangeSetBody {
-        changes: Some(changes.into_iter().map(change_body).collect()),
+        changes: Some(changes.into_iter().map(to_change_body).collect()),
         expected_revision: spec.expected_revision,
         ..ChangeSetBody::new(path).with_terms(spec.terms)
     };
@@ -289,7 +290,7 @@ fn rejection_reasons(error: &ClientError) -> Option<Vec<String>> {
     })
 }
 
-fn change_body(change: KeyChange) -> KeyChangeBody {
+fn to_change_body(change: KeyChange) -> KeyChangeBody {
     let mut body = KeyChangeBody {
         key: change.key,
         operation: change.operation,

@@ -1,9 +1,9 @@
 //! Renders the plans of `diff -f` as text for a terminal, or as Markdown for a pull request.
 
 use super::plan::ObjectPlan;
-use crate::difference::impact_text;
-use crate::request::{admin_clause, colorize_diff, effective_text};
-use crate::table::{BAD, BOLD};
+use crate::difference::format_impact;
+use crate::request::{admin_clause, colorize_diff, format_effective_changes};
+use crate::table::{BOLD, ERROR};
 use crate::text::{longest_backtick_run, sanitize};
 use crate::warnings;
 
@@ -28,17 +28,17 @@ impl ObjectPlan {
     }
 
     fn affected_namespaces(&self) -> Option<String> {
-        Some(impact_text(self.impact.as_ref()?)).filter(|text| !text.is_empty())
+        Some(format_impact(self.impact.as_ref()?)).filter(|text| !text.is_empty())
     }
 }
 
-pub(super) fn text(plans: &[ObjectPlan]) -> String {
+pub(super) fn render_text(plans: &[ObjectPlan]) -> String {
     let render_one = |planned: &ObjectPlan| {
         let mut parts = vec![format!("{BOLD}{}{BOLD:#}: {}\n", planned.title(), planned.summary())];
         let errors = planned.errors.iter();
-        parts.extend(errors.map(|error| format!("{BAD}  {}{BAD:#}\n", sanitize(error))));
+        parts.extend(errors.map(|error| format!("{ERROR}  {}{ERROR:#}\n", sanitize(error))));
         parts.push(colorize_diff(&planned.diff));
-        parts.push(effective_text(&planned.effective));
+        parts.push(format_effective_changes(&planned.effective));
         parts.push(warnings::render(&warnings::from_response(&planned.warnings)));
         let affected = planned.affected_namespaces();
         parts.extend(affected.map(|names| format!("Also changes: {names}\n")));
@@ -48,7 +48,7 @@ pub(super) fn text(plans: &[ObjectPlan]) -> String {
     plans.iter().map(render_one).collect::<Vec<_>>().join("\n")
 }
 
-pub(super) fn markdown(plans: &[ObjectPlan]) -> String {
+pub(super) fn render_markdown(plans: &[ObjectPlan]) -> String {
     let (mut parts, mut budget) = (Vec::new(), MAX_MARKDOWN_CHARS);
     for planned in plans {
         parts.push(format!("### `{}`: {}\n", planned.title(), planned.summary()));
@@ -94,7 +94,7 @@ mod tests {
             ..ObjectPlan::default()
         };
         assert_eq!(
-            markdown(&[planned]),
+            render_markdown(&[planned]),
             "### `ConfigSet a  # b`: changes\n\n`````diff\n ````\n+@everybody\n`````\n"
         );
     }

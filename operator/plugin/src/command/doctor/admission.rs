@@ -6,13 +6,13 @@ use kube::api::PostParams;
 
 use super::finding::{Finding, Status, find_condition};
 use crate::connection::Connection;
-use crate::login::{self, Provider};
+use crate::login::{self, KubernetesLoginProvider};
 use crate::user::KubernetesUser;
 
 const REPAIR_HINT: &str = "reapply the chart confman; see docs/operations/installation.md#repairing-admission";
 
 pub(super) async fn check(connection: &Connection, cluster: &ConfmanCluster, user: &KubernetesUser) -> Vec<Finding> {
-    let mut findings = probe(&Provider::new(connection, cluster, user)).await;
+    let mut findings = probe_with_dry_runs(&KubernetesLoginProvider::new(connection, cluster, user)).await;
     findings.push(match find_condition(cluster, "AdmissionEnforced") {
         Some(found) if found.status == "True" => {
             Finding::ok("guards", "the admission webhook and policies match the chart")
@@ -27,7 +27,7 @@ pub(super) async fn check(connection: &Connection, cluster: &ConfmanCluster, use
     findings
 }
 
-async fn probe(provider: &Provider) -> Vec<Finding> {
+async fn probe_with_dry_runs(provider: &KubernetesLoginProvider) -> Vec<Finding> {
     let dry_run = PostParams {
         dry_run: true,
         ..PostParams::default()

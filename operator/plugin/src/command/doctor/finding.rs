@@ -5,7 +5,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 
 use crate::failure::Failure;
-use crate::table::{BAD, BOLD, DIM, GOOD, WAITING};
+use crate::table::{BOLD, DIM, ERROR, SUCCESS, WARNING};
 use crate::text::sanitize;
 
 /// How a check ended. Only `Failed` changes the exit code.
@@ -93,10 +93,10 @@ impl Section {
     pub(super) fn render(&self) -> String {
         let lines = self.checks.iter().map(|finding| {
             let (word, style) = match finding.status {
-                Status::Ok => ("ok", GOOD),
+                Status::Ok => ("ok", SUCCESS),
                 Status::Skipped => ("skipped", DIM),
-                Status::Warning => ("WARNING", WAITING),
-                Status::Failed => ("FAILED", BAD),
+                Status::Warning => ("WARNING", WARNING),
+                Status::Failed => ("FAILED", ERROR),
             };
             let fix = finding.fix.as_ref().map(|fix| format!("\nFix: {}", fix.trim_end()));
             let text = sanitize(&format!("{}{}", finding.message.trim_end(), fix.unwrap_or_default()));

@@ -54,8 +54,8 @@ fn check_settings(cluster: &ConfmanCluster) -> Vec<Finding> {
         let risk = "anyone who reaches a node reads with the roles of user:anonymous/anonymous";
         findings.push(Finding::warning("anonymous-reads", risk).with_fix("set spec.identity.anonymousReads to false"));
     }
-    let pasted = identity.issuers.iter().filter(|issuer| issuer.jwks.is_some());
-    findings.extend(pasted.map(|issuer| {
+    let with_inline_keys = identity.issuers.iter().filter(|issuer| issuer.jwks.is_some());
+    findings.extend(with_inline_keys.map(|issuer| {
         let risk = format!(
             "the keys of issuer {} are pasted, so logins break when it rotates them",
             issuer.url

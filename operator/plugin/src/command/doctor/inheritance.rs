@@ -21,8 +21,8 @@ pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
     let Some(nodes) = nodes else {
         return vec![Finding::skipped(CHECK_NAME, "this check needs the nodes")];
     };
-    match collect_pages(async |paging| nodes.client.namespaces(&paging).await).await {
-        Ok(namespaces) => findings(&namespaces),
+    match collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await {
+        Ok(namespaces) => check_namespaces(&namespaces),
         Err(_) => vec![Finding::skipped(
             CHECK_NAME,
             "the nodes do not list the config namespaces for you",
@@ -30,7 +30,7 @@ pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
     }
 }
 
-fn findings(namespaces: &[NamespaceView]) -> Vec<Finding> {
+fn check_namespaces(namespaces: &[NamespaceView]) -> Vec<Finding> {
     if namespaces.is_empty() {
         return vec![Finding::skipped(CHECK_NAME, "you cannot read any config namespace")];
     }
@@ -169,7 +169,7 @@ mod tests {
 
     fn messages(namespaces: &[NamespaceView]) -> Vec<String> {
         let message = |finding| json!(finding)["message"].as_str().expect("text").to_owned();
-        findings(namespaces).into_iter().map(message).collect()
+        check_namespaces(namespaces).into_iter().map(message).collect()
     }
 
     #[test]

@@ -9,7 +9,7 @@ use super::finding::{Finding, Status, find_condition};
 use crate::connection::Connection;
 use crate::failure::{Failure, kube_failure};
 
-const RESOURCES: [&str; 5] = [
+const REQUIRED_CRDS: [&str; 5] = [
     "confmanclusters",
     "confignamespaces",
     "configsets",
@@ -44,7 +44,7 @@ async fn check_crds(connection: &Connection) -> Finding {
         Err(error) => return Finding::from_failure("crds", &kube_failure("list the CRDs", &error)),
     };
     let is_missing = |name: &&str| !served.iter().any(|resource| resource.name == *name);
-    let missing: Vec<_> = RESOURCES.into_iter().filter(is_missing).collect();
+    let missing: Vec<_> = REQUIRED_CRDS.into_iter().filter(is_missing).collect();
     if missing.is_empty() {
         return Finding::ok("crds", "the CRDs are installed");
     }

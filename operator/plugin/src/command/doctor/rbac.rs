@@ -52,7 +52,7 @@ const NAMESPACE_REQUIREMENTS: [Requirement; 3] = [
     },
 ];
 
-const PORT_FORWARD: Requirement = Requirement {
+const PORT_FORWARD_REQUIREMENT: Requirement = Requirement {
     check: "port-forward",
     task: "port-forward to the nodes",
     permissions: &[
@@ -65,11 +65,11 @@ const PORT_FORWARD: Requirement = Requirement {
 };
 
 pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Vec<Finding> {
-    let findings = findings(connection, cluster).await;
+    let findings = check_permissions(connection, cluster).await;
     findings.unwrap_or_else(|failure| vec![Finding::from_failure("rbac", &failure)])
 }
 
-async fn findings(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Result<Vec<Finding>, Failure> {
+async fn check_permissions(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Result<Vec<Finding>, Failure> {
     let mut findings = Vec::new();
     for requirement in &NAMESPACE_REQUIREMENTS {
         findings.push(requirement.check(connection, &connection.namespace, None).await?);
@@ -88,7 +88,11 @@ async fn findings(connection: &Connection, cluster: Option<&ConfmanCluster>) -> 
     let namespace = cluster.namespace().unwrap_or_default();
     let pod = format!("{}-0", cluster.name_any());
     if connection.options.url.is_empty() {
-        findings.push(PORT_FORWARD.check(connection, &namespace, Some(&pod)).await?);
+        findings.push(
+            PORT_FORWARD_REQUIREMENT
+                .check(connection, &namespace, Some(&pod))
+                .await?,
+        );
     }
     for (verb, resource) in [("get", "secrets"), ("create", "pods"), ("create", "pods/exec")] {
         if is_allowed(connection, (verb, resource), Some(&namespace), None).await? {

@@ -28,10 +28,10 @@ pub(super) struct Backend {
 
 impl Backend {
     pub(super) async fn connect(connection: Connection) -> Result<Self, Failure> {
-        let cluster = connection.cluster(None).await?;
+        let cluster = connection.select_cluster(None).await?;
         Ok(Self {
             nodes: RefCell::new(Rc::new(NodeConnection::for_cluster(&connection, &cluster, None).await?)),
-            cluster: ConfmanCluster::cluster(&cluster),
+            cluster: ConfmanCluster::cluster_ref(&cluster),
             connection,
             connected_at: Cell::new(Instant::now()),
         })
@@ -41,7 +41,7 @@ impl Backend {
         Rc::clone(&self.nodes.borrow())
     }
 
-    pub(super) fn connection_in(&self, namespace: &str) -> Connection {
+    pub(super) fn connection_for_namespace(&self, namespace: &str) -> Connection {
         Connection {
             namespace: namespace.to_owned(),
             ..self.connection.clone()
@@ -49,12 +49,15 @@ impl Backend {
     }
 
     pub(super) async fn relay(&self, request: &Request<Bytes>) -> Result<Reply, Problem> {
-        self.call(async |client| client.relay(request).await).await
+        self.call_nodes(async |client| client.relay(request).await).await
     }
 
     /// Runs `call` against the nodes with linearizable reads. Reconnects and retries once if they were unreachable or
     /// the login has expired.
-    pub(super) async fn call<T>(&self, call: impl AsyncFn(&Client) -> Result<T, ClientError>) -> Result<T, Problem> {
+    pub(super) async fn call_nodes<T>(
+        &self,
+        call: impl AsyncFn(&Client) -> Result<T, ClientError>,
+    ) -> Result<T, Problem> {
         let attempt = async || call(&self.nodes().client.with_consistency(Consistency::Linearizable)).await;
         let mut result = attempt().await;
         let needs_reconnect = |error: &ClientError| {

@@ -16,7 +16,7 @@ use super::kubernetes::REQUESTS_PATH;
 use super::reply::{self, Reply};
 use crate::delivery;
 
-pub(super) fn applies_to(request: &Request<Bytes>) -> bool {
+pub(super) fn is_publish_request_read(request: &Request<Bytes>) -> bool {
     let rest = request.uri().path().strip_prefix(REQUESTS_PATH);
     let id = rest.and_then(|rest| rest.strip_prefix('/'));
     request.method() == Method::GET && id.is_some_and(|id| !id.contains('/'))
@@ -30,20 +30,20 @@ pub(super) async fn add_to_response(backend: &Backend, response: Reply) -> Resul
     let (head, body) = response.into_parts();
     let interrupted = |error| Problem::new(ProblemType::NoLeader, format!("the response was interrupted: {error}"));
     let body = body.collect().await.map_err(interrupted)?.to_bytes();
-    Ok(match with_delivery(backend, &body).await {
-        Some(members) => reply::json(StatusCode::OK, &members),
+    Ok(match body_with_delivery(backend, &body).await {
+        Some(members) => reply::json_response(StatusCode::OK, &members),
         None => Reply::from_parts(head, body.into()),
     })
 }
 
 /// Returns the body with `delivery` added. Other fields stay raw JSON, so that numbers keep every digit. On `None`, as
 /// when the object is unreadable, the caller serves the original body.
-async fn with_delivery(backend: &Backend, body: &[u8]) -> Option<BTreeMap<String, Box<RawValue>>> {
+async fn body_with_delivery(backend: &Backend, body: &[u8]) -> Option<BTreeMap<String, Box<RawValue>>> {
     let view: PublishRequestView = serde_json::from_slice(body).ok()?;
-    let named = view.object.filter(|_| view.state.is_final())?;
+    let reference = view.object.filter(|_| view.state.is_final())?;
     let object = backend
-        .connection_in(&named.kubernetes_namespace)
-        .get_request(&named.name)
+        .connection_for_namespace(&reference.kubernetes_namespace)
+        .get_request(&reference.name)
         .await
         .ok()?;
     let is_same = object.uid().as_deref() == Some(view.id.as_str());

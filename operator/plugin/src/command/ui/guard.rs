@@ -40,7 +40,7 @@ impl SessionGuard {
     }
 
     /// The console's path with the secret in the fragment, which browsers send to no server.
-    pub(super) fn link(&self) -> String {
+    pub(super) fn console_link(&self) -> String {
         format!("{PREFIX}#token={}", self.secret)
     }
 
@@ -60,7 +60,7 @@ impl SessionGuard {
             );
             return None;
         };
-        (now < deadline).then(|| self.link())
+        (now < deadline).then(|| self.console_link())
     }
 
     pub(super) fn check_secret(&self, headers: &HeaderMap) -> Result<(), Problem> {
@@ -98,7 +98,10 @@ mod tests {
         let guard = SessionGuard::new().expect("randomness");
         let now = Instant::now();
         assert_eq!(guard.redeem_launch_path("/launch/guess", now), None);
-        assert_eq!(guard.redeem_launch_path(guard.launch_path(), now), Some(guard.link()));
+        assert_eq!(
+            guard.redeem_launch_path(guard.launch_path(), now),
+            Some(guard.console_link())
+        );
         assert_eq!(guard.redeem_launch_path(guard.launch_path(), now), None);
     }
 

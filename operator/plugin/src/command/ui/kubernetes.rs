@@ -38,11 +38,11 @@ pub(super) async fn handle_write(backend: &Backend, request: &Request<Bytes>) ->
     let (status, view) = if path == REQUESTS_PATH {
         (
             StatusCode::CREATED,
-            Box::pin(open_request(backend, &parse(request)?)).await?,
+            Box::pin(open_request(backend, &parse_body(request)?)).await?,
         )
     } else if path.starts_with(ROLLBACK_PATH) {
-        let key = target::key(target::strip_route_prefix(path, ROLLBACK_PATH))?;
-        let RollbackBody { to_version, comment } = parse(request)?;
+        let key = target::parse_key(target::strip_route_prefix(path, ROLLBACK_PATH))?;
+        let RollbackBody { to_version, comment } = parse_body(request)?;
         let change = json!({"key": key.key, "operation": "Rollback", "toVersion": to_version});
         let body = json!({"namespace": key.namespace, "changes": [change], "reason": comment});
         let body = from_json(body.to_string().as_bytes())?;
@@ -51,16 +51,19 @@ pub(super) async fn handle_write(backend: &Backend, request: &Request<Bytes>) ->
         let body = if request.body().is_empty() {
             DecisionBody::default()
         } else {
-            parse(request)?
+            parse_body(request)?
         };
-        (StatusCode::OK, Box::pin(decide(backend, &id, decision, body)).await?)
+        (
+            StatusCode::OK,
+            Box::pin(submit_review(backend, &id, decision, body)).await?,
+        )
     } else {
         return Ok(None);
     };
-    Ok(view.map(|view| reply::json(status, &view)))
+    Ok(view.map(|view| reply::json_response(status, &view)))
 }
 
-fn parse<T: DeserializeOwned>(request: &Request<Bytes>) -> Result<T, Problem> {
+fn parse_body<T: DeserializeOwned>(request: &Request<Bytes>) -> Result<T, Problem> {
     from_json(request.body())
 }
 
@@ -84,7 +87,9 @@ fn parse_decision_path(path: &str) -> Option<(RequestId, Decision)> {
 
 /// Returns the `ConfigNamespace` that manages `path`, and whether the namespace accepts requests from Kubernetes.
 async fn find_claim(backend: &Backend, path: &NamespacePath) -> Result<Option<(Claim, bool)>, Problem> {
-    let found = backend.call(async |client| client.namespace(path).await).await?;
+    let found = backend
+        .call_nodes(async |client| client.get_namespace(path).await)
+        .await?;
     Ok(found.and_then(|view| {
         let channels = view.effective.and_then(|effective| effective.workflow.channels);
         Some((view.managed_by?, channels.is_none_or(|open| open.kubernetes)))
@@ -92,7 +97,9 @@ async fn find_claim(backend: &Backend, path: &NamespacePath) -> Result<Option<(C
 }
 
 async fn get_request(backend: &Backend, id: &RequestId) -> Result<PublishRequestView, Problem> {
-    let found = backend.call(async |client| client.publish_request(id).await).await?;
+    let found = backend
+        .call_nodes(async |client| client.get_publish_request(id).await)
+        .await?;
     found.ok_or_else(|| Problem::new(ProblemType::NotFound, "there is no such request that you may read"))
 }
 
@@ -101,7 +108,9 @@ async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<
     let Some((claim, true)) = find_claim(backend, &body.namespace).await? else {
         return Ok(None);
     };
-    let plan = backend.call(async |client| client.plan_change_set(body).await).await?;
+    let plan = backend
+        .call_nodes(async |client| client.plan_change_set(body).await)
+        .await?;
     let changes = match &body.changes {
         Some(changes) => changes
             .iter()
@@ -116,8 +125,10 @@ async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<
         ..RequestArgs::default()
     };
     let request = request_args.build_request(spec).map_err(failure_to_problem)?;
-    let opened = submit::open(&backend.connection_in(&claim.kubernetes_namespace), request).await;
-    let id = target::request_id(&opened.map_err(failure_to_problem)?.object.uid().unwrap_or_default())?;
+    let opened =
+        submit::create_and_await_acceptance(&backend.connection_for_namespace(&claim.kubernetes_namespace), request)
+            .await;
+    let id = target::parse_request_id(&opened.map_err(failure_to_problem)?.object.uid().unwrap_or_default())?;
     get_request(backend, &id).await.map(Some)
 }
 
@@ -141,14 +152,14 @@ fn to_spec_change(change: &KeyChangeBody, plan: &PublishRequestView) -> Result<V
 }
 
 /// Writes a review into the status of the object that the request came from.
-async fn decide(
+async fn submit_review(
     backend: &Backend,
     id: &RequestId,
     decision: Decision,
     body: DecisionBody,
 ) -> Result<Option<PublishRequestView>, Problem> {
     let request = get_request(backend, id).await?;
-    let Some((namespace, address)) = review_target(backend, &request).await? else {
+    let Some((namespace, qualified_name)) = find_review_target(backend, &request).await? else {
         return Ok(None);
     };
     if body.digest != Some(request.digest) {
@@ -158,14 +169,18 @@ async fn decide(
     let digest = request.digest.to_string();
     let input = DecisionInput {
         decision,
-        name: Some(&address),
+        name: Some(&qualified_name),
         digest: Some(&digest),
         // The console has shown the request.
         prompt: false,
         comment: body.comment.as_deref(),
         timeout: Duration::from_secs(30),
     };
-    let decided = Box::pin(decide::run_in_kubernetes(&backend.connection_in(&namespace), &input)).await;
+    let decided = Box::pin(decide::run_in_kubernetes(
+        &backend.connection_for_namespace(&namespace),
+        &input,
+    ))
+    .await;
     let after = get_request(backend, id).await?;
     match decided {
         Ok(()) => Ok(Some(after)),
@@ -177,10 +192,13 @@ async fn decide(
 }
 
 /// Returns the Kubernetes namespace and command-line name of the object that receives the reviews of `request`.
-async fn review_target(backend: &Backend, request: &PublishRequestView) -> Result<Option<(String, String)>, Problem> {
+async fn find_review_target(
+    backend: &Backend,
+    request: &PublishRequestView,
+) -> Result<Option<(String, String)>, Problem> {
     if let Some(object) = &request.object {
         let found = backend
-            .connection_in(&object.kubernetes_namespace)
+            .connection_for_namespace(&object.kubernetes_namespace)
             .get_request(&object.name)
             .await;
         // An object recreated under the same name is a different request, but can have the same digest.
@@ -195,14 +213,15 @@ async fn review_target(backend: &Backend, request: &PublishRequestView) -> Resul
         Some(GovernanceChange::Settings(change)) => match &change.claim {
             Some(claim) => {
                 let namespace = &claim.kubernetes_namespace;
-                let found = governance_target::<ConfigNamespace>(backend, namespace, &claim.name, &request.id);
+                let found = find_governance_target::<ConfigNamespace>(backend, namespace, &claim.name, &request.id);
                 found.await.map(Some)
             }
             None => Ok(None),
         },
         Some(GovernanceChange::Cluster(_)) => {
             let namespace = backend.cluster.namespace.as_deref().unwrap_or_default();
-            let found = governance_target::<ConfmanCluster>(backend, namespace, &backend.cluster.name, &request.id);
+            let found =
+                find_governance_target::<ConfmanCluster>(backend, namespace, &backend.cluster.name, &request.id);
             found.await.map(Some)
         }
         Some(GovernanceChange::Entry { .. } | GovernanceChange::Identity(_) | GovernanceChange::StampKey(_)) | None => {
@@ -211,31 +230,31 @@ async fn review_target(backend: &Backend, request: &PublishRequestView) -> Resul
     }
 }
 
-/// Like `review_target` for a governance change. Fails unless change `id` is pending in the status of object `name`.
-async fn governance_target<K: Governed>(
+/// Like `find_review_target` for a governance change. Fails unless change `id` is pending in the status of object `name`.
+async fn find_governance_target<K: Governed>(
     backend: &Backend,
     namespace: &str,
     name: &str,
     id: &RequestId,
 ) -> Result<(String, String), Problem> {
-    let found = backend.connection_in(namespace).get::<K>(name).await;
+    let found = backend.connection_for_namespace(namespace).get::<K>(name).await;
     let object = found.map_err(failure_to_problem)?;
-    let (address, pending) = (object.qualified_name(), object.governance_state().pending);
+    let (qualified_name, pending) = (object.qualified_name(), object.governance_state().pending);
     if pending.is_none_or(|pending| pending.request_id != id.as_str()) {
-        let detail = format!("{id} is not pending in the status of {address}; read it again");
+        let detail = format!("{id} is not pending in the status of {qualified_name}; read it again");
         return Err(Problem::new(ProblemType::Conflict, detail));
     }
-    Ok((namespace.to_owned(), address))
+    Ok((namespace.to_owned(), qualified_name))
 }
 
 /// Lists the `ConfigSet` objects of the config namespace in the query string, with their keys.
-pub(super) async fn config_sets(backend: &Backend, uri: &Uri) -> Result<Reply, Problem> {
+pub(super) async fn list_config_sets(backend: &Backend, uri: &Uri) -> Result<Reply, Problem> {
     let given = uri.query().and_then(|query| query.strip_prefix("namespace="));
-    let path = target::namespace(&given.unwrap_or_default().replace("%2F", "/"))?;
+    let path = target::parse_namespace(&given.unwrap_or_default().replace("%2F", "/"))?;
     let mut items = Vec::new();
     if let Some((claim, _)) = find_claim(backend, &path).await? {
         let sets = backend
-            .connection_in(&claim.kubernetes_namespace)
+            .connection_for_namespace(&claim.kubernetes_namespace)
             .list::<ConfigSet>()
             .await;
         let sets = sets.map_err(failure_to_problem)?;
@@ -245,5 +264,5 @@ pub(super) async fn config_sets(backend: &Backend, uri: &Uri) -> Result<Reply, P
                 .push(json!({"kubernetesNamespace": claim.kubernetes_namespace, "name": set.name_any(), "keys": keys}));
         }
     }
-    Ok(reply::json(StatusCode::OK, &json!({"items": items})))
+    Ok(reply::json_response(StatusCode::OK, &json!({"items": items})))
 }

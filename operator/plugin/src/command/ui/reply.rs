@@ -10,16 +10,16 @@ use crate::failure::{Failure, FailureKind};
 
 pub(super) type Reply = Response<RelayBody>;
 
-pub(super) fn json(status: StatusCode, body: &impl Serialize) -> Reply {
-    with_type(status, "application/json", body)
+pub(super) fn json_response(status: StatusCode, body: &impl Serialize) -> Reply {
+    build_response(status, "application/json", body)
 }
 
-pub(super) fn problem(problem: &Problem) -> Reply {
+pub(super) fn problem_response(problem: &Problem) -> Reply {
     let status = StatusCode::from_u16(problem.status).unwrap_or(StatusCode::BAD_GATEWAY);
-    with_type(status, "application/problem+json", problem)
+    build_response(status, "application/problem+json", problem)
 }
 
-fn with_type(status: StatusCode, media_type: &'static str, body: &impl Serialize) -> Reply {
+fn build_response(status: StatusCode, media_type: &'static str, body: &impl Serialize) -> Reply {
     let (status, body) = match serde_json::to_vec(body) {
         Ok(body) => (status, body),
         Err(_) => (StatusCode::INTERNAL_SERVER_ERROR, Vec::new()),

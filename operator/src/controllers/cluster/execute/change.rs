@@ -20,7 +20,7 @@ use crate::reason::Reason;
 use crate::runtime::context::{Context, EventSpec};
 
 /// Part of the API server's error for a claim whose storage class does not allow expansion.
-const NO_EXPANSION_ERROR: &str = "must support resize";
+const EXPANSION_UNSUPPORTED_MESSAGE: &str = "must support resize";
 
 /// Performs `operation`. A node's error is stored in `result` for the status, and the next reconcile retries.
 pub(crate) async fn execute(
@@ -39,16 +39,16 @@ pub(crate) async fn execute(
                 add: Some(address.clone()),
                 remove: None,
             };
-            let joined = ok_or_record_error(client.change_membership(&body).await, result);
-            joined.map(|_| ("MemberJoins", pod, "joins, and votes once it has caught up"))
+            let added = ok_or_record_error(client.change_membership(&body).await, result);
+            added.map(|_| ("MemberJoins", pod, "joins, and votes once it has caught up"))
         }
         Operation::RemoveMember { pod, node_id } => {
             let body = MembershipBody {
                 add: None,
                 remove: Some(node_id.clone()),
             };
-            let left = ok_or_record_error(client.change_membership(&body).await, result);
-            left.map(|_| ("MemberLeft", pod, "is no longer a member"))
+            let removed = ok_or_record_error(client.change_membership(&body).await, result);
+            removed.map(|_| ("MemberLeft", pod, "is no longer a member"))
         }
         Operation::TransferLeadership { pod } => {
             let transferred = ok_or_record_error(client.transfer_leader(&TransferBody::default()).await, result);
@@ -110,7 +110,7 @@ async fn is_confirmed_non_member(node_id: &str, observed: &Observed, client: &Op
     let may_be_member = |status: &confman_api::internal::NodeStatus| {
         status.role != MemberRole::Leader || status.members.iter().any(|member| member.node_id == node_id)
     };
-    leader.status().await.is_ok_and(|status| !may_be_member(&status))
+    leader.get_status().await.is_ok_and(|status| !may_be_member(&status))
 }
 
 /// Deletes the object `name`, only if it still has `uid` when that is given.
@@ -144,7 +144,7 @@ async fn expand_claim(api: &Api<PersistentVolumeClaim>, claim: &str, size: &str)
 /// Explains a denied expansion and the fix. Replacing the volume is advised only if the storage class cannot expand; a
 /// quota or missing permission would block a new volume too.
 fn expansion_denied_message(claim: &str, denial: &str, observed: &Observed) -> String {
-    if !denial.contains(NO_EXPANSION_ERROR) {
+    if !denial.contains(EXPANSION_UNSUPPORTED_MESSAGE) {
         return format!("spec.storage.size: Kubernetes refuses to expand the volume; retrying: {denial}");
     }
     let ClusterNames { namespace, .. } = ClusterNames::for_cluster(&observed.cluster);

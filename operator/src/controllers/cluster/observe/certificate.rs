@@ -19,25 +19,25 @@ use crate::runtime::context::Context;
 pub(super) async fn observe(
     cluster: &mut ConfmanCluster,
     set: Option<&StatefulSet>,
-    authority: Option<&Secret>,
-    nodes: Option<&Secret>,
+    ca_secret: Option<&Secret>,
+    nodes_secret: Option<&Secret>,
     context: &Context,
 ) -> Result<(ServingCertificate, Option<(Tls, ServingCertificate)>), Error> {
     let names = ClusterNames::for_cluster(cluster);
-    let desired = serving_certificate(cluster.spec.tls.as_ref(), &names, authority, context).await?;
+    let desired = find_serving_certificate(cluster.spec.tls.as_ref(), &names, ca_secret, context).await?;
     // Never defer for a new cluster: it must not start with weaker TLS than its spec requires.
     if desired.is_usable() || !has_recorded_id(cluster) {
         return Ok((desired, None));
     }
-    let Some(pod) = deployed_pod(set, &names, context).await? else {
+    let Some(pod_spec) = deployed_pod_spec(set, &names, context).await? else {
         return Ok((desired, None));
     };
-    let mut deployed = tls::from_pod_spec(&pod, &names);
+    let mut deployed = tls::from_pod_spec(&pod_spec, &names);
     if let Some(managed) = deployed.as_mut().filter(|tls| tls.mode == TlsMode::Managed) {
-        let issued_for = nodes.and_then(|secret| secret.annotations().get(HOSTS_ANNOTATION));
+        let issued_for = nodes_secret.and_then(|secret| secret.annotations().get(HOSTS_ANNOTATION));
         managed.hosts = tls::additional_hosts(issued_for.map_or("", String::as_str), &names);
     }
-    let current = serving_certificate(deployed.as_ref(), &names, authority, context).await?;
+    let current = find_serving_certificate(deployed.as_ref(), &names, ca_secret, context).await?;
     if !current.is_usable() {
         return Ok((desired, None));
     }
@@ -46,7 +46,7 @@ pub(super) async fn observe(
 }
 
 /// Returns the pod template, or the spec of any pod while the `StatefulSet` is being recreated.
-async fn deployed_pod(
+async fn deployed_pod_spec(
     set: Option<&StatefulSet>,
     names: &ClusterNames,
     context: &Context,
@@ -55,16 +55,18 @@ async fn deployed_pod(
         return Ok(set.spec.as_ref().and_then(|spec| spec.template.spec.clone()));
     }
     let api = context.namespaced_api::<Pod>(&names.namespace);
-    let listed = api.list(&ListParams::default().labels(&names.pod_labels())).await;
+    let listed = api
+        .list(&ListParams::default().labels(&names.pod_label_selector()))
+        .await;
     let listed = listed.map_err(Error::kubernetes("list the pods of the cluster"))?;
     Ok(listed.items.into_iter().find_map(|pod| pod.spec))
 }
 
 /// Looks up the certificate that `tls` asks for. `authority` is the cluster's CA Secret.
-async fn serving_certificate(
+async fn find_serving_certificate(
     tls: Option<&Tls>,
     names: &ClusterNames,
-    authority: Option<&Secret>,
+    ca_secret: Option<&Secret>,
     context: &Context,
 ) -> Result<ServingCertificate, Error> {
     let Some(tls) = tls else {
@@ -73,7 +75,7 @@ async fn serving_certificate(
     let name = match tls.mode {
         TlsMode::Managed => {
             return Ok(ServingCertificate::Available(
-                authority.and_then(|secret| non_empty_entry(secret, CA_ENTRY)),
+                ca_secret.and_then(|secret| non_empty_entry(secret, CA_ENTRY)),
             ));
         }
         TlsMode::Secret | TlsMode::CertManager => secret_name(tls, names),
@@ -96,7 +98,7 @@ async fn serving_certificate(
 }
 
 fn non_empty_entry(secret: &Secret, entry: &str) -> Option<String> {
-    let text = crate::secret::text(secret, entry)?;
+    let text = crate::secret::entry_text(secret, entry)?;
     (!text.is_empty()).then(|| text.to_owned())
 }
 

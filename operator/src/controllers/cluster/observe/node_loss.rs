@@ -36,7 +36,7 @@ pub(crate) async fn observe(observed: &Observed, context: &Context) -> Result<Ve
     });
     let diagnoses = futures::future::join_all(diagnoses).await;
     let diagnoses: Vec<Diagnosis> = diagnoses.into_iter().collect::<Result<_, _>>()?;
-    let existing = existing_hosts(&diagnoses, context).await?;
+    let existing = find_existing_hosts(&diagnoses, context).await?;
     let loss_timeout = volume_loss_timeout(&observed.cluster);
     let loss = |(diagnosis, downtime): (Diagnosis, &Option<Duration>)| match diagnosis {
         Diagnosis::NoEvidence => None,
@@ -57,12 +57,12 @@ async fn diagnose(observed: &Observed, ordinal: usize, context: &Context) -> Res
     if claim.is_lost {
         return Ok(Diagnosis::Confirmed(NodeLoss::VolumeLost));
     }
-    if let Some(machine) = &pod.kubernetes_node {
-        let found = Api::<Node>::all(context.client.clone()).get_opt(machine).await;
+    if let Some(node_name) = &pod.kubernetes_node {
+        let found = Api::<Node>::all(context.client.clone()).get_opt(node_name).await;
         let found = found.map_err(Error::kubernetes("look for the Kubernetes node of a pod"))?;
         // If the Kubernetes node was deleted, Kubernetes removes its pods by itself.
         return Ok(match found {
-            Some(node) if !is_ready(&node) => Diagnosis::Confirmed(NodeLoss::HostNotReady(machine.clone())),
+            Some(node) if !is_ready(&node) => Diagnosis::Confirmed(NodeLoss::HostNotReady(node_name.clone())),
             Some(_) | None => Diagnosis::NoEvidence,
         });
     }
@@ -78,7 +78,7 @@ async fn diagnose(observed: &Observed, ordinal: usize, context: &Context) -> Res
 }
 
 /// Returns those hosts of local volumes that exist as Kubernetes nodes, using a single list request.
-async fn existing_hosts(diagnoses: &[Diagnosis], context: &Context) -> Result<BTreeSet<String>, Error> {
+async fn find_existing_hosts(diagnoses: &[Diagnosis], context: &Context) -> Result<BTreeSet<String>, Error> {
     let hosts = diagnoses.iter().filter_map(|diagnosis| match diagnosis {
         Diagnosis::LocalVolumeOn(host) => Some(host.as_str()),
         Diagnosis::NoEvidence | Diagnosis::Confirmed(_) => None,

@@ -6,9 +6,9 @@ use kube::ResourceExt as _;
 use crate::controllers::cluster::model::StartupProblem;
 
 /// Waiting reasons that every starting pod goes through.
-const NORMAL_REASONS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
+const NORMAL_WAITING_REASONS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 /// Waiting reasons that never resolve without a user's action.
-const PERMANENT_REASONS: [&str; 3] = ["ErrImageNeverPull", "InvalidImageName", "CreateContainerConfigError"];
+const PERMANENT_WAITING_REASONS: [&str; 3] = ["ErrImageNeverPull", "InvalidImageName", "CreateContainerConfigError"];
 const CRASH_LOOP_REASON: &str = "CrashLoopBackOff";
 
 /// Returns the problem if the pod is unschedulable, or a container is crash-looping or waiting for an abnormal reason.
@@ -48,13 +48,13 @@ fn waiting_problem(pod: &Pod, container: &ContainerStatus, waiting: &ContainerSt
     let reason = waiting
         .reason
         .as_deref()
-        .filter(|reason| !NORMAL_REASONS.contains(reason))?;
+        .filter(|reason| !NORMAL_WAITING_REASONS.contains(reason))?;
     if reason == CRASH_LOOP_REASON {
         return Some(crash_loop_problem(pod, container));
     }
     Some(StartupProblem {
         message: join_reason_and_message(Some(reason), waiting.message.as_deref()),
-        is_permanent: PERMANENT_REASONS.contains(&reason),
+        is_permanent: PERMANENT_WAITING_REASONS.contains(&reason),
     })
 }
 

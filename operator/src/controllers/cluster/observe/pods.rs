@@ -21,7 +21,9 @@ pub(crate) async fn observe(
     context: &Context,
 ) -> Result<Vec<Option<ObservedPod>>, Error> {
     let api = context.namespaced_api::<Pod>(&names.namespace);
-    let listed = api.list(&ListParams::default().labels(&names.pod_labels())).await;
+    let listed = api
+        .list(&ListParams::default().labels(&names.pod_label_selector()))
+        .await;
     let listed = listed.map_err(Error::kubernetes("list the pods of the cluster"))?;
     let by_name = listed.iter().map(|pod| (pod.name_any(), to_observed_pod(pod)));
     let mut found: BTreeMap<_, _> = by_name.collect();

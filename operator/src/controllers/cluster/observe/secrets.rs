@@ -12,12 +12,12 @@ use crate::error::Error;
 pub(crate) async fn find_missing(cluster: &ConfmanCluster, secrets: &Api<Secret>) -> Result<Vec<MissingSecret>, Error> {
     let spec = &cluster.spec;
     let api_keys = spec.auth.as_ref().and_then(|auth| auth.api_keys_secret_ref.as_ref());
-    let named = [
+    let referenced = [
         (SecretPurpose::ApiKeys, api_keys),
         (SecretPurpose::EncryptionKeys, spec.encryption_key_secret_ref.as_ref()),
     ];
     let mut missing = Vec::new();
-    for (purpose, secret) in named {
+    for (purpose, secret) in referenced {
         let Some(secret) = secret else { continue };
         let found = secrets.get_metadata_opt(&secret.name).await;
         let found = found.map_err(Error::kubernetes("look for a Secret that the spec names"))?;
@@ -30,8 +30,8 @@ pub(crate) async fn find_missing(cluster: &ConfmanCluster, secrets: &Api<Secret>
 }
 
 /// `None` if the cluster was never recovered.
-pub(crate) fn recorded_recovery(authority: &Secret) -> Option<Recovery> {
-    let annotation = |name| authority.annotations().get(name).cloned();
+pub(crate) fn recorded_recovery(ca_secret: &Secret) -> Option<Recovery> {
+    let annotation = |name| ca_secret.annotations().get(name).cloned();
     Some(Recovery {
         lost_cluster_id: annotation(LOST_CLUSTER_ID_ANNOTATION)?,
         pod: annotation(RECOVERED_FROM_ANNOTATION)?,

@@ -9,7 +9,7 @@ use kube::api::ListParams;
 
 use crate::controllers::cluster::model::ObservedClaim;
 use crate::controllers::cluster::resources::prune_protection;
-use crate::controllers::cluster::resources::statefulset::STORAGE;
+use crate::controllers::cluster::resources::statefulset::STORAGE_RESOURCE;
 use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::context::Context;
@@ -21,7 +21,9 @@ pub(crate) async fn observe(
     context: &Context,
 ) -> Result<Vec<Option<ObservedClaim>>, Error> {
     let api = context.namespaced_api::<PersistentVolumeClaim>(&names.namespace);
-    let listed = api.list(&ListParams::default().labels(&names.pod_labels())).await;
+    let listed = api
+        .list(&ListParams::default().labels(&names.pod_label_selector()))
+        .await;
     let listed = listed.map_err(Error::kubernetes("list the volume claims of the cluster"))?;
     let by_name = listed.iter().map(|claim| (claim.name_any(), to_observed_claim(claim)));
     let mut found: BTreeMap<_, _> = by_name.collect();
@@ -30,11 +32,11 @@ pub(crate) async fn observe(
 }
 
 fn to_observed_claim(claim: &PersistentVolumeClaim) -> Option<ObservedClaim> {
-    let size = |sizes: Option<&BTreeMap<String, Quantity>>| Some(sizes?.get(STORAGE)?.0.clone());
+    let size = |sizes: Option<&BTreeMap<String, Quantity>>| Some(sizes?.get(STORAGE_RESOURCE)?.0.clone());
     let resources = claim.spec.as_ref().and_then(|spec| spec.resources.as_ref());
     let capacity = claim.status.as_ref().and_then(|status| status.capacity.as_ref());
     Some(ObservedClaim {
-        requested: size(resources.and_then(|resources| resources.requests.as_ref()))?,
+        requested_size: size(resources.and_then(|resources| resources.requests.as_ref()))?,
         storage_class: claim.spec.as_ref().and_then(|spec| spec.storage_class_name.clone()),
         capacity: size(capacity),
         volume: claim.spec.as_ref().and_then(|spec| spec.volume_name.clone()),

@@ -9,21 +9,28 @@ use crate::controllers::cluster::model::{Observed, PendingChange};
 pub(crate) fn pending_changes(observed: &Observed) -> Vec<PendingChange> {
     let members = Membership::from_observed(observed);
     // Replacing a pod that is not running cannot hurt availability, and may unblock everything else.
-    let idle = pods::replace_idle_pods(observed);
-    let joining = scaling::next_change(observed, members.as_ref());
-    let is_stable = idle.is_none() && members.as_ref().is_none_or(Membership::is_stable);
-    let rolling = if is_stable {
-        pods::rolling_update(observed, members.as_ref())
+    let idle_replacement = pods::replace_idle_pods(observed);
+    let scaling_change = scaling::next_change(observed, members.as_ref());
+    let is_stable = idle_replacement.is_none() && members.as_ref().is_none_or(Membership::is_stable);
+    let rolling_change = if is_stable {
+        pods::plan_rolling_update(observed, members.as_ref())
     } else {
         None
     };
-    let lost = node_loss::replace_lost_volume(observed, members.as_ref());
-    let volumes = volumes::expand(observed);
-    let recovered = recovery::replace_old_cluster_pods(observed);
-    [idle, recovered, lost, joining, rolling, volumes]
-        .into_iter()
-        .flatten()
-        .collect()
+    let lost_volume_change = node_loss::replace_lost_volume(observed, members.as_ref());
+    let volume_expansion = volumes::plan_expansion(observed);
+    let recovery_cleanup = recovery::replace_old_cluster_pods(observed);
+    [
+        idle_replacement,
+        recovery_cleanup,
+        lost_volume_change,
+        scaling_change,
+        rolling_change,
+        volume_expansion,
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 #[cfg(test)]

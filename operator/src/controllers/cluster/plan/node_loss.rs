@@ -9,14 +9,14 @@ use crate::reason::Reason;
 /// the leader swaps for the old one. A lost host is only reported, and nothing is replaced without a quorum.
 pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
     let members = members?;
-    let mut nodes = observed.losses.iter().enumerate();
+    let mut nodes = observed.node_losses.iter().enumerate();
     let (ordinal, loss) = nodes.find_map(|(ordinal, loss)| Some((ordinal, loss.as_ref()?)))?;
     let pod = &observed.nodes[ordinal].pod;
     let cause = loss.describe(pod);
     match loss {
-        NodeLoss::HostNotReady(machine) => {
+        NodeLoss::HostNotReady(host) => {
             let message = format!(
-                "{cause}. If it will not come back, let Kubernetes know, and {pod} starts elsewhere: kubectl delete node {machine}"
+                "{cause}. If it will not come back, let Kubernetes know, and {pod} starts elsewhere: kubectl delete node {host}"
             );
             return Some(PendingChange::new(Reason::KubernetesNodeNotReady, Vec::new(), message));
         }
@@ -33,7 +33,7 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
         NodeLoss::VolumeLost => {}
     }
     // Do not wait for a voter that has lost its volume too: it can never catch up, and is replaced next.
-    let has_volume = |other: usize| !matches!(observed.losses[other], Some(NodeLoss::VolumeLost));
+    let has_volume = |other: usize| !matches!(observed.node_losses[other], Some(NodeLoss::VolumeLost));
     let others = (0..observed.nodes.len()).filter(|other| has_volume(*other) && members.is_voter(*other));
     let mut unhealthy = others.filter(|other| !members.is_healthy(*other));
     if let Some(unhealthy) = unhealthy.next() {
@@ -41,12 +41,12 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
         let message = format!("{cause}; it gets an empty one once {unhealthy} has caught up");
         return Some(PendingChange::new(Reason::VolumeLost, Vec::new(), message));
     }
-    let renew = Operation::RenewVolume {
+    let recreate_volume = Operation::RenewVolume {
         pod: pod.clone(),
         uid: observed.pods[ordinal].as_ref()?.uid.clone(),
         claim: ClusterNames::for_cluster(&observed.cluster).claim(ordinal),
         removed_node_id: None,
     };
     let message = format!("{cause}, and it gets an empty one");
-    Some(PendingChange::new(Reason::VolumeLost, vec![renew], message))
+    Some(PendingChange::new(Reason::VolumeLost, vec![recreate_volume], message))
 }

@@ -20,10 +20,10 @@ fn synced_stateful_set(observed: &Observed) -> Option<&StatefulSet> {
     (observed_generation >= set.metadata.generation).then_some(set)
 }
 
-type Pods<'a> = Vec<(usize, &'a ObservedPod)>;
+type PodsWithOrdinals<'a> = Vec<(usize, &'a ObservedPod)>;
 
 /// Returns the pods with an outdated settings digest, split into terminating and remaining ones.
-fn outdated_pods(observed: &Observed) -> (Pods<'_>, Pods<'_>) {
+fn outdated_pods(observed: &Observed) -> (PodsWithOrdinals<'_>, PodsWithOrdinals<'_>) {
     let desired_digest = settings::digest(&observed.cluster.spec);
     let pods = observed.pods.iter().enumerate();
     let pods = pods.filter_map(|(ordinal, pod)| Some((ordinal, pod.as_ref()?)));
@@ -65,11 +65,11 @@ pub(crate) fn replace_idle_pods(observed: &Observed) -> Option<PendingChange> {
 
 /// Replaces one outdated pod, if all other voters are healthy. Non-voters go first, and the leader last, after a
 /// leadership transfer.
-pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
+pub(crate) fn plan_rolling_update(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
     let (terminating, outdated) = outdated_pods(observed);
-    let all = observed.pods.len();
-    let updated = all - outdated.len() - terminating.len();
-    let progress = format!("{updated} of {all} pods have the new settings");
+    let pod_count = observed.pods.len();
+    let updated = pod_count - outdated.len() - terminating.len();
+    let progress = format!("{updated} of {pod_count} pods have the new settings");
     let change = |operations, detail: String| {
         let message = format!("{progress}; {detail}");
         Some(PendingChange::new(Reason::RollingUpdate, operations, message))
@@ -89,8 +89,8 @@ pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_
     let is_present = |ordinal: usize| observed.pods[ordinal].as_ref().is_some_and(|pod| !pod.is_terminating);
     let is_healthy =
         |ordinal: usize| !members.is_voter(ordinal) || (is_present(ordinal) && members.is_healthy(ordinal));
-    let unhealthy: Vec<usize> = (0..all).filter(|ordinal| !is_healthy(*ordinal)).collect();
-    let rank = |(ordinal, _): &&(usize, &ObservedPod)| {
+    let unhealthy: Vec<usize> = (0..pod_count).filter(|ordinal| !is_healthy(*ordinal)).collect();
+    let replacement_order = |(ordinal, _): &&(usize, &ObservedPod)| {
         (
             members.is_leader(*ordinal),
             members.is_voter(*ordinal),
@@ -99,21 +99,21 @@ pub(crate) fn rolling_update(observed: &Observed, members: Option<&Membership<'_
     };
     // A single unhealthy voter may itself be replaced, since all others are healthy.
     let candidate = match unhealthy.as_slice() {
-        [] => outdated.iter().min_by_key(rank),
+        [] => outdated.iter().min_by_key(replacement_order),
         [unhealthy] => outdated.iter().find(|(ordinal, _)| ordinal == unhealthy),
         [_, _, ..] => None,
     };
-    let Some((next, observed_pod)) = candidate else {
+    let Some((next_ordinal, observed_pod)) = candidate else {
         let unhealthy: Vec<_> = unhealthy.into_iter().map(pod).collect();
         let detail = format!("waiting until {} has caught up", unhealthy.join(", "));
         return change(Vec::new(), detail);
     };
-    let has_other_voter = (0..all).any(|ordinal| ordinal != *next && members.is_voter(ordinal));
-    if members.is_leader(*next) && has_other_voter {
-        let leader = pod(*next).to_owned();
+    let has_other_voter = (0..pod_count).any(|ordinal| ordinal != *next_ordinal && members.is_voter(ordinal));
+    if members.is_leader(*next_ordinal) && has_other_voter {
+        let leader = pod(*next_ordinal).to_owned();
         let detail = format!("{leader} is transferring leadership");
         return change(vec![Operation::TransferLeadership { pod: leader }], detail);
     }
-    let replace = replace_operation(observed, *next, observed_pod);
-    change(vec![replace], format!("{} is replaced", pod(*next)))
+    let replace = replace_operation(observed, *next_ordinal, observed_pod);
+    change(vec![replace], format!("{} is replaced", pod(*next_ordinal)))
 }

@@ -33,8 +33,8 @@ struct Survivors<'a> {
 
 impl<'a> Survivors<'a> {
     fn from_observed(observed: &'a Observed) -> Option<Self> {
-        let best = most_current_status(&observed.node_statuses)?;
-        let voters: Vec<_> = members::voters(best).collect();
+        let most_current = most_current_status(&observed.node_statuses)?;
+        let voters: Vec<_> = members::voters(most_current).collect();
         let is_voter = |status: &NodeStatus| voters.iter().any(|voter| voter.node_id == status.node_id);
         let statuses = observed.node_statuses.iter().enumerate();
         let statuses = statuses.filter_map(|(ordinal, status)| Some((ordinal, status.as_ref()?)));
@@ -49,7 +49,7 @@ impl<'a> Survivors<'a> {
     }
 
     /// The ordinal of the survivor with the most up-to-date log. If any survivor has a committed entry, this one does.
-    fn most_up_to_date(&self) -> Option<usize> {
+    fn most_up_to_date_ordinal(&self) -> Option<usize> {
         let reachable = self.reachable.iter();
         let latest = reachable.max_by_key(|(_, status)| (status.last_log_term, status.last_log_index));
         latest.map(|(ordinal, _)| *ordinal)
@@ -70,19 +70,19 @@ pub(crate) fn start_step(observed: &Observed) -> Option<Step> {
     if downtimes.any(|downtime| *downtime < UNREACHABLE_GRACE_PERIOD) {
         return None;
     }
-    let source = Survivors::from_observed(observed)?.most_up_to_date()?;
+    let source = Survivors::from_observed(observed)?.most_up_to_date_ordinal()?;
     Some(Step::Recover {
         recovery: Recovery {
             lost_cluster_id: observed.id.clone(),
             pod: observed.nodes[source].pod.clone(),
         },
-        next: names::next_cluster_id(&observed.id, &names::original_uid(&observed.cluster)),
+        new_cluster_id: names::next_cluster_id(&observed.id, &names::original_uid(&observed.cluster)),
     })
 }
 
-pub(crate) fn started_event(recovery: &Recovery, next: &str) -> EventSpec {
+pub(crate) fn started_event(recovery: &Recovery, new_cluster_id: &str) -> EventSpec {
     let Recovery { lost_cluster_id, pod } = recovery;
-    let note = format!("cluster {lost_cluster_id} has lost quorum; recovering {next} from the data of {pod}");
+    let note = format!("cluster {lost_cluster_id} has lost quorum; recovering {new_cluster_id} from the data of {pod}");
     EventSpec::warning("RecoveryBegun", format!("Recover {lost_cluster_id}"), note)
 }
 
@@ -122,7 +122,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
         conditions.any(|condition| condition.type_ == RECOVERY_REFUSED && condition.reason == reason)
     };
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
-    let remove = format!("kubectl -n {namespace} annotate confmancluster {cluster} {CONSENT_ANNOTATION}-");
+    let remove_command = format!("kubectl -n {namespace} annotate confmancluster {cluster} {CONSENT_ANNOTATION}-");
     let survivors = Survivors::from_observed(observed);
     if was_rejected(Reason::NothingLost)
         || has_quorum(&observed.node_statuses)
@@ -130,7 +130,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
     {
         let message = format!(
             "the cluster had quorum when the annotation {CONSENT_ANNOTATION} was set, so it is ignored. Remove it, and set \
-             it again if quorum is lost: {remove}"
+             it again if quorum is lost: {remove_command}"
         );
         return reject(Reason::NothingLost, message);
     }
@@ -138,7 +138,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
     if was_rejected(Reason::NothingLeft) || survivors.is_none() {
         let message = format!(
             "no member with data responded, so the annotation {CONSENT_ANNOTATION} is ignored. Restore a backup into a new \
-             cluster (docs/operations/backup-and-recovery.md), or remove it, and set it again once every recoverable member is back: {remove}"
+             cluster (docs/operations/backup-and-recovery.md), or remove it, and set it again once every recoverable member is back: {remove_command}"
         );
         return reject(Reason::NothingLeft, message);
     }
@@ -155,13 +155,13 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
     let is_missing_voter = |ordinal: usize| {
         let address = &observed.nodes[ordinal].peer_address;
         survivors.as_ref().is_none_or(|survivors| {
-            let votes = survivors.voters.iter().any(|voter| voter.address == *address);
-            votes && !survivors.reachable.iter().any(|(reachable, _)| *reachable == ordinal)
+            let is_voter = survivors.voters.iter().any(|voter| voter.address == *address);
+            is_voter && !survivors.reachable.iter().any(|(reachable, _)| *reachable == ordinal)
         })
     };
     let loss = |ordinal: usize| {
         let pod = &observed.nodes[ordinal].pod;
-        match (&observed.losses[ordinal], &observed.node_statuses[ordinal]) {
+        match (&observed.node_losses[ordinal], &observed.node_statuses[ordinal]) {
             (Some(loss), _) => Some(loss.describe(pod)),
             // The node restarted with an empty volume, and cannot rejoin without a quorum.
             (None, Some(status)) if status.cluster_id.is_none() => {
@@ -181,7 +181,7 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
         return None;
     }
     let causes = causes.join("; ");
-    let Some(source) = survivors.and_then(|survivors| survivors.most_up_to_date()) else {
+    let Some(source) = survivors.and_then(|survivors| survivors.most_up_to_date_ordinal()) else {
         let message = format!(
             "no member is left: {causes}. Restore a backup into a new cluster: docs/operations/backup-and-recovery.md"
         );
@@ -212,14 +212,14 @@ pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> O
         steps.push(Step::Change(Operation::ReplacePod { pod, uid }));
     } else if source_pod.is_some_and(|source_pod| !source_pod.is_running) {
         // The pod may be failing because of an image or memory limit that the spec has since corrected.
-        let idle = pods::replace_idle_pods(observed)
+        let idle_replacements = pods::replace_idle_pods(observed)
             .into_iter()
             .flat_map(|change| change.operations);
-        let own = idle
+        let source_replacement = idle_replacements
             .filter(|operation| matches!(operation, Operation::ReplacePod { pod: replaced, .. } if replaced == pod));
-        steps.extend(own.map(Step::Change));
+        steps.extend(source_replacement.map(Step::Change));
     }
-    let expansion = volumes::expand(observed);
+    let expansion = volumes::plan_expansion(observed);
     steps.extend(expansion.into_iter().flat_map(PendingChange::into_steps));
     let namespace = ClusterNames::for_cluster(&observed.cluster).namespace;
     let message = format!(
@@ -234,15 +234,15 @@ pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> O
 pub(crate) fn replace_old_cluster_pods(observed: &Observed) -> Option<PendingChange> {
     let recovery = observed.recovery.as_ref();
     let recovery = recovery.filter(|_| has_quorum(&observed.node_statuses))?;
-    let lost = &recovery.lost_cluster_id;
+    let lost_id = &recovery.lost_cluster_id;
     let nodes = observed.nodes.iter().zip(&observed.pods);
-    let old = nodes.filter_map(|(node, pod)| {
+    let old_pods = nodes.filter_map(|(node, pod)| {
         let pod = pod
             .as_ref()
-            .filter(|pod| !pod.is_terminating && pod.cluster_id.as_ref() == Some(lost))?;
+            .filter(|pod| !pod.is_terminating && pod.cluster_id.as_ref() == Some(lost_id))?;
         Some((node.pod.clone(), pod.uid.clone()))
     });
-    let operations: Vec<_> = old.map(|(pod, uid)| Operation::ReplacePod { pod, uid }).collect();
+    let operations: Vec<_> = old_pods.map(|(pod, uid)| Operation::ReplacePod { pod, uid }).collect();
     let message = "the other nodes start empty and join".to_owned();
     (!operations.is_empty()).then(|| PendingChange::new(Reason::Recovering, operations, message))
 }

@@ -1,13 +1,13 @@
 //! Plans scaling: adds or removes one Raft member at a time until there are `spec.replicas`.
 
-use crate::controllers::cluster::members::{Membership, desired_members};
+use crate::controllers::cluster::members::{Membership, desired_member_count};
 use crate::controllers::cluster::model::{Observed, Operation, PendingChange};
 use crate::names::ClusterNames;
 use crate::reason::Reason;
 
 /// Returns the next scaling step, or `None` if the membership matches the spec or there is no leader.
 pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
-    let desired = desired_members(observed);
+    let desired = desired_member_count(observed);
     let members = members?;
     let progress = format!("{} of {desired} members vote", members.voter_count());
     let change = |operations, detail: String| {
@@ -46,12 +46,12 @@ pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>)
         return change(Vec::new(), format!("waiting until {pod} has caught up"));
     }
     let node = &observed.nodes[first];
-    if let Some(old) = discard_stale_volume(observed, first) {
+    if let Some(discard_volume) = discard_stale_volume(observed, first) {
         let detail = format!(
             "the volume of {} belongs to a removed member and is being recreated",
             node.pod
         );
-        return change(vec![old], detail);
+        return change(vec![discard_volume], detail);
     }
     let join = Operation::AddMember {
         pod: node.pod.clone(),

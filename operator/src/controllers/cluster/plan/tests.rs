@@ -50,7 +50,7 @@ pub(crate) fn starting_cluster() -> Observed {
         bootstrap_token: Some("token".to_owned()),
         resources_to_apply,
         name_conflicts: Vec::new(),
-        stamp_key: Some(Ok(StampKey {
+        bootstrap_stamp_key: Some(Ok(StampKey {
             key_id: "one".to_owned(),
             public_key: vec![7; 32],
             not_after: Timestamp::from_millis(0),
@@ -58,7 +58,7 @@ pub(crate) fn starting_cluster() -> Observed {
         stamp_keys_expiry: None,
         new_stamp_keys: Vec::new(),
         stamp_keys_to_retire: Vec::new(),
-        admission: Some(Ok(())),
+        admission_enforcement: Some(Ok(())),
         is_eks: false,
         missing_secrets: Vec::new(),
         serving_certificate: ServingCertificate::Disabled,
@@ -67,7 +67,7 @@ pub(crate) fn starting_cluster() -> Observed {
         pods: vec![None; 3],
         claims: vec![None; 3],
         unreachable_for: vec![None; 3],
-        losses: vec![None; 3],
+        node_losses: vec![None; 3],
         node_statuses: vec![None; 3],
     }
 }
@@ -102,7 +102,7 @@ fn describe_plan(observed: &Observed) -> String {
         Step::RetireStampKey(order) => format!("retire {}", order.statement.key_id),
         Step::RegisterStampKey(key) => format!("register {}", key.statement.key.key_id),
         Step::DeleteBootstrapToken => "delete token".to_owned(),
-        Step::Recover { next, .. } => format!("recover as {next}"),
+        Step::Recover { new_cluster_id, .. } => format!("recover as {new_cluster_id}"),
         Step::Change(operation) => format!("{operation:?}"),
     };
     let steps: Vec<_> = plan.steps.iter().map(name).collect();
@@ -136,13 +136,13 @@ fn plan_steps_match_snapshot_for_each_state() {
         ..starting_cluster()
     };
     let no_key = Observed {
-        stamp_key: Some(Err(
+        bootstrap_stamp_key: Some(Err(
             "ConfigMap confman-system/confman-stamp-keys has no stamp key".to_owned()
         )),
         ..starting_cluster()
     };
     let unguarded = Observed {
-        admission: Some(Err("ValidatingAdmissionPolicy confman-stamp-keys is missing".to_owned())),
+        admission_enforcement: Some(Err("ValidatingAdmissionPolicy confman-stamp-keys is missing".to_owned())),
         ..starting_cluster()
     };
     let two_up = Observed {
@@ -156,7 +156,7 @@ fn plan_steps_match_snapshot_for_each_state() {
     // The operator stopped before writing the status, so only the nodes know of the bootstrap.
     let unrecorded = Observed {
         node_statuses: vec![Some(node_status(Some("1"), Some("cluster-1"))); 3],
-        stamp_key: None,
+        bootstrap_stamp_key: None,
         ..starting_cluster()
     };
     let mut recorded = unrecorded.clone();
@@ -186,7 +186,7 @@ fn plan_steps_match_snapshot_for_each_state() {
     };
     let restoring_unsigned = Observed {
         bootstrap_token: None,
-        stamp_key: no_key.stamp_key.clone(),
+        bootstrap_stamp_key: no_key.bootstrap_stamp_key.clone(),
         ..restoring.clone()
     };
     let no_api_keys = Observed {
@@ -403,7 +403,7 @@ fn certificate_without_service_names_covers_only_hosts() {
         json!({"mode": "certManager", "issuerRef": {"name": "acme"}, "hosts": hosts, "includeServiceNames": false});
     let (cluster, certificates) = objects_with(&json!({ "tls": settings }), "Certificate");
     assert_eq!(certificates[0]["spec"]["dnsNames"], hosts);
-    let endpoint = tls::endpoint(&cluster);
+    let endpoint = tls::client_url(&cluster);
     assert_eq!(endpoint.as_deref(), Some("https://config.example.org:8080"));
 }
 

@@ -8,7 +8,7 @@ use crate::names::ClusterNames;
 use crate::reason::Reason;
 
 /// Before bootstrap, while the volumes are empty, recreates the claims whose size or class differs from the spec.
-pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
+pub(crate) fn recreate_unused_claims(observed: &Observed) -> Option<PendingChange> {
     let spec = &observed.cluster.spec;
     if spec.adopt_cluster_id.is_some() {
         return None;
@@ -17,7 +17,7 @@ pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
         let (desired_size, desired_class) = (&spec.storage.size, spec.storage.storage_class_name.as_ref());
         // Without a class in the spec, Kubernetes fills in the default, which is no difference.
         let is_other_class = desired_class.is_some() && class != desired_class;
-        (quantity_bytes(size) - quantity_bytes(desired_size)).abs() >= 1.0 || is_other_class
+        (quantity_to_bytes(size) - quantity_to_bytes(desired_size)).abs() >= 1.0 || is_other_class
     };
     let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage)?;
     let message = "the volume claims are being recreated to match spec.storage".to_owned();
@@ -29,7 +29,7 @@ pub(crate) fn recreate_unused(observed: &Observed) -> Option<PendingChange> {
         let is_fresh = |status: &NodeStatus| status.cluster_id.is_none();
         observed.claims[*ordinal].as_ref().is_some_and(|claim| {
             let is_empty = claim.capacity.is_none() || observed.node_statuses[*ordinal].as_ref().is_some_and(is_fresh);
-            is_empty && differs(&claim.requested, claim.storage_class.as_ref())
+            is_empty && differs(&claim.requested_size, claim.storage_class.as_ref())
         })
     };
     let mismatched = (0..observed.nodes.len()).filter(needs_recreation);
@@ -53,10 +53,10 @@ pub(crate) fn recreate_volume(observed: &Observed, ordinal: usize) -> Option<Ope
 }
 
 /// Expands storage to `spec.storage.size`: first the claim template, then the existing claims.
-pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
+pub(crate) fn plan_expansion(observed: &Observed) -> Option<PendingChange> {
     let desired = &observed.cluster.spec.storage.size;
     let template = observed.stateful_set.as_ref().and_then(statefulset::template_storage);
-    if template.is_some_and(|template| quantity_bytes(&template.size) < quantity_bytes(desired)) {
+    if template.is_some_and(|template| quantity_to_bytes(&template.size) < quantity_to_bytes(desired)) {
         let message = format!("new volumes get {desired}");
         let operations = vec![Operation::RecreateStatefulSet];
         return Some(PendingChange::new(Reason::VolumesGrow, operations, message));
@@ -68,11 +68,12 @@ pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
     for (claim, observed_claim) in claims {
         // An unbound claim cannot be resized.
         let capacity = observed_claim.capacity.as_ref();
-        let Some(capacity) = capacity.filter(|capacity| quantity_bytes(capacity) < quantity_bytes(desired)) else {
+        let Some(capacity) = capacity.filter(|capacity| quantity_to_bytes(capacity) < quantity_to_bytes(desired))
+        else {
             continue;
         };
         undersized.push(format!("{claim} has {capacity}"));
-        if quantity_bytes(&observed_claim.requested) < quantity_bytes(desired) {
+        if quantity_to_bytes(&observed_claim.requested_size) < quantity_to_bytes(desired) {
             let size = desired.clone();
             operations.push(Operation::GrowVolume { claim, size });
         }
@@ -85,7 +86,7 @@ pub(crate) fn expand(observed: &Observed) -> Option<PendingChange> {
 }
 
 /// An `f64` is precise enough for every size that the CRD schema allows.
-fn quantity_bytes(quantity: &str) -> f64 {
+fn quantity_to_bytes(quantity: &str) -> f64 {
     const UNITS: [&str; 6] = ["k", "M", "G", "T", "P", "E"];
     let digits = quantity.trim_end_matches(|character: char| character.is_ascii_alphabetic());
     let unit = &quantity[digits.len()..];
@@ -100,7 +101,7 @@ fn quantity_bytes(quantity: &str) -> f64 {
     };
     let power = UNITS
         .iter()
-        .position(|known| *known == letter)
+        .position(|suffix| *suffix == letter)
         .map_or(0, |index| index + 1);
     let factor = (0..power).fold(1.0, |factor, _| factor * base);
     digits.parse::<f64>().unwrap_or(0.0) * factor
@@ -116,9 +117,9 @@ mod tests {
             "900", "1k", "1Ki", "1M", "0.5Gi", "1G", "1024Mi", "1.5Gi", "10Gi", "1Ti",
         ];
         for pair in ordered.windows(2) {
-            assert!(quantity_bytes(pair[0]) < quantity_bytes(pair[1]), "{pair:?}");
+            assert!(quantity_to_bytes(pair[0]) < quantity_to_bytes(pair[1]), "{pair:?}");
         }
-        assert!((quantity_bytes("1Gi") - quantity_bytes("1024Mi")).abs() < 1.0);
-        assert!((quantity_bytes("1.1Gi") - quantity_bytes("1181116006400m")).abs() < 1.0);
+        assert!((quantity_to_bytes("1Gi") - quantity_to_bytes("1024Mi")).abs() < 1.0);
+        assert!((quantity_to_bytes("1.1Gi") - quantity_to_bytes("1181116006400m")).abs() < 1.0);
     }
 }

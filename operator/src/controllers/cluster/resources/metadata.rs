@@ -60,8 +60,8 @@ pub(crate) fn labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
 }
 
 /// Returns the spec's annotations, overridden by the object's `own`.
-pub(super) fn annotations(cluster: &ConfmanCluster, own: Labels) -> Labels {
+pub(super) fn annotations(cluster: &ConfmanCluster, overrides: Labels) -> Labels {
     let mut annotations = cluster.spec.metadata.clone().unwrap_or_default().annotations;
-    annotations.extend(own);
+    annotations.extend(overrides);
     annotations
 }

@@ -30,12 +30,12 @@ const CLUSTER_ID_VARIABLE: &str = "CONFMAN_CLUSTER_ID";
 pub(crate) const ENCRYPTION_KEYS_ENTRY: &str = "keys";
 const DATA_DIR: &str = "/var/lib/confman";
 
-pub(super) type Port = (&'static str, u16);
-pub(super) const HTTP: Port = ("http", 8080);
-pub(super) const INTERNAL: Port = ("internal", INTERNAL_PORT);
-pub(super) const PEERS: Port = ("peers", PEER_PORT);
-pub(super) const METRICS: Port = ("metrics", 9090);
-pub(super) const PORTS: [Port; 4] = [HTTP, INTERNAL, PEERS, METRICS];
+pub(super) type NamedPort = (&'static str, u16);
+pub(super) const HTTP_PORT: NamedPort = ("http", 8080);
+pub(super) const INTERNAL_API_PORT: NamedPort = ("internal", INTERNAL_PORT);
+pub(super) const RAFT_PORT: NamedPort = ("peers", PEER_PORT);
+pub(super) const METRICS_PORT: NamedPort = ("metrics", 9090);
+pub(super) const PORTS: [NamedPort; 4] = [HTTP_PORT, INTERNAL_API_PORT, RAFT_PORT, METRICS_PORT];
 
 pub(super) fn pod_spec(
     cluster: &ConfmanCluster,
@@ -59,7 +59,7 @@ pub(super) fn pod_spec(
             ..PodSecurityContext::default()
         }),
         image_pull_secrets: convert(&(!pull_secrets.is_empty()).then_some(pull_secrets))?,
-        ..settings::placement(cluster, &pod_selector(names))?
+        ..settings::scheduling_pod_spec(cluster, &pod_selector(names))?
     };
     let mut node = node_container(cluster, names, inputs.cluster_id);
     node.resources = convert(&cluster.spec.resources)?;
@@ -72,11 +72,11 @@ pub(super) fn pod_spec(
         let volume = secret_volume("sealing", optional_secret(&secret.name));
         let directory = mount_config(&mut pod, &mut node, volume);
         let keys = format!("{directory}/{ENCRYPTION_KEYS_ENTRY}");
-        push(&mut node.env, env_var("CONFMAN_SEALING_KEYS", &keys));
+        append(&mut node.env, env_var("CONFMAN_SEALING_KEYS", &keys));
     }
     if let Some(volume) = tls_volume(cluster, names) {
         let directory = mount_config(&mut pod, &mut node, volume);
-        push(&mut node.env, env_var("CONFMAN_HTTP_TLS_DIR", &directory));
+        append(&mut node.env, env_var("CONFMAN_HTTP_TLS_DIR", &directory));
     }
     // In the pod at `address`, this init container recovers the volume. Every pod keeps it permanently: in the others
     // it moves the lost cluster's data aside, even if a machine returns with that data much later.
@@ -84,7 +84,7 @@ pub(super) fn pod_spec(
         let lost = recovery.lost_cluster_id.as_str();
         let arguments = ["recover", "--lost-cluster-id", lost, "--once-at", address].map(str::to_owned);
         let container = init_container(&node, "recover", arguments.into());
-        push(&mut pod.init_containers, container);
+        append(&mut pod.init_containers, container);
     }
     pod.containers = vec![node];
     Ok(pod)
@@ -94,7 +94,7 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
     let probe = |path: &str, period_seconds, timeout_seconds, failure_threshold| Probe {
         http_get: Some(HTTPGetAction {
             path: Some(path.to_owned()),
-            port: IntOrString::String(HTTP.0.to_owned()),
+            port: IntOrString::String(HTTP_PORT.0.to_owned()),
             scheme: cluster.spec.tls.is_some().then(|| "HTTPS".to_owned()),
             ..HTTPGetAction::default()
         }),
@@ -112,7 +112,7 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
         name: "node".to_owned(),
         image: Some(cluster.spec.image.clone()),
         args: Some(vec!["run".to_owned()]),
-        env: Some(environment(cluster, names, cluster_id)),
+        env: Some(node_environment(cluster, names, cluster_id)),
         ports: Some(ports.into()),
         // Opening a large volume is slow, but after that a node responds immediately.
         startup_probe: Some(probe("/health", 1, None, Some(300))),
@@ -141,7 +141,7 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
     }
 }
 
-fn environment(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &str) -> Vec<EnvVar> {
+fn node_environment(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &str) -> Vec<EnvVar> {
     let mut variables = vec![EnvVar {
         name: "POD_NAME".to_owned(),
         value: None,
@@ -167,7 +167,7 @@ fn environment(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &str)
         ("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", "/etc/confman/service-accounts"),
     ];
     variables.extend(fixed.map(|(name, value)| env_var(name, &value)));
-    variables.extend(settings::environment(&cluster.spec));
+    variables.extend(settings::environment_variables(&cluster.spec));
     variables
 }
 
@@ -185,7 +185,7 @@ fn config_volumes(cluster: &ConfmanCluster, names: &ClusterNames) -> [Volume; 5]
         Volume {
             name: "service-accounts".to_owned(),
             config_map: Some(ConfigMapVolumeSource {
-                name: names.service_accounts(),
+                name: names.token_issuer_config_map(),
                 optional: Some(true),
                 ..ConfigMapVolumeSource::default()
             }),
@@ -215,8 +215,8 @@ fn tls_volume(cluster: &ConfmanCluster, names: &ClusterNames) -> Option<Volume> 
 /// Adds the backup settings to the node's container, and the restore init container if a restore is pending.
 fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster, names: &ClusterNames) {
     // After bootstrap there is nothing to restore, and pods must be able to start without the backup.
-    let exists = has_recorded_id(cluster);
-    let restore = cluster.spec.restore_from.as_ref().filter(|_| !exists);
+    let is_bootstrapped = has_recorded_id(cluster);
+    let restore = cluster.spec.restore_from.as_ref().filter(|_| !is_bootstrapped);
     // Build this first, so that it does not inherit the node's own backup settings.
     let restore = restore.map(|restore| (&restore.source, restore_container(node, restore, names)));
     let backup = cluster.spec.backup.as_ref();
@@ -233,7 +233,7 @@ fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster
         let is_shared = backup.is_some_and(|backup| backup.destination.claim_name == source.claim_name);
         let volume = if is_shared { "backups" } else { "restored-backups" };
         mount_backups(pod, &mut container, source, volume);
-        push(&mut pod.init_containers, container);
+        append(&mut pod.init_containers, container);
     }
 }
 
@@ -286,7 +286,7 @@ fn mount_backups(pod: &mut PodSpec, container: &mut Container, location: &Backup
     }
     if let Some(claim) = &location.claim_name {
         let directory = location.url.trim_start_matches("file://");
-        push(&mut container.volume_mounts, volume_mount(name, directory));
+        append(&mut container.volume_mounts, volume_mount(name, directory));
         let volume = Volume {
             name: name.to_owned(),
             persistent_volume_claim: Some(PersistentVolumeClaimVolumeSource {
@@ -309,8 +309,8 @@ fn mount_config(pod: &mut PodSpec, node: &mut Container, volume: Volume) -> Stri
         read_only: Some(true),
         ..volume_mount(&volume.name, &directory)
     };
-    push(&mut node.volume_mounts, mount);
-    push(&mut pod.volumes, volume);
+    append(&mut node.volume_mounts, mount);
+    append(&mut pod.volumes, volume);
     directory
 }
 
@@ -344,7 +344,7 @@ fn optional_secret(secret: &str) -> SecretVolumeSource {
     }
 }
 
-fn push<T>(list: &mut Option<Vec<T>>, item: T) {
+fn append<T>(list: &mut Option<Vec<T>>, item: T) {
     list.get_or_insert_default().push(item);
 }
 

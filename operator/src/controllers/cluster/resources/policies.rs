@@ -8,7 +8,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::metadata::{metadata_with_name, pod_selector};
-use super::pod::{HTTP, INTERNAL, METRICS, PEERS, Port};
+use super::pod::{HTTP_PORT, INTERNAL_API_PORT, METRICS_PORT, NamedPort, RAFT_PORT};
 use crate::names::ClusterNames;
 
 pub(super) fn disruption_budget(names: &ClusterNames) -> PodDisruptionBudget {
@@ -42,17 +42,17 @@ pub(super) fn network_policy(names: &ClusterNames, operator_namespace: &str) -> 
             pod_selector: Some(pod_selector(names)),
             policy_types: Some(vec!["Ingress".to_owned()]),
             ingress: Some(vec![
-                ingress_rule(&[HTTP, METRICS], None),
-                ingress_rule(&[PEERS], Some(peers)),
-                ingress_rule(&[INTERNAL], Some(operator)),
+                ingress_rule(&[HTTP_PORT, METRICS_PORT], None),
+                ingress_rule(&[RAFT_PORT], Some(peers)),
+                ingress_rule(&[INTERNAL_API_PORT], Some(operator)),
             ]),
             egress: None,
         }),
     }
 }
 
-fn ingress_rule(ports: &[Port], from: Option<NetworkPolicyPeer>) -> NetworkPolicyIngressRule {
-    let tcp = |&(_, port): &Port| NetworkPolicyPort {
+fn ingress_rule(ports: &[NamedPort], from: Option<NetworkPolicyPeer>) -> NetworkPolicyIngressRule {
+    let tcp = |&(_, port): &NamedPort| NetworkPolicyPort {
         port: Some(IntOrString::Int(port.into())),
         protocol: Some("TCP".to_owned()),
         end_port: None,

@@ -12,12 +12,12 @@ use super::metadata::Labels;
 use crate::controllers::cluster::model::PrunableObject;
 
 const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
-const SYNC_OPTIONS: &str = "argocd.argoproj.io/sync-options";
+const SYNC_OPTIONS_ANNOTATION: &str = "argocd.argoproj.io/sync-options";
 
 /// Returns the cluster's labels without the instance label, for use on Secrets.
-pub(crate) fn secret_labels(mut all: Labels) -> Labels {
-    all.remove(INSTANCE_LABEL);
-    all
+pub(crate) fn secret_labels(mut labels: Labels) -> Labels {
+    labels.remove(INSTANCE_LABEL);
+    labels
 }
 
 /// Returns those ownerless `secrets` that still have the instance label from an earlier operator version.
@@ -31,14 +31,14 @@ pub(crate) fn prunable_secrets(secrets: [&Option<Secret>; 2]) -> Vec<PrunableObj
 
 /// Whether `claim` has no owner and no sync options annotation yet.
 pub(crate) fn is_prunable(claim: &PersistentVolumeClaim) -> bool {
-    claim.owner_references().is_empty() && !claim.annotations().contains_key(SYNC_OPTIONS)
+    claim.owner_references().is_empty() && !claim.annotations().contains_key(SYNC_OPTIONS_ANNOTATION)
 }
 
 pub(crate) fn protection_patch(object: &PrunableObject) -> Value {
     match object {
         PrunableObject::Secret(_) => json!({"metadata": {"labels": {INSTANCE_LABEL: null}}}),
         PrunableObject::Claim(_) => json!({"metadata": {"annotations": {
-            SYNC_OPTIONS: "Prune=false,Delete=false",
+            SYNC_OPTIONS_ANNOTATION: "Prune=false,Delete=false",
             // Otherwise the Application would be out of sync for as long as the volumes exist.
             "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
         }}}),

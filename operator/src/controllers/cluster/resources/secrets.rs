@@ -30,7 +30,7 @@ pub(crate) struct CertificateSubjects<'a> {
     pub hosts: &'a [String],
 }
 
-type Entries = Vec<(String, String)>;
+type SecretEntries = Vec<(String, String)>;
 
 /// Returns the certificate and key entry names for `pod`, which the node derives from `CONFMAN_TLS_NAME`.
 fn entry_names(pod: &str) -> [String; 2] {
@@ -40,35 +40,35 @@ fn entry_names(pod: &str) -> [String; 2] {
 /// Issues the nodes' Secret: the CA, a certificate for each node's peer address, and a shared serving certificate if
 /// there are `hosts`. That one has no SPIFFE identity, so it grants no access to the internal or peer port.
 pub(crate) fn issue_node_entries(
-    authority: &Authority,
+    ca: &Authority,
     cluster_id: &ClusterId,
     nodes: &[NodeAddress],
     hosts: &[String],
-) -> Result<Entries, CertificateError> {
-    let mut entries = vec![(CA_ENTRY.to_owned(), authority.certificate_pem().to_owned())];
+) -> Result<SecretEntries, CertificateError> {
+    let mut entries = vec![(CA_ENTRY.to_owned(), ca.certificate_pem().to_owned())];
     let uri = format!("spiffe://confman.io/{cluster_id}/node");
     for NodeAddress { pod, peer_address, .. } in nodes {
         let host = peer_address
             .rsplit_once(':')
             .map_or(peer_address.as_str(), |(host, _)| host);
         let peer_host = host.trim_matches(['[', ']']).to_owned();
-        let leaf = authority.issue_leaf(pod, &[peer_host], Some(&uri), CERTIFICATE_TTL)?;
+        let leaf = ca.issue_leaf(pod, &[peer_host], Some(&uri), CERTIFICATE_TTL)?;
         let [certificate, key] = entry_names(pod);
         entries.extend([(certificate, leaf.certificate_pem), (key, leaf.key_pem)]);
     }
     if let Some(first) = hosts.first() {
-        let leaf = authority.issue_leaf(first, hosts, None, CERTIFICATE_TTL)?;
+        let leaf = ca.issue_leaf(first, hosts, None, CERTIFICATE_TTL)?;
         let [certificate, key] = SERVING_ENTRIES.map(str::to_owned);
         entries.extend([(certificate, leaf.certificate_pem), (key, leaf.key_pem)]);
     }
     Ok(entries)
 }
 
-pub(crate) fn issue_client_entries(authority: &Authority, cluster_id: &ClusterId) -> Result<Entries, CertificateError> {
+pub(crate) fn issue_client_entries(ca: &Authority, cluster_id: &ClusterId) -> Result<SecretEntries, CertificateError> {
     let uri = format!("spiffe://confman.io/{cluster_id}/courier");
-    let leaf = authority.issue_leaf("confman-courier", &[], Some(&uri), CERTIFICATE_TTL)?;
+    let leaf = ca.issue_leaf("confman-courier", &[], Some(&uri), CERTIFICATE_TTL)?;
     Ok(vec![
-        (CA_ENTRY.to_owned(), authority.certificate_pem().to_owned()),
+        (CA_ENTRY.to_owned(), ca.certificate_pem().to_owned()),
         (CERTIFICATE_ENTRY.to_owned(), leaf.certificate_pem),
         (KEY_ENTRY.to_owned(), leaf.key_pem),
     ])
@@ -87,12 +87,12 @@ fn is_renewal_due(secret: &Secret, subjects: &CertificateSubjects<'_>) -> bool {
     let renew_at = annotation(RENEW_AT_ANNOTATION).parse::<jiff::Timestamp>().ok();
     let now = jiff::Timestamp::now();
     let mut entries = subjects.nodes.iter().flat_map(|node| entry_names(&node.pod));
-    let has = |entry: &String| secret.data.as_ref().is_some_and(|data| data.contains_key(entry));
+    let has_entry = |entry: &String| secret.data.as_ref().is_some_and(|data| data.contains_key(entry));
     // A renewal time too far ahead means that the issuing clock was fast, so the certificates may not be valid yet.
     renew_at.is_none_or(|at| at <= now || at > now + RENEW_AFTER)
         || annotation(CLUSTER_ID_ANNOTATION) != subjects.cluster_id
         || annotation(HOSTS_ANNOTATION) != hosts_annotation(subjects.hosts)
-        || !entries.all(|entry| has(&entry))
+        || !entries.all(|entry| has_entry(&entry))
 }
 
 /// Turns a `Current` state into `RenewalDue` if the certificates in `secret` are due or do not cover `subjects`.

@@ -5,7 +5,7 @@ use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::metadata::{metadata_with_name, selector_labels};
-use super::pod::{HTTP, PORTS, Port};
+use super::pod::{HTTP_PORT, NamedPort, PORTS};
 use super::tls;
 use crate::names::ClusterNames;
 
@@ -17,7 +17,7 @@ pub(super) fn peers_service(cluster: &ConfmanCluster, names: &ClusterNames) -> S
             cluster_ip: Some("None".to_owned()),
             publish_not_ready_addresses: Some(true),
             selector: Some(selector_labels(names)),
-            ports: Some(PORTS.map(|each| service_port(cluster, each)).into()),
+            ports: Some(PORTS.map(|port| service_port(cluster, port)).into()),
             ..ServiceSpec::default()
         }),
         status: None,
@@ -29,7 +29,7 @@ pub(super) fn client_service(cluster: &ConfmanCluster, names: &ClusterNames) -> 
         metadata: metadata_with_name(&names.cluster),
         spec: Some(ServiceSpec {
             selector: Some(selector_labels(names)),
-            ports: Some(vec![service_port(cluster, HTTP)]),
+            ports: Some(vec![service_port(cluster, HTTP_PORT)]),
             ..ServiceSpec::default()
         }),
         status: None,
@@ -38,8 +38,8 @@ pub(super) fn client_service(cluster: &ConfmanCluster, names: &ClusterNames) -> 
 
 /// Both Services must declare the same protocol for a port: Istio picks either one, and treats the name `http` as plain
 /// HTTP.
-fn service_port(cluster: &ConfmanCluster, (name, port): Port) -> ServicePort {
-    let is_https = name == HTTP.0 && cluster.spec.tls.is_some();
+fn service_port(cluster: &ConfmanCluster, (name, port): NamedPort) -> ServicePort {
+    let is_https = name == HTTP_PORT.0 && cluster.spec.tls.is_some();
     ServicePort {
         app_protocol: is_https.then(|| tls::scheme(cluster).to_owned()),
         name: Some(name.to_owned()),

@@ -39,13 +39,13 @@ const NON_POD_TLS_FIELDS: [&str; 3] = ["hosts", "issuerRef", "includeServiceName
 
 pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     let mut settings = json!(spec);
-    let leave_out = |settings: Option<&mut Value>, excluded: &[&str]| {
+    let remove_fields = |settings: Option<&mut Value>, excluded: &[&str]| {
         if let Some(fields) = settings.and_then(Value::as_object_mut) {
             fields.retain(|name, _| !excluded.contains(&name.as_str()));
         }
     };
-    leave_out(settings.get_mut("tls"), &NON_POD_TLS_FIELDS);
-    leave_out(Some(&mut settings), &NON_POD_FIELDS);
+    remove_fields(settings.get_mut("tls"), &NON_POD_TLS_FIELDS);
+    remove_fields(Some(&mut settings), &NON_POD_FIELDS);
     // The key order must not depend on the features of serde_json.
     settings.sort_all_objects();
     hex::encode(Digest::of(settings.to_string().as_bytes()).as_bytes())[..16].to_owned()
@@ -57,7 +57,7 @@ pub(crate) fn template_matches_spec(spec: &ConfmanClusterSpec, set: &StatefulSet
 }
 
 /// Unset settings are omitted, so the node's defaults apply.
-pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
+pub(crate) fn environment_variables(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
     let raft = spec.raft.unwrap_or_default();
     let limits = spec.limits.unwrap_or_default();
     let observability = spec.observability.clone().unwrap_or_default();
@@ -97,10 +97,11 @@ pub(crate) fn environment(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
         ("CONFMAN_CONSOLE_URL", network.console_url.clone()),
         ("CONFMAN_LOG", observability.log),
     ];
-    let set = variables.into_iter().filter_map(|(name, value)| Some((name, value?)));
-    let set = set.map(|(name, value)| env_var(name, &value));
-    let set = set.chain(observability.tracing.iter().flat_map(tracing_variables));
-    set.chain(network.egress_proxy.iter().flat_map(egress_proxy_variables))
+    let env_vars = variables.into_iter().filter_map(|(name, value)| Some((name, value?)));
+    let env_vars = env_vars.map(|(name, value)| env_var(name, &value));
+    let env_vars = env_vars.chain(observability.tracing.iter().flat_map(tracing_variables));
+    env_vars
+        .chain(network.egress_proxy.iter().flat_map(egress_proxy_variables))
         .collect()
 }
 
@@ -150,7 +151,7 @@ fn secret_variable(name: &str, secret: &SecretRef, key: &str) -> EnvVar {
 }
 
 /// Returns a pod spec with only the scheduling fields set. `selector` selects the cluster's pods.
-pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> Result<PodSpec, Error> {
+pub(crate) fn scheduling_pod_spec(cluster: &ConfmanCluster, selector: &LabelSelector) -> Result<PodSpec, Error> {
     let Placement {
         node_selector,
         tolerations,
@@ -171,7 +172,7 @@ pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> R
         );
         // The scheduler ignores both constraints on a node that lacks either key, and many have no zone, so add
         // anti-affinity.
-        let apart = WeightedPodAffinityTerm {
+        let separate_hosts = WeightedPodAffinityTerm {
             weight: 100,
             pod_affinity_term: PodAffinityTerm {
                 topology_key: HOSTNAME_LABEL.to_owned(),
@@ -183,7 +184,7 @@ pub(crate) fn placement(cluster: &ConfmanCluster, selector: &LabelSelector) -> R
             .get_or_insert_default()
             .pod_anti_affinity
             .get_or_insert(PodAntiAffinity {
-                preferred_during_scheduling_ignored_during_execution: Some(vec![apart]),
+                preferred_during_scheduling_ignored_during_execution: Some(vec![separate_hosts]),
                 required_during_scheduling_ignored_during_execution: None,
             });
     }
@@ -261,7 +262,7 @@ mod tests {
 
     #[test]
     fn environment_contains_only_configured_settings() {
-        assert_eq!(environment(&spec(json!({}))), []);
+        assert_eq!(environment_variables(&spec(json!({}))), []);
         let given = json!({"raft": {"keepLogEntries": 5, "heartbeatMilliseconds": 300, "electionTimeoutMilliseconds": 900},
             "observability": {"log": "debug", "tracing": {"endpoint": "https://collector:4317",
                 "samplingRatePerMillion": 2500, "headersSecretRef": {"name": "collector"}}},
@@ -278,7 +279,7 @@ mod tests {
             json!({"name": "OTEL_EXPORTER_OTLP_HEADERS",
                 "valueFrom": {"secretKeyRef": {"name": "collector", "key": "headers"}}}),
         ];
-        assert_eq!(json!(environment(&spec(given))), json!(expected));
+        assert_eq!(json!(environment_variables(&spec(given))), json!(expected));
     }
 
     #[test]
@@ -304,14 +305,14 @@ mod tests {
             {"name": "CONFMAN_EGRESS_PROXY_USERNAME", "valueFrom": secret("username")},
             {"name": "CONFMAN_EGRESS_PROXY_PASSWORD", "valueFrom": secret("password")},
         ]);
-        assert_eq!(json!(environment(&spec(given))), expected);
+        assert_eq!(json!(environment_variables(&spec(given))), expected);
     }
 
     #[test]
     fn default_anti_affinity_is_dropped_with_spread_constraints() {
         let has_anti_affinity = |config: Value| {
             let cluster = ConfmanCluster::new("demo", spec(json!({"placement": config})));
-            json!(placement(&cluster, &LabelSelector::default()).expect("a pod"))["affinity"]["podAntiAffinity"]
+            json!(scheduling_pod_spec(&cluster, &LabelSelector::default()).expect("a pod"))["affinity"]["podAntiAffinity"]
                 .to_string()
                 .contains(HOSTNAME_LABEL)
         };

@@ -20,15 +20,15 @@ use crate::error::Error;
 use crate::names::ClusterNames;
 
 /// AKS gives workload identity only to pods with this label.
-const AZURE_WORKLOAD_IDENTITY: &str = "azure.workload.identity/use";
-pub(crate) const STORAGE: &str = "storage";
+const AZURE_WORKLOAD_IDENTITY_LABEL: &str = "azure.workload.identity/use";
+pub(crate) const STORAGE_RESOURCE: &str = "storage";
 
 pub(super) fn stateful_set(
     cluster: &ConfmanCluster,
     names: &ClusterNames,
     inputs: &ResourceInputs<'_>,
 ) -> Result<DynamicObject, Error> {
-    let deletion: String = convert(&cluster.spec.volumes.unwrap_or_default().deletion_policy)?;
+    let deletion_policy: String = convert(&cluster.spec.volumes.unwrap_or_default().deletion_policy)?;
     let settings = [(SETTINGS_ANNOTATION.to_owned(), settings::digest(&cluster.spec))];
     let mut set: DynamicObject = convert(&StatefulSet {
         metadata: metadata_with_name(&names.cluster),
@@ -41,8 +41,8 @@ pub(super) fn stateful_set(
                 rolling_update: None,
             }),
             persistent_volume_claim_retention_policy: Some(StatefulSetPersistentVolumeClaimRetentionPolicy {
-                when_deleted: Some(deletion.clone()),
-                when_scaled: Some(deletion),
+                when_deleted: Some(deletion_policy.clone()),
+                when_scaled: Some(deletion_policy),
             }),
             selector: pod_selector(names),
             template: PodTemplateSpec {
@@ -70,7 +70,7 @@ fn pod_labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
     let mut locations = destination.chain(cluster.spec.restore_from.iter().map(|restore| &restore.source));
     let mut labels = labels(cluster, names);
     if locations.any(|location| location.url.starts_with("az://") && location.credentials_secret_ref.is_none()) {
-        let label = labels.entry(AZURE_WORKLOAD_IDENTITY.to_owned());
+        let label = labels.entry(AZURE_WORKLOAD_IDENTITY_LABEL.to_owned());
         label.or_insert_with(|| "true".to_owned());
     }
     labels
@@ -82,7 +82,7 @@ fn claim_template(storage: &Storage) -> PersistentVolumeClaim {
         spec: Some(PersistentVolumeClaimSpec {
             access_modes: Some(vec!["ReadWriteOnce".to_owned()]),
             resources: Some(VolumeResourceRequirements {
-                requests: Some([(STORAGE.to_owned(), Quantity(storage.size.clone()))].into()),
+                requests: Some([(STORAGE_RESOURCE.to_owned(), Quantity(storage.size.clone()))].into()),
                 limits: None,
             }),
             storage_class_name: storage.storage_class_name.clone(),
@@ -97,7 +97,7 @@ pub(crate) fn template_storage(set: &StatefulSet) -> Option<Storage> {
     let claim = template.spec.as_ref()?;
     let requests = claim.resources.as_ref()?.requests.as_ref()?;
     Some(Storage {
-        size: requests.get(STORAGE)?.0.clone(),
+        size: requests.get(STORAGE_RESOURCE)?.0.clone(),
         storage_class_name: claim.storage_class_name.clone(),
     })
 }

@@ -26,7 +26,7 @@ pub(crate) fn secret_name(tls: &Tls, names: &ClusterNames) -> String {
 }
 
 /// Returns the in-cluster DNS names of the Services and the pods.
-fn service_names(names: &ClusterNames) -> [String; 5] {
+fn service_dns_names(names: &ClusterNames) -> [String; 5] {
     let ClusterNames { cluster, namespace } = names;
     [
         format!("{cluster}.{namespace}.svc"),
@@ -37,18 +37,20 @@ fn service_names(names: &ClusterNames) -> [String; 5] {
     ]
 }
 
-fn hosts(tls: &Tls, names: &ClusterNames) -> Vec<String> {
+fn certificate_hosts(tls: &Tls, names: &ClusterNames) -> Vec<String> {
     if tls.include_service_names == Some(false) {
         return tls.hosts.clone();
     }
-    [&service_names(names)[..], &tls.hosts].concat()
+    [&service_dns_names(names)[..], &tls.hosts].concat()
 }
 
 /// Returns the URL for clients, with a host name that the certificate covers; `None` if it covers only wildcards.
-pub(crate) fn endpoint(cluster: &ConfmanCluster) -> Option<String> {
+pub(crate) fn client_url(cluster: &ConfmanCluster) -> Option<String> {
     let names = ClusterNames::for_cluster(cluster);
     let host = match &cluster.spec.tls {
-        Some(tls) => hosts(tls, &names).into_iter().find(|host| !host.starts_with('*'))?,
+        Some(tls) => certificate_hosts(tls, &names)
+            .into_iter()
+            .find(|host| !host.starts_with('*'))?,
         None => format!("{}.{}.svc", names.cluster, names.namespace),
     };
     Some(format!("{}://{host}:8080", scheme(cluster)))
@@ -58,17 +60,17 @@ pub(crate) fn endpoint(cluster: &ConfmanCluster) -> Option<String> {
 pub(crate) fn managed_hosts(cluster: &ConfmanCluster) -> Vec<String> {
     let tls = cluster.spec.tls.as_ref().filter(|tls| tls.mode == TlsMode::Managed);
     // Clients use this name through a port-forward.
-    let local = "localhost".to_owned();
+    let localhost = "localhost".to_owned();
     tls.map_or_else(Vec::new, |tls| {
-        let mut hosts = hosts(tls, &ClusterNames::for_cluster(cluster));
-        hosts.push(local);
+        let mut hosts = certificate_hosts(tls, &ClusterNames::for_cluster(cluster));
+        hosts.push(localhost);
         hosts
     })
 }
 
 /// Recovers `spec.tls.hosts` from the comma-separated result of [`managed_hosts`].
 pub(crate) fn additional_hosts(managed_hosts: &str, names: &ClusterNames) -> Vec<String> {
-    let rest = managed_hosts.split(',').skip(service_names(names).len());
+    let rest = managed_hosts.split(',').skip(service_dns_names(names).len());
     let mut hosts: Vec<_> = rest.map(str::to_owned).collect();
     hosts.pop();
     hosts
@@ -81,7 +83,7 @@ pub(super) fn server_ca_config_map(
     ca: Option<&str>,
 ) -> Option<ConfigMap> {
     cluster.spec.tls.is_some().then(|| ConfigMap {
-        metadata: metadata_with_name(&names.server_ca()),
+        metadata: metadata_with_name(&names.server_ca_config_map()),
         data: Some(ca.map(|ca| (CA_ENTRY.to_owned(), ca.to_owned())).into_iter().collect()),
         ..ConfigMap::default()
     })
@@ -97,7 +99,7 @@ pub(super) fn cert_manager_certificate(tls: &Tls, names: &ClusterNames) -> Optio
         metadata: metadata_with_name(&names.http_secret()),
         data: json!({"spec": {
             "secretName": names.http_secret(),
-            "dnsNames": hosts(tls, names),
+            "dnsNames": certificate_hosts(tls, names),
             "issuerRef": tls.issuer_ref.as_ref()?,
             "usages": ["server auth", "digital signature", "key encipherment"],
         }}),
@@ -134,7 +136,8 @@ pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> 
 pub(crate) fn adjust_for_certificate(observed: &Observed, mut objects: Vec<DynamicObject>) -> Vec<DynamicObject> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     if !observed.serving_certificate.is_usable() {
-        objects.retain(|object| !is_kind(object, STATEFUL_SET_KIND) && object.name_any() != names.server_ca());
+        objects
+            .retain(|object| !is_kind(object, STATEFUL_SET_KIND) && object.name_any() != names.server_ca_config_map());
     }
     if observed.serving_certificate == ServingCertificate::NoCertManager {
         objects.retain(|object| !is_kind(object, CERTIFICATE_KIND));

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use crate::controllers::cluster::model::{Observed, StartupProblem, UNREACHABLE_GRACE_PERIOD, replicas};
+use crate::controllers::cluster::model::{Observed, StartupProblem, UNREACHABLE_GRACE_PERIOD, spec_replicas};
 use crate::names::ClusterNames;
 
 /// Any startup problem counts as permanent once the node has been unreachable for this long.
 const STARTUP_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// Returns a message with the startup problems of all unreachable nodes, and whether any is permanent.
-pub(crate) fn summarise(observed: &Observed) -> Option<(String, bool)> {
+pub(crate) fn summarise_startup_problems(observed: &Observed) -> Option<(String, bool)> {
     let unreachable = (0..observed.nodes.len()).filter(|ordinal| observed.node_statuses[*ordinal].is_none());
-    let found = unreachable.filter_map(|ordinal| {
+    let problems = unreachable.filter_map(|ordinal| {
         let downtime = observed.unreachable_for[ordinal].unwrap_or_default();
         let problem = match &observed.pods[ordinal] {
             Some(pod) => pod.startup_problem.clone()?,
@@ -20,7 +20,7 @@ pub(crate) fn summarise(observed: &Observed) -> Option<(String, bool)> {
         let message = format!("{}: {}", observed.nodes[ordinal].pod, problem.message);
         Some((message, problem.is_permanent || downtime >= STARTUP_TIMEOUT))
     });
-    let (message, is_permanent): (Vec<_>, Vec<_>) = found.unzip();
+    let (message, is_permanent): (Vec<_>, Vec<_>) = problems.unzip();
     (!message.is_empty()).then(|| (message.join("; "), is_permanent.contains(&true)))
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn summarise(observed: &Observed) -> Option<(String, bool)> {
 fn missing_pod_problem(observed: &Observed, ordinal: usize) -> Option<StartupProblem> {
     let set = observed.stateful_set.as_ref()?;
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);
-    (ordinal < replicas(set)).then(|| StartupProblem {
+    (ordinal < spec_replicas(set)).then(|| StartupProblem {
         message: format!(
             "the pod was not created, possibly because of a quota: kubectl -n {namespace} describe statefulset {cluster} says why"
         ),
@@ -54,7 +54,7 @@ mod tests {
                 observed.pods[2].as_mut().expect("a pod").startup_problem = found;
                 observed.pods[1].as_mut().expect("a pod").startup_problem = Some(problem(true));
             });
-            summarise(&observed)
+            summarise_startup_problems(&observed)
         };
         let expected = |is_permanent| Some(("demo-2: ImagePullBackOff".to_owned(), is_permanent));
         assert_eq!(summary_after(UNREACHABLE_GRACE_PERIOD, None), None);
@@ -74,7 +74,7 @@ mod tests {
                 (observed.node_statuses[2], observed.pods[2]) = (None, None);
                 observed.unreachable_for[2] = Some(downtime);
             });
-            summarise(&observed).map(|(what, _)| what)
+            summarise_startup_problems(&observed).map(|(what, _)| what)
         };
         assert_eq!(summary_after(Duration::ZERO), None);
         let message = summary_after(UNREACHABLE_GRACE_PERIOD).expect("a summary");

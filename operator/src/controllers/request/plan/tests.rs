@@ -37,7 +37,7 @@ fn observed(reviews: &[Value], view: RequestLookup) -> Observed {
         object,
         id: RequestId::parse("uid-1").expect("an id"),
         view,
-        revision: Some(7),
+        namespace_revision: Some(7),
         cached_results: CachedResults::default(),
     }
 }
@@ -56,7 +56,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         comment: None,
     };
     let spec = serde_json::from_value(json!({"namespaceRef": "payments", "key": "api-version", "operation": "Put"}));
-    let request = PublishRequestView::of(Recorded {
+    let request = PublishRequestView::from_request(Recorded {
         id: RequestId::parse("uid-1").expect("an id"),
         object: Some(confman_api::internal::RequestObject {
             kubernetes_namespace: "apps".to_owned(),
@@ -167,7 +167,7 @@ fn request_is_requeued_when_hold_or_undo_window_ends() {
         let RequestLookup::Found(request) = view else {
             unreachable!("the request was submitted")
         };
-        requeue::delay(&request, jiff::Timestamp::from_second(now).expect("in range")).map(|delay| delay.as_secs())
+        requeue::next_delay(&request, jiff::Timestamp::from_second(now).expect("in range")).map(|delay| delay.as_secs())
     };
     assert_eq!(seconds(held_view("Frozen", ""), 50), Some(11));
     assert_eq!(seconds(held_view("Frozen", ""), 70), Some(300));

@@ -1,6 +1,6 @@
 //! Tests of how pod health passes, fails or blocks a stage.
 
-use confman_crds::ROLLOUT_RETRY;
+use confman_crds::ROLLOUT_RETRY_ANNOTATION;
 use confman_crds::WorkloadKind::Deployment;
 use kube::ResourceExt as _;
 
@@ -53,11 +53,11 @@ fn initially_blocked_or_scaling_workload_still_undoes() {
             world.workloads[0].spec.desired = 3;
             world.tick();
         }
-        let opt_in = world.workloads[0].spec.opt_in.take_if(|_| is_blocked);
+        let opt_in = world.workloads[0].spec.opted_in_to.take_if(|_| is_blocked);
         let change = world.publish(OWN_PATH, "colour", BAD);
         world.run(2);
         if is_blocked {
-            world.workloads[0].spec.opt_in = opt_in;
+            world.workloads[0].spec.opted_in_to = opt_in;
         }
         world.run_until(|world| world.undone() == [change]);
     }
@@ -127,7 +127,7 @@ fn default_soak_covers_two_liveness_failures() {
     for (is_default, expected) in [(true, 140..150), (false, SOAK..SOAK + 10)] {
         let mut world = world();
         world.stages[0].has_default_soak = is_default;
-        world.workloads[0].spec.liveness_seconds = 140;
+        world.workloads[0].spec.min_default_soak_seconds = 140;
         world.publish(OWN_PATH, "colour", "red");
         let took = world.run_until(|world| world.restarts()[1] == 1);
         assert!(expected.contains(&took), "{took} s");
@@ -221,7 +221,7 @@ fn failed_stage_without_auto_undo_reverts_until_retried() {
             assert!(canary.all(|pod| pod.is_ready && pod.values["colour"] == "blue"));
             assert_eq!(world.restarts(), [2 * attempt, 0]);
             let annotations = world.owner.annotations_mut();
-            annotations.insert(ROLLOUT_RETRY.to_owned(), attempt.to_string());
+            annotations.insert(ROLLOUT_RETRY_ANNOTATION.to_owned(), attempt.to_string());
         }
     }
 }
@@ -232,7 +232,7 @@ fn failure_with_new_image_reverts_and_retries_when_fixed() {
         for value in ["red", BAD] {
             let mut world = world();
             let change = world.publish(OWN_PATH, "colour", value);
-            world.workloads[0].spec.is_observed = !is_before;
+            world.workloads[0].spec.is_generation_observed = !is_before;
             world.run(1);
             if !is_before {
                 world.workloads[0].spec.template_digest = "another image".to_owned();

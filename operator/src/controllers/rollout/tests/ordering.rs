@@ -7,7 +7,7 @@ use super::simulation::{BAKE, DEADLINE, OWN_PATH, PARENT_PATH, SECRET_KEY, SOAK,
 use super::workloads::{BAD, BAD_IN_MAIN, LATE, SLOW};
 use super::{WRITE_LIMITS, stage, world};
 use crate::controllers::rollout::facts::{Step, Workload};
-use crate::rollout_phase::to_revision;
+use crate::rollout_phase::saturating_i64;
 
 #[test]
 fn each_workload_restarts_once_in_stage_order() {
@@ -163,7 +163,7 @@ fn unrestartable_workload_blocks_stage_with_reason() {
     type Edit = fn(&mut Workload);
     let cases: [(Edit, &str); 4] = [
         (
-            |found| found.opt_in = Some("other".to_owned()),
+            |found| found.opted_in_to = Some("other".to_owned()),
             "stages[0].workloads[0]: Deployment canary has not opted in",
         ),
         (|found| found.config_maps.clear(), "does not use ConfigMap shop-canary"),
@@ -245,7 +245,7 @@ fn replaced_and_unprojected_changes_are_recorded() {
     let unprojected = world.publish(OWN_PATH, "colour", "green");
     world.run(1);
     let status = world.status.expect("it is adopted");
-    let expected = [replaced, unprojected].map(|index| vec![to_revision(index)]);
+    let expected = [replaced, unprojected].map(|index| vec![saturating_i64(index)]);
     assert_eq!([status.replaced, status.unprojected], expected);
 }
 

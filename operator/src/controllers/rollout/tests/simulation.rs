@@ -20,7 +20,7 @@ use crate::controllers::rollout::observed::Observed;
 use crate::controllers::rollout::plan::{plan, record_restart, record_undo};
 use crate::controllers::rollout::{blame, watch};
 use crate::reason::Reason;
-use crate::rollout_phase::{last_good_revision, to_revision};
+use crate::rollout_phase::{last_good_revision, saturating_i64};
 use crate::runtime::prometheus::Query;
 
 pub(super) const OWN_PATH: &str = "/teams/shop";
@@ -84,7 +84,7 @@ impl World {
         let owner = json!({"metadata": {"name": "shop", "namespace": "apps"}, "spec": {"clusterRef": {"name": "demo"},
             "path": OWN_PATH, "projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]}});
         let owner: ConfigNamespace = serde_json::from_value(owner).expect("a namespace");
-        let stages = settings::stages(0, &owner.spec.projections[0]).expect("they are valid");
+        let stages = settings::resolve_stages(0, &owner.spec.projections[0]).expect("they are valid");
         let workloads = [(0, "shop-canary"), (1, "shop")];
         let mut world = Self {
             owner,
@@ -211,7 +211,7 @@ impl World {
 
     pub(super) fn publications(&self, after: i64) -> Vec<Publication> {
         let all = self.log.iter().map(|entry| entry.publication.clone());
-        all.filter(|found| to_revision(found.index) > after).collect()
+        all.filter(|found| saturating_i64(found.index) > after).collect()
     }
 
     pub(super) fn values(&self, name: &str) -> Values {
@@ -261,12 +261,12 @@ impl World {
     pub(super) fn plan(&self) -> (RolloutStatus, Actions) {
         let observed = Observed {
             owner: &self.owner,
-            name: "shop",
+            projection_name: "shop",
             stages: &self.stages,
             bake: self.bake,
-            live: self.live(),
+            live_content: self.live(),
             render_failure: self.is_too_large.then(|| Reason::TooLarge.with("over 1 MiB")),
-            stored: self.status.clone(),
+            stored_status: self.status.clone(),
             publications: self.publications(self.status.as_ref().map_or(i64::MAX, last_good_revision)),
             config_maps: self.config_maps.clone(),
         };
@@ -293,12 +293,17 @@ impl World {
                 ) => {
                     self.config_maps.insert(map.name_any(), *map);
                 }
-                Step::Restart { workload, restart, .. } => {
+                Step::Restart {
+                    workload,
+                    restart_annotation,
+                    ..
+                } => {
                     let fake = self.workloads.iter_mut().find(|fake| fake.name == workload);
                     let fake = fake.expect("it exists");
                     record_restart(&mut status, &workload, fake.is_denied.then_some("denied"));
                     if !fake.is_denied {
-                        (fake.spec.restart, fake.spec.is_observed) = (Some(restart), false);
+                        (fake.spec.restart_annotation, fake.spec.is_generation_observed) =
+                            (Some(restart_annotation), false);
                         fake.restarts += 1;
                     }
                 }
@@ -320,12 +325,12 @@ impl World {
     }
 
     fn reconcile_watch(&mut self) {
-        let (settings, stored) = self.watch.clone().expect("a watch");
+        let (settings, stored_progress) = self.watch.clone().expect("a watch");
         let observed = watch::Observed {
             path: OWN_PATH,
             settings: &settings,
-            publications: self.publications(stored.delivered_revision),
-            stored,
+            publications: self.publications(stored_progress.delivered_revision),
+            stored_progress,
         };
         let (mut next, actions) = self.with_facts(|facts| watch::plan(&observed, facts));
         for step in actions.steps {
@@ -400,7 +405,7 @@ impl World {
 
     pub(super) fn delivery_of(&self, index: u64) -> String {
         let change = PublishedChange {
-            revision: to_revision(index),
+            revision: saturating_i64(index),
             origin: ValueOrigin::Own,
         };
         let report = delivery::change_report(&self.namespace_status(), change).expect("it is adopted");

@@ -100,7 +100,10 @@ fn failure_without_auto_undo_persists_until_replaced() {
 fn workload_restarted_for_publish_still_undoes_it() {
     let mut world = World::watching();
     let change = world.publish(OWN_PATH, "colour", ERRORS);
-    (world.workloads[0].spec.restart, world.workloads[0].spec.is_observed) = (Some("2-a".to_owned()), false);
+    (
+        world.workloads[0].spec.restart_annotation,
+        world.workloads[0].spec.is_generation_observed,
+    ) = (Some("2-a".to_owned()), false);
     world.run_until(|world| world.undone() == [change]);
 }
 

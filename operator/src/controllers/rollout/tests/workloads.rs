@@ -83,7 +83,7 @@ impl FakeWorkload {
             name,
             config_map,
             spec: Workload {
-                opt_in: Some("shop".to_owned()),
+                opted_in_to: Some("shop".to_owned()),
                 config_maps: [config_map.to_owned()].into(),
                 desired: 2,
                 ..Workload::default()
@@ -118,7 +118,7 @@ impl FakeWorkload {
         Pod {
             name: format!("{}-{}", self.name.name, pod.uid),
             uid: pod.uid.to_string(),
-            restart: pod.restart.clone(),
+            restart_annotation: pod.restart.clone(),
             state,
             message: why.to_owned(),
             is_ready: pod.is_ready,
@@ -133,7 +133,7 @@ impl FakeWorkload {
 
     pub(super) fn observed(&self, now: i64) -> Workload {
         let count = |predicate: &dyn Fn(&FakePod) -> bool| self.pods.iter().map(|pod| i32::from(predicate(pod))).sum();
-        let updated = count(&|pod| pod.restart == self.spec.restart);
+        let updated = count(&|pod| pod.restart == self.spec.restart_annotation);
         let is_over_quota = self.fault == Some(SchedulingFault::Quota) && updated < self.spec.desired;
         Workload {
             total: count(&|_| true),
@@ -185,9 +185,9 @@ impl FakeWorkload {
 
     /// Rolls one pod. A `StatefulSet` waits for every pod to be ready, a `Deployment` only for the new ones.
     fn replace_pods(&mut self, now: i64) {
-        self.spec.is_observed = true;
+        self.spec.is_generation_observed = true;
         let is_ordered = self.name.kind == WorkloadKind::StatefulSet;
-        let is_old = |pod: &FakePod| pod.restart != self.spec.restart;
+        let is_old = |pod: &FakePod| pod.restart != self.spec.restart_annotation;
         let waits = self
             .pods
             .iter()
@@ -203,7 +203,7 @@ impl FakeWorkload {
             self.last_uid += 1;
             self.pods.push(FakePod {
                 uid: self.last_uid,
-                restart: self.spec.restart.clone(),
+                restart: self.spec.restart_annotation.clone(),
                 created: now,
                 changed: now,
                 ..FakePod::default()

@@ -24,5 +24,5 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &AddStampKe
         return Ok(StateUpdate::unchanged(Outcome::StampKeyRegistered { key_id }));
     }
     let change = GovernanceChange::StampKey(command.key.clone());
-    change::open_request(context, Journal::new(context), &caller, &lineage, change)
+    change::open_governance_request(context, Journal::new(context), &caller, &lineage, change)
 }

@@ -31,7 +31,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKe
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::ApiKeyIssued, caller.principal(), &namespace);
-    journal.record(event.caller(&caller, groups).comment(Some(&key.name)));
+    journal.record_event(event.caller(&caller, groups).comment(Some(&key.name)));
     journal.put(Change::PutApiKey(Box::new(key)));
     Ok(journal.finish(outcome))
 }

@@ -2,7 +2,7 @@
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};
-use crate::apply::governance::stamp_key::{is_registered, write_key};
+use crate::apply::governance::stamp_key::{is_registered, write_stamp_key};
 use crate::apply::journal::Journal;
 use crate::outcome::Outcome;
 use crate::proposal::RegisterStampKey;
@@ -18,6 +18,6 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RegisterSt
         return Ok(StateUpdate::unchanged(outcome));
     }
     let mut journal = Journal::new(context);
-    write_key(&mut journal, key, &format!("signed by {}", command.key.key_id));
+    write_stamp_key(&mut journal, key, &format!("signed by {}", command.key.key_id));
     Ok(journal.finish(outcome))
 }

@@ -2,7 +2,7 @@
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
-use crate::apply::governance::stamp_key::write_key;
+use crate::apply::governance::stamp_key::write_stamp_key;
 use crate::apply::journal::Journal;
 use crate::cluster::StampKey;
 use crate::ids::Timestamp;
@@ -11,10 +11,10 @@ use crate::proposal::RetireStampKey;
 use crate::state::StateView;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RetireStampKey) -> ApplyResult<StateUpdate, V> {
-    let order = &command.order;
-    context.verify_stamp(order, |statement| &statement.cluster_id)?;
-    let key_id = order.statement.key_id.clone();
-    if key_id == order.key_id {
+    let retirement = &command.order;
+    context.verify_stamp(retirement, |statement| &statement.cluster_id)?;
+    let key_id = retirement.statement.key_id.clone();
+    if key_id == retirement.key_id {
         Err(invalid_field(
             "keyId",
             "a key cannot retire itself: the cluster might be left with none",
@@ -31,7 +31,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RetireStam
     let not_after = Timestamp::from_millis(context.time.as_millis() - 1);
     let mut journal = Journal::new(context);
     // Audited as a registration: release 0.1 clients cannot read an audit log that has an unknown action.
-    let reason = format!("retired by {}", order.key_id);
-    write_key(&mut journal, &StampKey { not_after, ..key }, &reason);
+    let reason = format!("retired by {}", retirement.key_id);
+    write_stamp_key(&mut journal, &StampKey { not_after, ..key }, &reason);
     Ok(journal.finish(outcome))
 }

@@ -28,7 +28,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RevokeApiK
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::ApiKeyRevoked, caller.principal(), &namespace);
-    journal.record(event.caller(&caller, groups).comment(Some(&key.name)));
+    journal.record_event(event.caller(&caller, groups).comment(Some(&key.name)));
     journal.put(Change::PutApiKey(Box::new(ApiKeyRecord {
         revoked_at: Some(context.time),
         ..key

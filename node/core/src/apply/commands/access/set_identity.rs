@@ -26,9 +26,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SetIdentit
         return Ok(StateUpdate::unchanged(Outcome::IdentitySet));
     }
     check_human_admin_remains(&lineage, current, &desired)?;
-    identity::check_stays_a_person(current, &desired, &caller)?;
+    identity::check_remains_person(current, &desired, &caller)?;
     let change = GovernanceChange::Identity(desired);
-    change::open_request(context, Journal::new(context), &caller, &lineage, change)
+    change::open_governance_request(context, Journal::new(context), &caller, &lineage, change)
 }
 
 /// Rejects identity settings under which no root admin counts as a person, since nobody could approve another change.

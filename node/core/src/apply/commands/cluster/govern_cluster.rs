@@ -5,7 +5,7 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, authorize, check_stamp_field, granting_groups, invalid_field};
 use crate::apply::governance::delegation::check_delegations;
-use crate::apply::governance::enact::{self, with_admins};
+use crate::apply::governance::enact::{self, with_root_admins};
 use crate::apply::governance::rules::{check_root_admins, check_settings};
 use crate::apply::governance::{change, identity};
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -51,28 +51,28 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         ..desired.clone()
     };
     validate_governance(context, desired, &before, current)?;
-    identity::check_stays_a_person(&before.identity, &desired.identity, &caller)?;
+    identity::check_remains_person(&before.identity, &desired.identity, &caller)?;
     if reverts_newer_change(statement.time, desired, &before, cluster, current) {
         Err(Rejection::StaleGovernanceStamp)?;
     }
     let mut journal = Journal::new(context);
-    let earlier_loosenings = change::withdraw_pending(context, &mut journal, last_request, &caller)?;
+    let earlier_loosenings = change::withdraw_pending_request(context, &mut journal, last_request, &caller)?;
     let loosened = find_loosenings(&before, desired);
     let change = ClusterChange {
         cluster_id: cluster.cluster_id.clone(),
         governance: desired.clone(),
         governance_stamp: stamp,
         stamped_at: Some(statement.time),
-        loosens: Loosening::summary(&loosened),
-        loosened: Loosening::attribute(loosened, &earlier_loosenings, &caller.names()),
+        loosens: Loosening::summarize(&loosened),
+        loosened: Loosening::assign_authors(loosened, &earlier_loosenings, &caller.principal_and_login()),
     };
     if !change.loosened.is_empty() {
-        return change::open_request(context, journal, &caller, &lineage, GovernanceChange::Cluster(change));
+        return change::open_governance_request(context, journal, &caller, &lineage, GovernanceChange::Cluster(change));
     }
     let enacted = enact::apply_cluster_governance(context, &mut journal, current, caller.principal(), &change)?;
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let event = AuditEventBuilder::new(enacted.action, caller.principal(), &root).caller(&caller, groups);
-    journal.record(event.change(enacted.change));
+    journal.record_event(event.change(enacted.change));
     Ok(journal.finish(Outcome::ClusterGoverned))
 }
 
@@ -84,7 +84,7 @@ fn validate_governance<V: StateView>(
 ) -> Result<(), Rejection> {
     check_root_admins("rootAdmins", &desired.root_admins, &desired.identity)?;
     check_delegations(&desired.delegations)?;
-    check_settings(context, &with_admins(root, desired))?;
+    check_settings(context, &with_root_admins(root, desired))?;
     match &root.claim {
         // If two objects both defined the root admins, they would keep overwriting each other.
         Some(claim) if desired.root_admins != before.root_admins => {
@@ -110,9 +110,10 @@ fn reverts_newer_change(
     cluster: &ClusterRecord,
     root: &ConfigNamespace,
 ) -> bool {
-    let admins = desired.root_admins != before.root_admins && !change::is_newer_than_settings(time, root);
-    let identity = desired.identity != before.identity && cluster.identity_set_at.is_some_and(|set_at| time <= set_at);
-    admins || identity
+    let reverts_admins = desired.root_admins != before.root_admins && !change::is_newer_than_settings(time, root);
+    let reverts_identity =
+        desired.identity != before.identity && cluster.identity_set_at.is_some_and(|set_at| time <= set_at);
+    reverts_admins || reverts_identity
 }
 
 /// Lists the loosenings from `before` to `after`. An identity change counts as one, since it decides who can log in as
@@ -122,6 +123,9 @@ fn find_loosenings(before: &ClusterGovernance, after: &ClusterGovernance) -> Vec
     let admins = admins.map(|admin| Loosening::new(format!("{admin} becomes admin of /")));
     let identity = (before.identity != after.identity && !identity::is_sole_admin_adoption(before, &after.identity))
         .then(|| Loosening::with_content("identity says anew who can log in as whom", &after.identity));
-    let delegations = after.delegations.beyond(&before.delegations).map(Loosening::new);
+    let delegations = after
+        .delegations
+        .describe_additions(&before.delegations)
+        .map(Loosening::new);
     admins.chain(identity).chain(delegations).collect()
 }

@@ -41,14 +41,14 @@ pub(crate) fn apply<V: StateView>(
         .validate()
         .map_err(|error| invalid_field("identity", error.to_string()))?;
     // A cluster that starts at version 2 or later must have an identity preset.
-    let version = command.cluster_version();
+    let version = command.starting_cluster_version();
     if version > 1 && command.identity.preset.is_none() {
         Err(invalid_field("identity", "these settings need a preset"))?;
     }
     check_root_admins("rootAdmins", &command.root_admins, &command.identity)?;
     check_delegations(&command.delegations)?;
     if let Some(key) = &command.stamp_key {
-        stamp_key::validate(key, context.time)?;
+        stamp_key::validate_stamp_key(key, context.time)?;
     }
     let mut journal = Journal::new(context);
     journal.put(Change::PutCluster(ClusterRecord {
@@ -73,7 +73,7 @@ pub(crate) fn apply<V: StateView>(
     }
     let operator = Principal::operator();
     let event = AuditEventBuilder::new(AuditAction::ClusterInitialised, &operator, &NamespacePath::root());
-    journal.record(event.change(change));
+    journal.record_event(event.change(change));
     Ok(journal.finish(outcome))
 }
 

@@ -6,7 +6,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
 use crate::apply::governance::stamp_key::{self, is_registered};
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::steps::withdraw;
+use crate::apply::steps::withdraw_open_request;
 use crate::audit::AuditAction;
 use crate::cluster::{ClusterRecord, Recovery, StampKey};
 use crate::ids::NamespacePath;
@@ -19,9 +19,9 @@ use crate::state::{Change, StateView};
 const CLUSTER_RECOVERED: &str = "cluster-recovered";
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverCluster) -> ApplyResult<StateUpdate, V> {
-    let lost = context.cluster()?;
-    if lost.cluster_id == command.cluster_id {
-        let id = &lost.cluster_id;
+    let lost_cluster = context.cluster()?;
+    if lost_cluster.cluster_id == command.cluster_id {
+        let id = &lost_cluster.cluster_id;
         let detail = format!("{id} is the lost cluster; the new one needs an id of its own");
         Err(invalid_field("clusterId", detail))?;
     }
@@ -33,7 +33,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
         Err(invalid_field("keptIndex", detail))?;
     }
     let recovery = Recovery {
-        from: lost.cluster_id.clone(),
+        from: lost_cluster.cluster_id.clone(),
         cause: command.cause,
         kept_index: command.kept_index,
         at_index: context.position.index,
@@ -48,15 +48,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverClu
         recovery.kept_index
     );
     let event = AuditEventBuilder::new(AuditAction::ClusterRecovered, &operator, &NamespacePath::root());
-    journal.record(event.comment(Some(&comment)));
+    journal.record_event(event.comment(Some(&comment)));
     add_stamp_keys(context, &mut journal, &command.stamp_keys)?;
     withdraw_open_requests(context, &mut journal)?;
-    let mut recoveries = lost.recoveries.clone();
+    let mut recoveries = lost_cluster.recoveries.clone();
     recoveries.push(recovery);
     journal.put(Change::PutCluster(ClusterRecord {
         cluster_id: command.cluster_id.clone(),
         recoveries,
-        ..lost.clone()
+        ..lost_cluster.clone()
     }));
     Ok(journal.finish(Outcome::ClusterRecovered {
         cluster_id: command.cluster_id.clone(),
@@ -71,7 +71,7 @@ fn add_stamp_keys<V: StateView>(
 ) -> ApplyResult<(), V> {
     for key in keys {
         if !is_registered(context, key)? {
-            stamp_key::write_key(journal, key, CLUSTER_RECOVERED);
+            stamp_key::write_stamp_key(journal, key, CLUSTER_RECOVERED);
         }
     }
     Ok(())
@@ -79,8 +79,8 @@ fn add_stamp_keys<V: StateView>(
 
 fn withdraw_open_requests<V: StateView>(context: &Context<'_, V>, journal: &mut Journal) -> ApplyResult<(), V> {
     for id in context.view.open_requests().map_err(ApplyError::Storage)? {
-        let mut request = context.request(&id)?;
-        withdraw(context, journal, None, Some(CLUSTER_RECOVERED), &mut request);
+        let mut request = context.load_request(&id)?;
+        withdraw_open_request(context, journal, None, Some(CLUSTER_RECOVERED), &mut request);
     }
     Ok(())
 }

@@ -28,7 +28,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteDraf
     let mut journal = Journal::new(context);
     let groups = granting_groups(&caller.actor, Action::EditDraft, &lineage);
     let event = AuditEventBuilder::new(AuditAction::DraftDeleted, caller.principal(), &command.namespace);
-    journal.record(event.caller(&caller, groups).key(&command.key).change(change));
+    journal.record_event(event.caller(&caller, groups).key(&command.key).change(change));
     journal.put(Change::DeleteDraft {
         namespace: command.namespace.clone(),
         key: command.key.clone(),

@@ -4,7 +4,7 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::check_channel;
 use crate::apply::context::{ApplyResult, Context, authorize, live_digest};
-use crate::apply::inheritance::{check_needs_no_review, effect_of_write};
+use crate::apply::inheritance::{check_effect_needs_no_approval, effect_of_write};
 use crate::apply::validation::{ValidationTarget, check_verdict};
 use crate::apply::workflow::publish::NewVersion;
 use crate::effect::Edit;
@@ -12,7 +12,7 @@ use crate::outcome::Rejection;
 use crate::proposal::DeleteEntry;
 use crate::state::StateView;
 
-use super::put_entry::{WriteKind, check_no_approval_needed, check_precondition, publish_unreviewed};
+use super::put_entry::{UnreviewedWriteKind, check_no_approval_needed, check_precondition, publish_unreviewed};
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntry) -> ApplyResult<StateUpdate, V> {
     let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
@@ -26,25 +26,32 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
         namespace: command.namespace.clone(),
         key: command.key.clone(),
     })?;
-    let edit = Edit::value(&command.key, None);
+    let edit = Edit::single_value(&command.key, None);
     let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
-    check_needs_no_review(context, effect.as_ref(), &caller)?;
+    check_effect_needs_no_approval(context, effect.as_ref(), &caller)?;
     let target = ValidationTarget {
         namespace: &command.namespace,
         lineage: &lineage,
-        live: live.number,
+        live_version: live.number,
         effect: effect.as_ref(),
     };
     let rules = check_verdict(context, &target, command.verdict.as_ref())?;
     let new = NewVersion {
         namespace: &command.namespace,
         key: &command.key,
-        live: target.live,
+        live_version: target.live_version,
         value: None,
         published_by: caller.principal(),
         request_id: None,
         approvers: Vec::new(),
-        is_sensitive: rules.is_hidden(),
+        is_sensitive: rules.is_masked(),
     };
-    publish_unreviewed(context, &caller, &target, new, Some(&live), &WriteKind::DIRECT)
+    publish_unreviewed(
+        context,
+        &caller,
+        &target,
+        new,
+        Some(&live),
+        &UnreviewedWriteKind::DIRECT,
+    )
 }

@@ -9,7 +9,7 @@ use crate::apply::context::{
 };
 use crate::apply::inheritance::effect_of_write;
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::validation::{ValidationTarget, check_protected, current_rules};
+use crate::apply::validation::{ValidationTarget, check_protected, check_verdict_is_current};
 use crate::audit::{AuditAction, AuditChange};
 use crate::effect::Edit;
 use crate::entry::Draft;
@@ -28,16 +28,16 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
     let current = context.draft(&command.namespace, &command.key)?;
     check_precondition(command.expected, current.as_ref().map(|draft| draft.value.digest()))?;
     let live = context.live_head(&command.namespace, &command.key)?;
-    let edit = Edit::value(&command.key, Some(&command.value));
+    let edit = Edit::single_value(&command.key, Some(&command.value));
     let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
     let target = ValidationTarget {
         namespace: &command.namespace,
         lineage: &lineage,
-        live: live.map_or(0, |live| live.number),
+        live_version: live.map_or(0, |live| live.number),
         effect: effect.as_ref(),
     };
     // A draft may violate the schema, but must still not store a secret in plain text.
-    let rules = current_rules(context, &target, command.verdict.as_ref())?;
+    let rules = check_verdict_is_current(context, &target, command.verdict.as_ref())?;
     check_protected(&rules, &command.key, &command.value)?;
     let previous_digest = current.as_ref().map(|draft| draft.value.digest());
     let (author, mut contributors) = match current {
@@ -67,7 +67,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutDraft) 
     let mut journal = Journal::new(context);
     let groups = granting_groups(&caller.actor, Action::EditDraft, &lineage);
     let event = AuditEventBuilder::new(AuditAction::DraftUpdated, caller.principal(), &command.namespace);
-    journal.record(event.caller(&caller, groups).key(&command.key).change(change));
+    journal.record_event(event.caller(&caller, groups).key(&command.key).change(change));
     let outcome = Outcome::DraftWritten {
         digest: draft.value.digest(),
         revision: draft.revision,

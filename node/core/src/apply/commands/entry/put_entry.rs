@@ -6,7 +6,7 @@ use crate::apply::caller::{Caller, check_channel};
 use crate::apply::context::{
     ApplyResult, Context, Lineage, authorize, check_key_is_not_namespace, granting_groups, live_digest,
 };
-use crate::apply::inheritance::{check_needs_no_review, check_not_frozen, effect_of_write};
+use crate::apply::inheritance::{check_effect_needs_no_approval, check_not_frozen, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
@@ -35,13 +35,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
         return Ok(StateUpdate::unchanged(written_outcome(live)));
     }
     check_not_final(context, &lineage, &command.key)?;
-    let edit = Edit::value(&command.key, Some(&command.value));
+    let edit = Edit::single_value(&command.key, Some(&command.value));
     let effect = effect_of_write(context, &lineage, &edit, command.verdict.as_ref())?;
-    check_needs_no_review(context, effect.as_ref(), &caller)?;
+    check_effect_needs_no_approval(context, effect.as_ref(), &caller)?;
     let target = ValidationTarget {
         namespace: &command.namespace,
         lineage: &lineage,
-        live: live.as_ref().map_or(0, |live| live.number),
+        live_version: live.as_ref().map_or(0, |live| live.number),
         effect: effect.as_ref(),
     };
     let rules = check_verdict(context, &target, command.verdict.as_ref())?;
@@ -49,24 +49,31 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
     let new = NewVersion {
         namespace: &command.namespace,
         key: &command.key,
-        live: target.live,
+        live_version: target.live_version,
         value: Some(command.value.clone()),
         published_by: caller.principal(),
         request_id: None,
         approvers: Vec::new(),
-        is_sensitive: rules.is_hidden(),
+        is_sensitive: rules.is_masked(),
     };
-    publish_unreviewed(context, &caller, &target, new, live.as_ref(), &WriteKind::DIRECT)
+    publish_unreviewed(
+        context,
+        &caller,
+        &target,
+        new,
+        live.as_ref(),
+        &UnreviewedWriteKind::DIRECT,
+    )
 }
 
 /// How an unreviewed write appears in the audit log and in webhooks.
-pub(crate) struct WriteKind {
+pub(crate) struct UnreviewedWriteKind {
     pub(crate) action: AuditAction,
     pub(crate) event: WebhookEvent,
     pub(crate) comment: Option<String>,
 }
 
-impl WriteKind {
+impl UnreviewedWriteKind {
     /// A direct write or deletion, as opposed to a rollback.
     pub(crate) const DIRECT: Self = Self {
         action: AuditAction::ConfigUnreviewed,
@@ -107,7 +114,7 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     target: &ValidationTarget<'_>,
     new: NewVersion<'_>,
     live: Option<&VersionHead>,
-    kind: &WriteKind,
+    kind: &UnreviewedWriteKind,
 ) -> ApplyResult<StateUpdate, V> {
     let ValidationTarget { lineage, effect, .. } = *target;
     check_not_held(None, lineage, context.time)?;
@@ -118,7 +125,7 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     let change = AuditChange::from_versions(live, &version);
     let groups = granting_groups(&caller.actor, Action::Publish, lineage);
     let event = AuditEventBuilder::new(kind.action, caller.principal(), namespace).caller(caller, groups);
-    journal.record(event.key(key).change(change).comment(kind.comment.as_deref()));
+    journal.record_event(event.key(key).change(change).comment(kind.comment.as_deref()));
     journal.index_for_descendants(effect);
     journal.enqueue_webhooks(context, lineage, kind.event)?;
     Ok(journal.finish(written_outcome(&version)))

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
-use crate::apply::caller::{check_channel, is_managed_from};
+use crate::apply::caller::{can_channel_manage, check_channel};
 use crate::apply::context::{
     ApplyError, ApplyResult, Context, authorize, check_key_is_not_namespace, check_length, new_request_id,
 };
-use crate::apply::inheritance::{effect_of, rollback_needs_review};
+use crate::apply::inheritance::{effect_of_edit, rollback_needs_review};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
-use crate::apply::workflow::opening::{Submission, open_request, rollback_target};
+use crate::apply::workflow::opening::{Submission, load_rollback_target, open_request};
 use crate::apply::workflow::publish::{NewVersion, check_not_final};
 use crate::audit::AuditAction;
 use crate::effect::Edit;
@@ -21,7 +21,7 @@ use crate::publish_request::{Operation, RequestSpec, Terms};
 use crate::state::StateView;
 use crate::webhook::WebhookEvent;
 
-use super::put_entry::{WriteKind, publish_unreviewed};
+use super::put_entry::{UnreviewedWriteKind, publish_unreviewed};
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEntry) -> ApplyResult<StateUpdate, V> {
     let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
@@ -36,13 +36,16 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         .view
         .version(&command.namespace, &command.key, command.to_version);
     if let Some(version) = version.map_err(ApplyError::Storage)?.filter(|_| is_instant) {
-        let (edit, cluster) = (Edit::value(&command.key, version.value.as_ref()), context.cluster()?);
-        effect = effect_of(context, &lineage, &edit, command.verdict.as_ref())?;
+        let (edit, cluster) = (
+            Edit::single_value(&command.key, version.value.as_ref()),
+            context.cluster()?,
+        );
+        effect = effect_of_edit(context, &lineage, &edit, command.verdict.as_ref())?;
         is_instant = !effect
             .as_ref()
             .is_some_and(|it| rollback_needs_review(it, &version, cluster));
     }
-    check_channel(&lineage, &caller, is_instant || is_managed_from(&lineage, &caller))?;
+    check_channel(&lineage, &caller, is_instant || can_channel_manage(&lineage, &caller))?;
     if !is_instant {
         let submission = Submission {
             id: new_request_id(context)?,
@@ -58,33 +61,33 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     }
     let live = context.live_head(&command.namespace, &command.key)?;
     let (namespace, key) = (&command.namespace, &command.key);
-    let old = rollback_target(context, namespace, key, live.as_ref(), command.to_version)?;
+    let restored = load_rollback_target(context, namespace, key, live.as_ref(), command.to_version)?;
     let target = ValidationTarget {
         namespace: &command.namespace,
         lineage: &lineage,
-        live: live.as_ref().map_or(0, |live| live.number),
+        live_version: live.as_ref().map_or(0, |live| live.number),
         effect: effect.as_ref(),
     };
     let rules = check_verdict(context, &target, command.verdict.as_ref())?;
-    if let Some(value) = &old.value {
+    if let Some(value) = &restored.value {
         check_not_final(context, &lineage, &command.key)?;
         check_protected(&rules, &command.key, value)?;
     }
     let new = NewVersion {
         namespace: &command.namespace,
         key: &command.key,
-        live: target.live,
-        value: old.value,
+        live_version: target.live_version,
+        value: restored.value,
         published_by: caller.principal(),
         request_id: None,
         approvers: Vec::new(),
-        is_sensitive: rules.is_hidden() || old.is_sensitive,
+        is_sensitive: rules.is_masked() || restored.is_sensitive,
     };
     let note = match &command.comment {
         Some(comment) => format!("to version {}: {comment}", command.to_version),
         None => format!("to version {}", command.to_version),
     };
-    let kind = WriteKind {
+    let kind = UnreviewedWriteKind {
         action: AuditAction::ConfigRolledBack,
         event: WebhookEvent::RolledBack,
         comment: Some(note),

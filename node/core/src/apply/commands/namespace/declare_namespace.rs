@@ -34,7 +34,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeclareNam
     };
     match lineage.first() {
         Some(nearest) if nearest.path == command.path => update_existing(context, command, &desired, &lineage),
-        Some(_) | None => change::create(context, &desired, &lineage),
+        Some(_) | None => change::create_namespace(context, &desired, &lineage),
     }
 }
 
@@ -69,11 +69,11 @@ fn is_awaiting_review<V: StateView>(
     command: &DeclareNamespace,
     current: Option<&ConfigNamespace>,
 ) -> ApplyResult<bool, V> {
-    if context.cluster()?.version < RetireStampKey::CLUSTER_VERSION {
+    if context.cluster()?.version < RetireStampKey::MIN_CLUSTER_VERSION {
         return Ok(false);
     }
-    let last = current.and_then(|current| current.governance_request.as_ref());
-    match change::pending_outcome(context, last, &command.governance) {
+    let last_request = current.and_then(|current| current.governance_request.as_ref());
+    match change::pending_outcome(context, last_request, &command.governance) {
         Err(ApplyError::Rejected(_)) => Ok(false),
         pending => Ok(pending?.is_some()),
     }
@@ -97,22 +97,22 @@ fn update_existing<V: StateView>(
     lineage: &Lineage,
 ) -> ApplyResult<StateUpdate, V> {
     let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
-    check_claim_is_free(current, command)?;
+    check_path_not_claimed_by_other(current, command)?;
     let stamp = stamp_digest(&command.governance);
-    let last = current.governance_request.as_ref();
-    if let Some(pending) = change::pending_outcome(context, last, &command.governance)? {
+    let last_request = current.governance_request.as_ref();
+    if let Some(pending) = change::pending_outcome(context, last_request, &command.governance)? {
         return Ok(StateUpdate::unchanged(pending));
     }
     if current.governance_stamp != Some(stamp) {
         check_stamp_is_fresh(current, command)?;
-        return change::update(context, desired, lineage);
+        return change::update_namespace(context, desired, lineage);
     }
     if current.claim.as_ref() == Some(&command.claim) && current.settings == command.settings {
         return Ok(StateUpdate::unchanged(change::declared_outcome(current)));
     }
     let [in_force, declared] =
-        [&current.settings, &command.settings].map(|settings| rules::safeguards(context, settings));
-    if !in_force.admits_unstamped(&declared) {
+        [&current.settings, &command.settings].map(|settings| rules::effective_safeguards(context, settings));
+    if !in_force.allows_unstamped_change(&declared) {
         Err(Rejection::StaleGovernanceStamp)?;
     }
     Ok(update_unstamped(context, command, current))
@@ -139,13 +139,13 @@ fn update_unstamped<V: StateView>(
     let mut journal = Journal::new(context);
     let outcome = change::declared_outcome(&namespace);
     change::write_namespace(&mut journal, namespace);
-    journal.record(event.change(change));
+    journal.record_event(event.change(change));
     journal.finish(outcome)
 }
 
 /// Rejects a path that another object claims. Claims compare by Kubernetes namespace and name, so a recreated object
 /// adopts its path.
-fn check_claim_is_free(current: &ConfigNamespace, command: &DeclareNamespace) -> Result<(), Rejection> {
+fn check_path_not_claimed_by_other(current: &ConfigNamespace, command: &DeclareNamespace) -> Result<(), Rejection> {
     let claim = &command.claim;
     match &current.claim {
         Some(other) if (&other.kubernetes_namespace, &other.name) != (&claim.kubernetes_namespace, &claim.name) => {

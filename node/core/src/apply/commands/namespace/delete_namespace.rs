@@ -36,7 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::NamespaceDeleted, caller.principal(), &command.path);
     let change = rules::deletion_audit_change(&namespace.settings);
-    journal.record(event.caller(&caller, groups).change(change));
+    journal.record_event(event.caller(&caller, groups).change(change));
     journal.put(Change::DeleteNamespace(command.path.clone()));
     Ok(journal.finish(Outcome::NamespaceDeleted {
         path: command.path.clone(),
@@ -51,40 +51,44 @@ pub(crate) fn check_deletable<V: StateView>(
     lineage: &Lineage,
 ) -> ApplyResult<(), V> {
     let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
-    check_empty(context, actor, &namespace.path)?;
-    Ok(check_loosens_nothing(context, namespace, lineage)?)
+    check_namespace_is_empty(context, actor, &namespace.path)?;
+    Ok(check_deletion_is_not_loosening(context, namespace, lineage)?)
 }
 
 /// Rejects the deletion if the namespace is stricter than its ancestors. Those rules would be lost for its history and
 /// for a namespace recreated at the same path.
-fn check_loosens_nothing<V: StateView>(
+fn check_deletion_is_not_loosening<V: StateView>(
     context: &Context<'_, V>,
     namespace: &ConfigNamespace,
     lineage: &Lineage,
 ) -> Result<(), Rejection> {
     let ancestors = lineage.get(1..).unwrap_or(&[]);
-    let mut last = namespace.clone();
-    if let Some(workflow) = &mut last.settings.governance.workflow {
+    let mut effective_namespace = namespace.clone();
+    if let Some(workflow) = &mut effective_namespace.settings.governance.workflow {
         // This setting only stops descendants from rolling back instantly, and there are none.
         workflow.rollback = None;
     }
     // An empty namespace has nothing left for its rollout safeguards to protect.
-    last.settings.labels.clear();
+    effective_namespace.settings.labels.clear();
     let inherited = NamespaceSettings::from_governance(Governance::inherited());
-    let loosened = rules::find_loosenings(context, &last, &inherited, ancestors)?;
+    let loosened = rules::find_loosenings(context, &effective_namespace, &inherited, ancestors)?;
     if loosened.is_empty() {
         return Ok(());
     }
-    let (loosened, path) = (Loosening::summary(&loosened), &namespace.path);
+    let (loosened, path) = (Loosening::summarize(&loosened), &namespace.path);
     Err(rules::loosening_needs_approval(format!(
         "{loosened}, if {path} is deleted; request that change first, then delete it"
     )))
 }
 
-fn check_empty<V: StateView>(context: &Context<'_, V>, actor: &Actor, path: &NamespacePath) -> ApplyResult<(), V> {
-    let below = context.view.namespaces_below(path).map_err(ApplyError::Storage)?;
-    let occupant = match below.first() {
-        Some(child) if context.may_read(actor, &child.path)? => Some(format!("the namespace {} below it", child.path)),
+fn check_namespace_is_empty<V: StateView>(
+    context: &Context<'_, V>,
+    actor: &Actor,
+    path: &NamespacePath,
+) -> ApplyResult<(), V> {
+    let descendants = context.view.namespaces_below(path).map_err(ApplyError::Storage)?;
+    let occupant = match descendants.first() {
+        Some(child) if context.can_read(actor, &child.path)? => Some(format!("the namespace {} below it", child.path)),
         Some(_) => Some("a namespace below it that you may not read".to_owned()),
         None => {
             let occupant = context.view.occupant(path).map_err(ApplyError::Storage)?;

@@ -23,7 +23,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
         caller: &caller,
     };
     let Some(current) = current else {
-        return change::create(context, &desired, &lineage);
+        return change::create_namespace(context, &desired, &lineage);
     };
     if let Some(claim) = &current.claim {
         Err(Rejection::ManagedByKubernetes {
@@ -36,13 +36,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
         authorize(&caller.actor, Action::Govern, &lineage, &command.path)?;
         return Ok(StateUpdate::unchanged(change::declared_outcome(current)));
     }
-    change::update(context, &desired, &lineage)
+    change::update_namespace(context, &desired, &lineage)
 }
 
-pub(crate) fn check_revision(what: &str, actual: u64, expected: Option<u64>) -> Result<(), Rejection> {
+pub(crate) fn check_revision(resource: &str, actual: u64, expected: Option<u64>) -> Result<(), Rejection> {
     match expected {
         Some(expected) if expected != actual => Err(Rejection::RevisionMismatch {
-            what: what.to_owned(),
+            what: resource.to_owned(),
             actual,
             expected,
         }),

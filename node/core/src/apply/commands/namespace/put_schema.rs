@@ -3,7 +3,7 @@
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, authorize, granting_groups};
-use crate::apply::governance::rules::{check_references, check_schema_length};
+use crate::apply::governance::rules::{check_schema_length, check_schema_references};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
@@ -20,39 +20,46 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
     // A schema belongs to the admins of the namespace at its path, or of the nearest ancestor.
     let lineage = context.lineage(&command.path)?;
     authorize(&caller.actor, Action::Govern, &lineage, &command.path)?;
-    let last = context
+    let last_revision = context
         .view
         .last_schema_revision(&command.path)
         .map_err(ApplyError::Storage)?;
-    check_revision(&format!("schema {}", command.path), last, command.expected_revision)?;
+    check_revision(
+        &format!("schema {}", command.path),
+        last_revision,
+        command.expected_revision,
+    )?;
     let reference = |revision| SchemaReference {
         path: command.path.clone(),
         revision,
     };
-    let stored = |revision| Outcome::SchemaStored {
+    let stored_outcome = |revision| Outcome::SchemaStored {
         path: command.path.clone(),
         revision,
     };
-    let previous = context.view.schema(&reference(last)).map_err(ApplyError::Storage)?;
+    let previous = context
+        .view
+        .schema(&reference(last_revision))
+        .map_err(ApplyError::Storage)?;
     if previous.as_ref().is_some_and(|previous| previous.text == command.text) {
-        return Ok(StateUpdate::unchanged(stored(last)));
+        return Ok(StateUpdate::unchanged(stored_outcome(last_revision)));
     }
-    check_references(context, &caller.actor, &command.text)?;
+    check_schema_references(context, &caller.actor, &command.text)?;
     let change = AuditChange {
-        previous_version: (last > 0).then_some(last),
-        new_version: Some(last + 1),
+        previous_version: (last_revision > 0).then_some(last_revision),
+        new_version: Some(last_revision + 1),
         previous_digest: previous.map(|previous| Digest::of(previous.text.as_bytes())),
         new_digest: Some(Digest::of(command.text.as_bytes())),
     };
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::SchemaStored, caller.principal(), &command.path);
-    journal.record(event.caller(&caller, groups).change(change));
+    journal.record_event(event.caller(&caller, groups).change(change));
     journal.put(Change::PutSchema(Box::new(StoredSchema {
-        reference: reference(last + 1),
+        reference: reference(last_revision + 1),
         text: command.text.clone(),
         stored_by: caller.principal().clone(),
         stored_at: context.time,
     })));
-    Ok(journal.finish(stored(last + 1)))
+    Ok(journal.finish(stored_outcome(last_revision + 1)))
 }

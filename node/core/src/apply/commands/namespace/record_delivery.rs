@@ -18,14 +18,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecordDeli
         return Ok(StateUpdate::unchanged(Outcome::DeliveryRecorded));
     };
     let mut health = load_target_health(context, &delivery)?;
-    let after = delivery.after_attempt(command.result, context.time, command.jitter_permille);
-    health.record_attempt(&after, command.result, context.time);
+    let updated = delivery.after_attempt(command.result, context.time, command.jitter_permille);
+    health.record_attempt(&updated, command.result, context.time);
     let mut journal = Journal::new(context);
     journal.put(Change::PutTargetHealth(Box::new(health)));
-    journal.put(if after.state.is_final() {
-        Change::DeleteDelivery { id: after.id }
+    journal.put(if updated.state.is_final() {
+        Change::DeleteDelivery { id: updated.id }
     } else {
-        Change::PutDelivery(Box::new(after))
+        Change::PutDelivery(Box::new(updated))
     });
     Ok(journal.finish(Outcome::DeliveryRecorded))
 }

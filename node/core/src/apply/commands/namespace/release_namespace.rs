@@ -37,7 +37,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
     if namespace.settings.governance.goes_with_object && is_deletable(context, path)? {
         journal.put(Change::DeleteNamespace(path.clone()));
         let event = AuditEventBuilder::new(AuditAction::NamespaceDeleted, &Principal::operator(), path);
-        journal.record(event.change(rules::deletion_audit_change(&namespace.settings)));
+        journal.record_event(event.change(rules::deletion_audit_change(&namespace.settings)));
         return Ok(journal.finish(outcome));
     }
     // Keep `updated_at`: it dates the settings, and the next stamp must be later than it.
@@ -48,7 +48,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
     })));
     let event = AuditEventBuilder::new(AuditAction::NamespaceReleased, &Principal::operator(), path);
     let change = rules::settings_audit_change(Some(&namespace.settings), &namespace.settings);
-    journal.record(event.change(change));
+    journal.record_event(event.change(change));
     Ok(journal.finish(outcome))
 }
 

@@ -5,8 +5,8 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};
 use crate::apply::inheritance::{effect_of_request, is_frozen};
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::workflow::decide::{Tally, stale_reason, supersede, tally_approvals};
-use crate::apply::workflow::go_live::{Publication, Publisher, publish_request};
+use crate::apply::workflow::decide::{ApprovalTally, stale_reason, supersede_request, tally_approvals};
+use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
 use crate::hold::Hold;
@@ -26,7 +26,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
     if let Some(note) = stale_reason(context, &review.request, effect)? {
-        return Ok(supersede(context, review, &note));
+        return Ok(supersede_request(context, review, &note));
     }
     let approval = review.to_step(context, StepKind::Approved);
     let groups = approval.groups.clone();
@@ -38,7 +38,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         ..
     } = review;
     request.steps.push(approval);
-    let Tally {
+    let ApprovalTally {
         approvals,
         waits_for_publisher,
     } = tally_approvals(context, &mut request, &lineage, effect)?;
@@ -49,7 +49,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     };
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestApproved, reviewer.principal(), &request.namespace);
-    journal.record(event.caller(&reviewer, groups).for_request(&request).comment(comment));
+    journal.record_event(event.caller(&reviewer, groups).for_request(&request).comment(comment));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
     let is_ready = approvals.are_enough() && !waits_for_publisher;
     // A governance request is held only if it changes frozen values, because lifting a freeze is a governance change

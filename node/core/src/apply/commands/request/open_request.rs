@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
-use crate::apply::caller::{check_channel, is_managed_from};
+use crate::apply::caller::{can_channel_manage, check_channel};
 use crate::apply::context::{
     ApplyResult, Context, authorize, check_key_is_not_namespace, invalid_field, new_request_id,
 };
@@ -18,10 +18,10 @@ use crate::value::ConfigValue;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenRequest) -> ApplyResult<StateUpdate, V> {
     let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
-    let is_empty = |change: &KeyChangeRef<'_>| {
+    let lacks_value = |change: &KeyChangeRef<'_>| {
         change.operation == Operation::Put && change.value.is_none() && change.draft.is_none()
     };
-    if let Some(change) = command.spec.change_refs().find(is_empty) {
+    if let Some(change) = command.spec.change_refs().find(lacks_value) {
         // A `Put` without a value refers to the key's draft at proposal time, and there was none.
         Err(Rejection::DraftNotFound {
             namespace: command.namespace.clone(),
@@ -37,7 +37,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &OpenReques
     authorize(&caller.actor, Action::Submit, &lineage, &command.namespace)?;
     // Clients use a dry run over HTTP to check a change that they will submit through Kubernetes.
     if !context.is_dry_run {
-        check_channel(&lineage, &caller, is_managed_from(&lineage, &caller))?;
+        check_channel(&lineage, &caller, can_channel_manage(&lineage, &caller))?;
     }
     for key in spec.keys() {
         check_key_is_not_namespace(context, &command.namespace, key)?;
@@ -61,7 +61,7 @@ fn check_resubmitted<V: StateView>(context: &Context<'_, V>, command: &OpenReque
     let Some(id) = &command.resubmits else {
         return Ok(());
     };
-    let earlier = context.request(id)?;
+    let earlier = context.load_request(id)?;
     if earlier.namespace != command.namespace {
         // The caller may not be allowed to know that a request in another namespace exists.
         Err(Rejection::RequestNotFound { request_id: id.clone() })?;

@@ -5,8 +5,8 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, authorize};
 use crate::apply::inheritance::{check_not_frozen, effect_of_request};
 use crate::apply::journal::Journal;
-use crate::apply::workflow::decide::{require_approvals, stale_reason, supersede};
-use crate::apply::workflow::go_live::{Publication, Publisher, publish_request};
+use crate::apply::workflow::decide::{require_approvals, stale_reason, supersede_request};
+use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
 use crate::apply::workflow::review::Review;
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
@@ -15,7 +15,7 @@ use crate::state::{Change, StateView};
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
     let review = Review::load(context, command, Decision::Publish)?;
-    if review.is_recorded(StepKind::Published) {
+    if review.has_step_by_reviewer(StepKind::Published) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_publisher()?;
@@ -30,7 +30,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let effect = effect.as_ref();
     check_not_frozen(context, effect, &review.reviewer)?;
     if let Some(note) = stale_reason(context, &review.request, effect)? {
-        return Ok(supersede(context, review, &note));
+        return Ok(supersede_request(context, review, &note));
     }
     let Review {
         mut request,

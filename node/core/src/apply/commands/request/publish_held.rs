@@ -9,7 +9,7 @@ use crate::apply::inheritance::{effect_of_request, is_frozen};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
 use crate::apply::workflow::decide::{require_approvals, stale_reason};
-use crate::apply::workflow::go_live::{Publication, Publisher, publish_request};
+use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
 use crate::audit::AuditAction;
 use crate::hold::Hold;
 use crate::namespace::{effective_workflow, iter_lineage};
@@ -22,7 +22,7 @@ use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> ApplyResult<StateUpdate, V> {
-    let request = context.request(&command.request_id)?;
+    let request = context.load_request(&command.request_id)?;
     let lineage = context.existing_lineage(&request.namespace)?;
     let is_held = request.state == RequestState::Approved && request.is_held;
     let is_for_values = request.spec().is_some();
@@ -90,17 +90,17 @@ fn publish_if_due<V: StateView>(
     reason = "only a few rejections can occur when publishing"
 )]
 fn describe_rejection(rejection: &Rejection) -> String {
-    let list = |found: Vec<String>| found.join(", ");
+    let join = |descriptions: Vec<String>| descriptions.join(", ");
     match rejection {
         Rejection::ValidationFailed { violations } => {
-            let found = violations
+            let descriptions = violations
                 .iter()
                 .map(|it| format!("{} at {:?}", it.keyword, it.pointer));
-            format!("it violates the schema: {}", list(found.collect()))
+            format!("it violates the schema: {}", join(descriptions.collect()))
         }
         Rejection::WarningsDenied { warnings } => {
-            let found = warnings.iter().map(|it| format!("{} for {}", it.code, it.key));
-            format!("workflow.warnings is deny: {}", list(found.collect()))
+            let descriptions = warnings.iter().map(|it| format!("{} for {}", it.code, it.key));
+            format!("workflow.warnings is deny: {}", join(descriptions.collect()))
         }
         Rejection::NotEnoughApprovals { needs_admin: true, .. } => "it needs the approval of an admin".to_owned(),
         Rejection::NotEnoughApprovals { counted, required, .. } => {
@@ -129,7 +129,7 @@ fn supersede_held<V: StateView>(
         .push(new_step(context, StepKind::Superseded, &operator, Some(&note)));
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, &operator, &request.namespace);
-    journal.record(event.for_request(&request).comment(Some(&note)));
+    journal.record_event(event.for_request(&request).comment(Some(&note)));
     // No client is waiting for a response, so the webhook is how people learn of the failure.
     journal.enqueue_webhooks(context, lineage, WebhookEvent::Rejected)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));

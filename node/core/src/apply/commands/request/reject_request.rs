@@ -13,7 +13,7 @@ use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
     let review = Review::load(context, command, Decision::Reject)?;
-    if review.is_recorded(StepKind::Rejected) {
+    if review.has_step_by_reviewer(StepKind::Rejected) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_rejecter()?;
@@ -30,7 +30,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     request.steps.push(rejection);
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestRejected, reviewer.principal(), &request.namespace);
-    journal.record(event.caller(&reviewer, groups).for_request(&request).comment(comment));
+    journal.record_event(event.caller(&reviewer, groups).for_request(&request).comment(comment));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Rejected)?;
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))

@@ -3,20 +3,20 @@
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};
 use crate::apply::workflow::review::Review;
-use crate::apply::workflow::undo::{Undo, undo};
+use crate::apply::workflow::undo::{UndoInput, apply_undo};
 use crate::proposal::ReviewRequest;
 use crate::publish_request::Decision;
 use crate::state::StateView;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
     let review = Review::load(context, command, Decision::Undo)?;
-    let groups = review.check_undoer()?;
-    let order = Undo {
+    let groups = review.authorize_undo()?;
+    let input = UndoInput {
         request: review.request,
         lineage: &review.lineage,
-        by: Some((&review.reviewer, groups)),
+        caller: Some((&review.reviewer, groups)),
         comment: review.comment,
         verdict: command.verdict.as_ref(),
     };
-    undo(context, order)
+    apply_undo(context, input)
 }

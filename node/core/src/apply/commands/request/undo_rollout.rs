@@ -4,8 +4,8 @@
 use crate::access::Role;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, check_digest_matches, check_length};
-use crate::apply::governance::rules::safeguards;
-use crate::apply::workflow::undo::{Undo, undo, undo_unavailable};
+use crate::apply::governance::rules::effective_safeguards;
+use crate::apply::workflow::undo::{UndoInput, apply_undo, undo_unavailable};
 use crate::principal::Principal;
 use crate::proposal::{FailedRollout, UndoRollout};
 use crate::stamp::ReviewStatement;
@@ -18,7 +18,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
         cause,
     } = &command.rollout;
     check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
-    let request = context.request(&command.request_id)?;
+    let request = context.load_request(&command.request_id)?;
     check_digest_matches(request.digest, *digest)?;
     if !request.terms.auto_undo {
         Err(undo_unavailable("it was approved without autoUndo"))?;
@@ -33,19 +33,19 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
     let is_watched = lineage.first().is_some_and(|own| {
         let viewers = own.settings.governance.roles.get(&Role::Viewer);
         viewers.is_some_and(|viewers| viewers.contains(&Principal::operator()))
-            || safeguards(context, &own.settings).watch.is_some()
+            || effective_safeguards(context, &own.settings).watch.is_some()
     });
     if !is_watched {
         Err(undo_unavailable(format!(
             "{namespace} has no projection, and so no rollout"
         )))?;
     }
-    let order = Undo {
+    let input = UndoInput {
         request,
         lineage: &lineage,
-        by: None,
+        caller: None,
         comment: Some(cause),
         verdict: command.verdict.as_ref(),
     };
-    undo(context, order)
+    apply_undo(context, input)
 }

@@ -4,8 +4,8 @@ use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, check_digest_matches, check_length, invalid_field, invalid_stamp};
 use crate::apply::journal::Journal;
-use crate::apply::steps::withdraw;
-use crate::apply::workflow::review::verify_review;
+use crate::apply::steps::withdraw_open_request;
+use crate::apply::workflow::review::verify_review_stamp;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::{AuthenticatedReview, WithdrawCause, WithdrawRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState};
@@ -16,7 +16,7 @@ use crate::state::StateView;
 const OBJECT_DELETED: &str = "object-deleted";
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRequest) -> ApplyResult<StateUpdate, V> {
-    let mut request = context.request(&command.request_id)?;
+    let mut request = context.load_request(&command.request_id)?;
     let (caller, comment) = match &command.cause {
         // This cause rests on the operator's word alone, so it cannot close requests that have no object.
         WithdrawCause::ObjectDeleted if request.object.is_none() => Err(invalid_field(
@@ -25,7 +25,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
         ))?,
         WithdrawCause::ObjectDeleted => (None, Some(OBJECT_DELETED)),
         WithdrawCause::ByRequester(signed) => {
-            verify_review(context, signed, &request, Decision::Withdraw)?;
+            verify_review_stamp(context, signed, &request, Decision::Withdraw)?;
             let caller = context.stamped_caller(&signed.statement.user, &signed.key_id)?;
             if !is_requester(context, &caller, &request)? {
                 Err(invalid_stamp(not_requester_message(&caller, &request)))?;
@@ -48,15 +48,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
     };
     match request.state {
         RequestState::PendingReview | RequestState::Approved => {}
-        RequestState::Withdrawn => return Ok(unchanged(request)),
+        RequestState::Withdrawn => return Ok(unchanged_update(request)),
         state @ (RequestState::Published | RequestState::Rejected | RequestState::Superseded) => match command.cause {
             // An object may be deleted at any time; that does not change a finished request.
-            WithdrawCause::ObjectDeleted => return Ok(unchanged(request)),
+            WithdrawCause::ObjectDeleted => return Ok(unchanged_update(request)),
             WithdrawCause::ByRequester(_) | WithdrawCause::ByActor(_) => Err(Rejection::RequestNotPending { state })?,
         },
     }
     let mut journal = Journal::new(context);
-    withdraw(context, &mut journal, caller.as_ref(), comment, &mut request);
+    withdraw_open_request(context, &mut journal, caller.as_ref(), comment, &mut request);
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
@@ -67,10 +67,10 @@ fn is_requester<V: StateView>(
     request: &PublishRequest,
 ) -> Result<bool, Rejection> {
     let identity = &context.cluster()?.identity;
-    Ok(identity.canonical(&request.requested_by) == *caller.principal())
+    Ok(identity.resolve_person(&request.requested_by) == *caller.principal())
 }
 
-fn unchanged(request: PublishRequest) -> StateUpdate {
+fn unchanged_update(request: PublishRequest) -> StateUpdate {
     StateUpdate::unchanged(Outcome::Request(Box::new(request)))
 }
 

@@ -81,7 +81,10 @@ fn check_encrypted(state: &State, path: &str, key: &str, value: Option<&ConfigVa
     let Some(value) = value.filter(|_| state.is_secret(path, key)) else {
         return Ok(false);
     };
-    ensure!(value.is_sealed(), "the secret {key} of {path} is stored in plain text");
+    ensure!(
+        value.is_encrypted(),
+        "the secret {key} of {path} is stored in plain text"
+    );
     let schemas = state.schemas(path);
     Ok((schemas.iter()).all(|schema| schema["properties"][key]["x-confman-encrypted"] != true))
 }

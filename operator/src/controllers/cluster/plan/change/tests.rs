@@ -88,7 +88,7 @@ pub(crate) fn running_cluster(members: usize, desired: usize) -> Observed {
     observed.pods = (0..count).map(|ordinal| Some(pod(ordinal))).collect();
     observed.claims = vec![None; count];
     observed.unreachable_for = vec![None; count];
-    observed.losses = vec![None; count];
+    observed.node_losses = vec![None; count];
     observed.node_statuses = (0..count).map(|ordinal| Some(node_status(ordinal, members))).collect();
     observed
 }
@@ -107,7 +107,7 @@ fn with_unreachable(mut observed: Observed, ordinals: &[usize]) -> Observed {
 
 pub(crate) fn claim(requested: &str, capacity: Option<&str>) -> ObservedClaim {
     ObservedClaim {
-        requested: requested.to_owned(),
+        requested_size: requested.to_owned(),
         storage_class: None,
         capacity: capacity.map(str::to_owned),
         volume: None,
@@ -238,7 +238,7 @@ fn rolling_update_replaces_one_pod_leader_last() {
 fn lost_volume_is_replaced_only_if_others_healthy() {
     let lost = |members: usize, loss: &NodeLoss, ordinals: &[usize]| {
         let mut observed = with_unreachable(running_cluster(members, members), ordinals);
-        observed.losses[members - 1] = Some(loss.clone());
+        observed.node_losses[members - 1] = Some(loss.clone());
         describe_changes(&observed)
     };
     let machine = NodeLoss::HostNotReady("worker-2".to_owned());
@@ -266,7 +266,7 @@ fn single_voter_restart_waits_for_scale_up() {
 fn two_lost_volumes_of_five_do_not_deadlock() {
     let observed = modified(running_cluster(5, 5), |observed| {
         observed.node_statuses[3..].fill(None);
-        observed.losses[3..].fill(Some(NodeLoss::VolumeLost));
+        observed.node_losses[3..].fill(Some(NodeLoss::VolumeLost));
     });
     let planned = describe_changes(&observed);
     assert!(
@@ -321,7 +321,7 @@ fn unused_volumes_are_recreated_to_match_spec() {
         observed
     };
     let operations =
-        |observed: &Observed| volumes::recreate_unused(observed).map_or(Vec::new(), |change| change.operations);
+        |observed: &Observed| volumes::recreate_unused_claims(observed).map_or(Vec::new(), |change| change.operations);
     let (typo, fast) = (storage("10Gi", Some("fats")), storage("10Gi", Some("fast")));
     assert_eq!(
         operations(&with_storage(fast.clone(), &typo, &typo)),

@@ -21,7 +21,7 @@ fn with_unreachable(ordinals: &[usize]) -> Observed {
 fn with_lost_volumes(ordinals: &[usize]) -> Observed {
     modified(with_unreachable(ordinals), |observed| {
         for ordinal in ordinals {
-            observed.losses[*ordinal] = Some(NodeLoss::VolumeLost);
+            observed.node_losses[*ordinal] = Some(NodeLoss::VolumeLost);
         }
     })
 }
@@ -46,7 +46,7 @@ fn permanent_quorum_loss_is_reported_with_instructions() {
         observed.node_statuses[2] = Some(empty);
     });
     let machine = modified(with_lost_volumes(&[1, 2]), |observed| {
-        observed.losses[2] = Some(NodeLoss::HostNotReady("worker-2".to_owned()));
+        observed.node_losses[2] = Some(NodeLoss::HostNotReady("worker-2".to_owned()));
     });
     let situations = vec![
         ("one of three", with_lost_volumes(&[1])),
@@ -107,8 +107,12 @@ fn consent_applies_only_during_this_clusters_quorum_loss() {
         ("the consent to the last recovery", with_consent(used, "cluster-0")),
     ];
     let lines = situations.into_iter().map(|(name, observed)| {
-        let what = if let Some(Step::Recover { recovery, next }) = start_step(&observed) {
-            format!("{next} of {}", recovery.pod)
+        let what = if let Some(Step::Recover {
+            recovery,
+            new_cluster_id,
+        }) = start_step(&observed)
+        {
+            format!("{new_cluster_id} of {}", recovery.pod)
         } else if let Some(refused) = rejection_condition(&observed) {
             format!("{}: {}", refused.reason, refused.message)
         } else {

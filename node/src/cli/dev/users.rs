@@ -16,12 +16,12 @@ use super::persistent_file::read_or_create;
 use crate::time::now;
 
 /// The sample users' names, in lower case. Both are root admins.
-pub(super) const NAMES: [&str; 2] = ["ada", "bob"];
-pub(super) const TOKEN_HOURS: i64 = 8;
+pub(super) const USER_NAMES: [&str; 2] = ["ada", "bob"];
+pub(super) const TOKEN_LIFETIME_HOURS: i64 = 8;
 
 const REALM: &str = "dev";
 /// Never fetched, because the issuer's key is inline.
-const URL: &str = "https://dev.confman.invalid";
+const ISSUER_URL: &str = "https://dev.confman.invalid";
 const AUDIENCE: &str = "confman";
 const KEY_ID: &str = "dev";
 
@@ -33,9 +33,9 @@ impl DevUsers {
     /// Generates the signing key on first use.
     pub fn load(dir: &Path) -> anyhow::Result<Self> {
         let pkcs8 = read_or_create(dir, "people-key", || {
-            let made = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
-            let made = made.map_err(|_| anyhow::anyhow!("no randomness for the key that signs tokens"))?;
-            Ok(made.as_ref().to_vec())
+            let generated = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
+            let generated = generated.map_err(|_| anyhow::anyhow!("no randomness for the key that signs tokens"))?;
+            Ok(generated.as_ref().to_vec())
         })?;
         let key = Ed25519KeyPair::from_pkcs8(&pkcs8);
         let key = key.map_err(|error| anyhow::anyhow!("the file people-key is damaged: {error}"))?;
@@ -48,7 +48,7 @@ impl DevUsers {
         Identity {
             issuers: vec![Issuer {
                 realm: REALM.to_owned(),
-                url: URL.to_owned(),
+                url: ISSUER_URL.to_owned(),
                 audiences: vec![AUDIENCE.to_owned()],
                 algorithms: vec![SigningAlgorithm::EdDsa],
                 username_claim: "sub".to_owned(),
@@ -64,7 +64,7 @@ impl DevUsers {
     }
 
     pub fn principals() -> impl Iterator<Item = Principal> {
-        NAMES.into_iter().map(|name| Principal {
+        USER_NAMES.into_iter().map(|name| Principal {
             kind: PrincipalKind::User,
             realm: REALM.to_owned(),
             name: name.to_owned(),
@@ -75,17 +75,17 @@ impl DevUsers {
     pub(super) fn sample_users(&self) -> Vec<SampleUser> {
         let user = |name: &str| SampleUser {
             name: name.to_owned(),
-            token: self.token(name),
+            token: self.issue_token(name),
         };
-        NAMES.map(user).into()
+        USER_NAMES.map(user).into()
     }
 
-    pub fn token(&self, name: &str) -> String {
+    pub fn issue_token(&self, name: &str) -> String {
         let seconds = now().as_millis() / 1000;
-        let expiry = seconds + TOKEN_HOURS * 3600;
+        let expiry = seconds + TOKEN_LIFETIME_HOURS * 3600;
         let encode = |value: &Value| URL_SAFE_NO_PAD.encode(value.to_string());
         let header = encode(&json!({"alg": "EdDSA", "kid": KEY_ID, "typ": "JWT"}));
-        let claims = json!({"iss": URL, "aud": AUDIENCE, "sub": name, "iat": seconds, "exp": expiry});
+        let claims = json!({"iss": ISSUER_URL, "aud": AUDIENCE, "sub": name, "iat": seconds, "exp": expiry});
         let signed = format!("{header}.{}", encode(&claims));
         let signature = URL_SAFE_NO_PAD.encode(self.key.sign(signed.as_bytes()));
         format!("{signed}.{signature}")

@@ -7,13 +7,13 @@ use crate::audit::{AuditAction, AuditChange};
 use crate::entry::ConfigEntry;
 use crate::outcome::Outcome;
 use crate::principal::Principal;
-use crate::proposal::NoteRotation;
+use crate::proposal::MarkRotationDue;
 use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &NoteRotation) -> ApplyResult<StateUpdate, V> {
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MarkRotationDue) -> ApplyResult<StateUpdate, V> {
     context.cluster()?;
-    let NoteRotation {
+    let MarkRotationDue {
         namespace,
         key,
         version,
@@ -29,14 +29,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &NoteRotati
         rotation_noted: *version,
         ..entry
     }));
-    let unchanged = AuditChange {
+    let audit_change = AuditChange {
         previous_version: Some(*version),
         new_version: Some(*version),
         previous_digest: digest,
         new_digest: digest,
     };
     let event = AuditEventBuilder::new(AuditAction::RotationDue, &Principal::nodes(), namespace);
-    journal.record(event.key(key).change(unchanged));
+    journal.record_event(event.key(key).change(audit_change));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::RotationDue)?;
     Ok(journal.finish(Outcome::RotationNoted))
 }

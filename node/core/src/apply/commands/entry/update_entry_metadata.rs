@@ -6,7 +6,7 @@ use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, authorize, check_length, granting_groups, invalid_field,
 };
 use crate::apply::governance::{change, enact};
-use crate::apply::inheritance::effect_of;
+use crate::apply::inheritance::effect_of_edit;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::check_governance_verdict;
 use crate::audit::AuditAction;
@@ -14,15 +14,18 @@ use crate::digest::Digest;
 use crate::effect::{Edit, Effect};
 use crate::entry::{ConfigEntry, EntryMeta};
 use crate::outcome::{Outcome, Rejection};
-use crate::proposal::DescribeEntry;
+use crate::proposal::UpdateEntryMetadata;
 use crate::publish_request::GovernanceChange;
 use crate::state::StateView;
 
 use super::put_entry::check_precondition;
 
-pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEntry) -> ApplyResult<StateUpdate, V> {
+pub(crate) fn apply<V: StateView>(
+    context: &Context<'_, V>,
+    command: &UpdateEntryMetadata,
+) -> ApplyResult<StateUpdate, V> {
     let caller = context.authenticated_caller(&command.actor, &command.namespace)?;
-    check_meta(&command.meta)?;
+    validate_metadata(&command.meta)?;
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Govern, &lineage, &command.namespace)?;
     let entry = context.entry(&command.namespace, &command.key)?;
@@ -43,19 +46,19 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DescribeEn
             meta: command.meta.clone(),
         };
         let verdict = command.verdict.as_ref();
-        return change::open_request_with_verdict(context, journal, &caller, &lineage, change, verdict);
+        return change::open_governance_request_with_verdict(context, journal, &caller, &lineage, change, verdict);
     }
     let change = enact::write_entry_meta(context, &mut journal, entry, &command.meta);
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let event = AuditEventBuilder::new(AuditAction::EntryDescribed, caller.principal(), &command.namespace);
-    journal.record(event.caller(&caller, groups).key(&command.key).change(change));
+    journal.record_event(event.caller(&caller, groups).key(&command.key).change(change));
     Ok(journal.finish(Outcome::EntryDescribed))
 }
 
 /// Also validates the effect. `None` if the `final` flag is unchanged.
 fn effect_of_final_change<V: StateView>(
     context: &Context<'_, V>,
-    command: &DescribeEntry,
+    command: &UpdateEntryMetadata,
     entry: &ConfigEntry,
     lineage: &Lineage,
 ) -> ApplyResult<Option<Effect>, V> {
@@ -64,7 +67,7 @@ fn effect_of_final_change<V: StateView>(
     }
     let edit = Edit::Final(&command.key, command.meta.is_final);
     let verdict = command.verdict.as_ref();
-    match effect_of(context, lineage, &edit, verdict)? {
+    match effect_of_edit(context, lineage, &edit, verdict)? {
         Some(effect) => {
             check_governance_verdict(context, Some(&effect), verdict)?;
             Ok(Some(effect))
@@ -77,10 +80,10 @@ fn effect_of_final_change<V: StateView>(
 fn is_loosening(before: &EntryMeta, after: &EntryMeta, effect: Option<&Effect>) -> bool {
     (before.is_final && !after.is_final)
         || !before.pins.is_subset(&after.pins)
-        || effect.is_some_and(|effect| !effect.overridden().is_empty())
+        || effect.is_some_and(|effect| !effect.overridden_descendants().is_empty())
 }
 
-fn check_meta(meta: &EntryMeta) -> Result<(), Rejection> {
+fn validate_metadata(meta: &EntryMeta) -> Result<(), Rejection> {
     let EntryMeta {
         description,
         tags,
@@ -88,7 +91,7 @@ fn check_meta(meta: &EntryMeta) -> Result<(), Rejection> {
         pins,
     } = meta;
     check_length("description", description.as_deref(), EntryMeta::MAX_DESCRIPTION_BYTES)?;
-    let too_many = |field: &str, given: usize, limit: usize| {
+    let check_count = |field: &str, given: usize, limit: usize| {
         let detail = format!("{given} given, the limit is {limit}");
         if given > limit {
             Err(invalid_field(field, detail))
@@ -96,8 +99,8 @@ fn check_meta(meta: &EntryMeta) -> Result<(), Rejection> {
             Ok(())
         }
     };
-    too_many("tags", tags.len(), EntryMeta::MAX_TAGS)?;
-    too_many("pins", pins.len(), EntryMeta::MAX_PINS)?;
+    check_count("tags", tags.len(), EntryMeta::MAX_TAGS)?;
+    check_count("pins", pins.len(), EntryMeta::MAX_PINS)?;
     tags.iter().try_for_each(|tag| {
         if tag.is_empty() {
             return Err(invalid_field("tags", "a tag is empty"));

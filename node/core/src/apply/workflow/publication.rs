@@ -20,7 +20,7 @@ use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
-use super::opening::applied_spec;
+use super::opening::applied_spec_row;
 use super::publish::{NewVersion, check_not_final, publish_version};
 use super::spec::check_key_count;
 
@@ -106,7 +106,7 @@ fn publish_keys<V: StateView>(
     let (mut versions, mut changes) = (Vec::new(), Vec::new());
     for change in request.changes() {
         let (key, rules) = (change.key, rules_for_key(verdict, change.key));
-        let is_sensitive = rules.is_hidden() || change.is_sensitive;
+        let is_sensitive = rules.is_masked() || change.is_sensitive;
         if change.is_unchanged {
             versions.push((change.base_version, is_sensitive));
             continue;
@@ -119,7 +119,7 @@ fn publish_keys<V: StateView>(
         let new = NewVersion {
             namespace,
             key,
-            live: live.map_or(0, |version| version.number),
+            live_version: live.map_or(0, |version| version.number),
             value: change.value.cloned(),
             published_by: publisher.principal(),
             request_id: Some(&request.id),
@@ -131,7 +131,7 @@ fn publish_keys<V: StateView>(
         changes.push(AuditChange::from_versions(live.as_ref(), &version));
     }
     for (index, (version, is_sensitive)) in versions.into_iter().enumerate() {
-        request.set_published(index, version, is_sensitive);
+        request.set_published_version(index, version, is_sensitive);
     }
     if let Some(effect) = effect {
         // Record the inherited values that applications read until now. An undo may reveal only those.
@@ -140,10 +140,10 @@ fn publish_keys<V: StateView>(
     }
     request.state = RequestState::Published;
     request.steps.push(publisher.published_step(context));
-    journal.put_all(applied_spec(request));
+    journal.put_all(applied_spec_row(request));
     let event = publisher.audit_event(AuditAction::ConfigPublished, request, lineage);
     for ((position, requested), change) in (1..).zip(request.effective_changes()).zip(changes) {
-        journal.record(event.clone().for_change(&requested, position).change(change));
+        journal.record_event(event.clone().for_change(&requested, position).change(change));
     }
     journal.index_for_descendants(effect);
     journal.enqueue_webhooks(context, lineage, webhook_event(request.operation()))
@@ -171,8 +171,8 @@ fn apply_governance_change<V: StateView>(
         effect,
     } = publication;
     check_governance_verdict(context, effect, verdict)?;
-    let namespace = lineage.first().ok_or_else(|| namespace_missing(request))?;
-    let enacted = match change {
+    let namespace = lineage.first().ok_or_else(|| namespace_missing_rejection(request))?;
+    let audit = match change {
         GovernanceChange::Settings(change) => {
             enact::apply_settings(context, journal, namespace, &request.requested_by, change)?
         }
@@ -185,11 +185,11 @@ fn apply_governance_change<V: StateView>(
     };
     request.state = RequestState::Published;
     request.steps.push(publisher.published_step(context));
-    let GovernanceAudit { action, change } = enacted;
+    let GovernanceAudit { action, change } = audit;
     let event = publisher.audit_event(action, request, lineage);
-    journal.record(event.change(change));
+    journal.record_event(event.change(change));
     journal.index_for_descendants(effect);
-    if effect.is_some_and(|effect| effect.own().changes().next().is_some()) {
+    if effect.is_some_and(|effect| effect.own_view().changes().next().is_some()) {
         // Bump the content revision as a write does, so that a restore or undo based on the earlier values notices.
         journal.put(Change::PutContentRevision {
             path: namespace.path.clone(),
@@ -199,6 +199,6 @@ fn apply_governance_change<V: StateView>(
     Ok(())
 }
 
-fn namespace_missing(request: &PublishRequest) -> Rejection {
+fn namespace_missing_rejection(request: &PublishRequest) -> Rejection {
     invalid_field("namespace", format!("{} is gone", request.namespace))
 }
