@@ -1,5 +1,5 @@
-//! Scheduling affinity of a cluster's pods, mirroring the fields of a pod. The schema is spelled out so that the API
-//! server rejects invalid input instead of storing an object that cannot be deserialized.
+//! Scheduling affinity of a cluster's pods, mirroring the `affinity` field of a pod spec. The schema lists every field,
+//! so that the API server rejects invalid input instead of storing an object that the operator cannot deserialize.
 
 use std::collections::BTreeMap;
 
@@ -33,7 +33,8 @@ pub struct NodeAffinity {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub required_during_scheduling_ignored_during_execution: Option<NodeSelector>,
-    /// Preferences. The scheduler adds up the weights of those that match.
+    /// Preferred node selector terms. The scheduler scores each Kubernetes node by the total weight of the terms that
+    /// it matches.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), dive)]
     pub preferred_during_scheduling_ignored_during_execution: Vec<PreferredNode>,
@@ -73,7 +74,7 @@ pub struct NodeRequirement {
     /// Relationship of the key to `values`.
     #[schemars(extend("enum" = ["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"]))]
     pub operator: String,
-    /// Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
+    /// Values to compare with. Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 64), inner(length(chars, max = 253)))]
     pub values: Vec<String>,
@@ -99,17 +100,19 @@ pub struct PodAffinity {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), dive)]
     pub required_during_scheduling_ignored_during_execution: Vec<PodTerm>,
-    /// Preferences. The scheduler adds up the weights of those that match.
+    /// Preferred pod affinity terms. The scheduler scores each Kubernetes node by the weights of the terms that it
+    /// satisfies.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), dive)]
     pub preferred_during_scheduling_ignored_during_execution: Vec<PreferredPods>,
 }
 
-/// A set of pods and a topology domain.
+/// A pod affinity term: the other pods to consider, and the topology domain in which to join or avoid them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct PodTerm {
-    /// Selects the pods. This cluster's pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.
+    /// Selects the other pods by label. This cluster's pods have the cluster's name in the label
+    /// `app.kubernetes.io/instance`. Default: no pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub label_selector: Option<LabelSelector>,
@@ -164,7 +167,7 @@ pub struct LabelRequirement {
     /// Relationship of the key to `values`.
     #[schemars(extend("enum" = ["In", "NotIn", "Exists", "DoesNotExist"]))]
     pub operator: String,
-    /// Empty for `Exists` and `DoesNotExist`.
+    /// Values to compare with. Empty for `Exists` and `DoesNotExist`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 64), inner(length(chars, max = 63)))]
     pub values: Vec<String>,

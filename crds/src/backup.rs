@@ -57,8 +57,8 @@ pub struct RestoreFrom {
         "message": "url names no storage account: write az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX, or put AZURE_STORAGE_ACCOUNT_NAME in the Secret of credentialsSecretRef"}
 ]))]
 pub struct BackupPlace {
-    /// `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
-    /// `file:///DIRECTORY` with `claimName`.
+    /// URL of the location: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`,
+    /// `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///DIRECTORY` with `claimName`.
     #[garde(length(chars, min = 1, max = 1024))]
     pub url: String,
     /// Secret in the same Kubernetes namespace whose entries are environment variables for the bucket, such as

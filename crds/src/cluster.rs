@@ -66,7 +66,7 @@ pub struct ConfmanClusterSpec {
     /// Container image of `confman-node`. Default: the operator's node image when the cluster is created; omitting it
     /// later keeps `status.image`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    // Empty means omitted; only the API server can tell it from an explicit "".
+    // In Rust an empty string means that the field is omitted, so only the API server can reject an explicit "".
     #[schemars(length(min = 1, max = 512))]
     pub image: String,
     /// Image pull Secrets, as in a pod: at most 16.
@@ -125,7 +125,7 @@ pub struct ConfmanClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub raft: Option<RaftSettings>,
-    /// Disk, login, connection and watch limits of each node.
+    /// Per-node limits on disk usage, failed logins, connections and watch streams.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub limits: Option<NodeLimits>,
@@ -141,8 +141,8 @@ pub struct ConfmanClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub observability: Option<Observability>,
-    /// The Prometheus that the operator queries for the checks of rollouts and watches. Admins of any namespace can read
-    /// its metrics that way. Default: none, and checks block.
+    /// The Prometheus that the operator queries for the checks of rollouts and watches. Through such checks, admins of
+    /// any config namespace can read its metrics. Default: none, so a rollout or watch with checks is blocked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub prometheus: Option<Prometheus>,
@@ -159,8 +159,9 @@ pub struct ConfmanClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub tls: Option<Tls>,
-    /// Secret with the encryption keys for secret values. Its `keys` entry has `NAME:BASE64` lines of 32 random bytes;
-    /// the first encrypts and all decrypt. Without it, nodes reject values that need encryption.
+    /// Secret with the encryption keys for secret values. Its `keys` entry has one `NAME:BASE64` line per key of 32
+    /// random bytes. The first key encrypts, and every key can decrypt. Without this Secret, nodes reject values that
+    /// need encryption.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub encryption_key_secret_ref: Option<SecretRef>,
@@ -177,9 +178,9 @@ pub struct ConfmanClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub restore_from: Option<RestoreFrom>,
-    /// ID of a deleted cluster of this name whose retained Secrets and volumes this one adopts, with all data. The
-    /// stored `rootAdmins`, `defaults` and `identity` stay in effect. Keep it in the spec; it is immutable once the
-    /// cluster runs.
+    /// ID of a deleted cluster of the same name. This cluster adopts its retained Secrets and volumes, with all data,
+    /// and the stored `rootAdmins`, `defaults` and `identity` stay in effect. Leave the field in the spec: it is
+    /// immutable after bootstrap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-[0-9]+)?$"))]
     #[garde(length(chars, max = 64))]
@@ -190,20 +191,21 @@ fn default_replicas() -> i32 {
     3
 }
 
-/// A CEL rule that makes `spec.<field>` immutable once the cluster is bootstrapped.
+/// Builds a CEL rule that makes `spec.<field>` immutable once the cluster is bootstrapped.
 fn immutable_after_bootstrap(field: &str) -> Rule {
     let (new, old) = (format!("self.spec.{field}"), format!("oldSelf.spec.{field}"));
     rule_after_bootstrap(&format!("has({new}) == has({old}) && (!has({new}) || {new} == {old})"))
 }
 
-/// A CEL rule that enforces `rule` only after bootstrap, so that any mistake in the spec can be corrected until then.
+/// Builds a CEL rule that enforces `rule` only after bootstrap, so that mistakes in the spec can be corrected until
+/// then.
 fn rule_after_bootstrap(rule: &str) -> Rule {
     Rule::new(format!(
         "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || {rule}"
     ))
 }
 
-/// Settings of `/` at bootstrap.
+/// Initial settings of the root config namespace `/`, applied at bootstrap.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Defaults {
@@ -263,12 +265,12 @@ pub struct Resources {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Auth {
-    /// Secret with one entry per API key: the key's name, and `sha256:HEX` of its text (`confman-node keys`). Default:
-    /// `CLUSTER-api-keys`, if it exists.
+    /// Secret with one entry per API key. An entry is named after the key and holds its hash as `sha256:HEX`; see
+    /// `confman-node keys`. Default: `CLUSTER-api-keys`, if it exists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub api_keys_secret_ref: Option<SecretRef>,
-    /// See [`KeyDiscovery`], whose description the CRD shows.
+    /// Whether nodes find `ServiceAccount` signing keys by OIDC discovery. The CRD shows the text of [`KeyDiscovery`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(skip)]
     pub service_account_key_discovery: Option<KeyDiscovery>,
@@ -294,16 +296,17 @@ pub struct ConfmanClusterStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum), `AdmissionEnforced` (the
-    /// admission policies and webhook are intact; otherwise the operator forwards no requests or reviews),
-    /// `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (only people can approve).
+    /// Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
+    /// `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
+    /// or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers` and `IdentityRules` (the identity rules
+    /// let only people approve).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
     /// The replicated cluster version, which enables new features once every node supports them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_version: Option<i32>,
-    /// ID of the cluster in its Raft log; set once, at bootstrap.
+    /// ID of the cluster, as recorded in its Raft log at bootstrap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub cluster_id: Option<String>,
@@ -313,7 +316,7 @@ pub struct ConfmanClusterStatus {
     /// Name of the leader's pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
-    /// Raft term.
+    /// The current Raft term.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term: Option<i64>,
     /// Members of the Raft cluster.
@@ -330,11 +333,12 @@ pub struct ConfmanClusterStatus {
     /// previous settings stay in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance: Option<PendingGovernance>,
-    /// Reviews of `governance`. Each root admin approves or rejects it by adding one entry in their own name.
+    /// Reviews of the pending change in `governance`. Each root admin approves or rejects it by adding one entry in
+    /// their own name.
     #[serde(default)]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub reviews: Vec<Review>,
-    /// Reviews that the nodes rejected, with the reason.
+    /// Reviews that the nodes did not accept, with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
@@ -342,8 +346,8 @@ pub struct ConfmanClusterStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub governance_stamp: Option<String>,
-    /// Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
-    /// references this digest as its predecessor.
+    /// Digest of the governance stamp in effect as admission signed it. Set if the stamp's annotation holds a MAC
+    /// instead of the signature. The next stamp references this digest as its predecessor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub signed_governance_stamp: Option<String>,
@@ -357,7 +361,7 @@ pub struct Member {
     pub name: String,
     /// Random node ID, stored on the node's volume, in decimal.
     pub id: String,
-    /// `Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.
+    /// Raft role: `Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.
     pub role: String,
     /// Highest log index known to be replicated to this member; refreshed once a minute.
     #[serde(default, skip_serializing_if = "Option::is_none")]

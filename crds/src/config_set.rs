@@ -44,7 +44,8 @@ with_terms! {
         /// The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
         #[garde(dive)]
         pub namespace_ref: NamespaceRef,
-        /// Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
+        /// Map of key to a JSON value that contains no `null`. At most 128 KiB per value, and 1 MiB for all values
+        /// together.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         #[schemars(schema_with = "schema::any_object")]
         pub values: BTreeMap<String, serde_json::Value>,
@@ -62,7 +63,8 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(adapt(byte_limit), length(bytes, max = 2048))]
         pub reason: Option<String>,
-        /// User names of the authors of the last edit, who cannot approve it. Adding one replaces an open request.
+        /// User names of the authors of the last edit, who cannot approve it. Adding a name replaces the open request
+        /// with a new one.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
         pub on_behalf_of: Vec<String>,
@@ -71,7 +73,7 @@ with_terms! {
         pub prune: bool,
     }
     after_terms {
-        /// The last edit of the values. Written by admission only.
+        /// Metadata of the last edit of the values. Written by admission only.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub edit: Option<ConfigSetEdit>,
     }
@@ -91,7 +93,7 @@ with_terms! {
         /// `spec.onBehalfOf` at the time of the edit, plus the authors of earlier unpublished edits. They cannot approve.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub contributors: Vec<String>,
-        /// The keys that `prune` deletes.
+        /// The keys that the edit deletes because `prune` is set.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub deletes: Vec<String>,
     }
@@ -104,7 +106,8 @@ pub struct ConfigSetStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`, `Stalled`.
+    /// Conditions: `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
+    /// `Stalled` and, with rollouts or a watch, `Delivered`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -114,7 +117,8 @@ pub struct ConfigSetStatus {
     /// Last known state of the `PublishRequest` for the last edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_state: Option<String>,
-    /// `spec.edit.requestedBy.nonce` of the last edit that was published, or whose values were already live.
+    /// Identifies the last edit that was published, or whose values were already live, by its
+    /// `spec.edit.requestedBy.nonce`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_edit: Option<String>,
     /// The live keys that this object has published. Only these are pruned.
@@ -126,7 +130,8 @@ pub struct ConfigSetStatus {
     /// Progress of the change in each workload, if the namespace has rollouts. The `Delivered` condition summarizes it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub delivery: Vec<Delivery>,
-    /// `status.effective` of the request for the last edit: the keys whose old or new value is inherited.
+    /// The keys of the last edit whose old or new value is inherited. Copied from `status.effective` of the edit's
+    /// request.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 51), inner(length(max = 2048)))]
     pub effective: Vec<String>,

@@ -11,12 +11,12 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Identity {
-    /// See [`IdentityPreset`], whose description the CRD shows.
+    /// The platform whose rules decide which user names count as people. The CRD shows the text of [`IdentityPreset`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preset: Option<IdentityPreset>,
-    /// ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text.
-    /// The session name identifies the person across roles. Sessions of other roles count as machines. The `EKS` preset
-    /// adds the roles of IAM Identity Center.
+    /// ARNs of the AWS IAM roles whose trust policy forces the session name to be the user's name; `*` matches any
+    /// text. The session name then identifies the person across these roles. Sessions of other roles count as machines.
+    /// The `EKS` preset adds the roles of IAM Identity Center.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 256)))]
     pub aws_roles: Vec<String>,
@@ -29,8 +29,8 @@ pub struct Identity {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 65536))]
     pub client_ca_pem: Option<String>,
-    /// Which users count as people; only people can approve. Default: all but known machine and shared admin names, as
-    /// `preset` defines them.
+    /// Which users count as people; only people can approve. Default: every user except the machine and shared admin
+    /// accounts that `preset` knows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub humans: Option<Humans>,
@@ -41,7 +41,7 @@ pub struct Identity {
     #[schemars(inner(regex(pattern = r"^group:")))]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 256)))]
     pub groups: Vec<String>,
-    /// Map of login to person, both as subjects, so that several logins count as one person.
+    /// Map of a login's subject to the subject of its person, so that several logins count as one person.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]
     pub aliases: BTreeMap<String, String>,
@@ -55,7 +55,7 @@ pub struct Identity {
 /// Default: `Generic`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum IdentityPreset {
-    /// Any name that is neither a known machine nor a bare ID is a person.
+    /// Every user name counts as a person, except known machine accounts and bare IDs.
     Generic,
     /// Sessions of IAM Identity Center roles are people.
     #[serde(rename = "EKS")]
@@ -74,8 +74,9 @@ pub enum IdentityPreset {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Humans {
-    /// Up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*` matches any text. Bare IDs
-    /// need a group or a pattern more specific than `user:*` and `user:REALM/*`. Default: `user:*`.
+    /// Users that count as people: up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*`
+    /// matches any text. A user name that is a bare ID counts only through a group, or through a pattern more specific
+    /// than `user:*` and `user:REALM/*`. Default: `user:*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(inner(length(min = 1, max = 256)))]
     #[garde(length(max = 64))]
@@ -113,7 +114,7 @@ pub struct Issuer {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 256))]
     pub groups_claim: Option<String>,
-    /// See [`IssuerSubjects`], whose description the CRD shows.
+    /// Whether the tokens identify people, service accounts or machines. The CRD shows the text of [`IssuerSubjects`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subjects: Option<IssuerSubjects>,
     /// URL of the issuer's signing keys (JWKS). Default: OIDC discovery from `url`, unless `jwks` is set.

@@ -127,5 +127,5 @@ pub const ROLLOUT_RETRY_ANNOTATION: &str = "confman.io/retry-rollout";
 /// `ConfigNamespace` with rollouts or a watch.
 pub const DELIVERED: &str = "Delivered";
 
-/// Value of the [`GOVERNANCE_STAMP_ANNOTATION`] annotation that requests a fresh stamp from admission, in the writer's name.
+/// Value that a user writes to [`GOVERNANCE_STAMP_ANNOTATION`] to have admission issue a new stamp in that user's name.
 pub const RESTAMP_VALUE: &str = "again";

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::namespace::ClusterRef;
 
-/// A request that admission bind the caller to a public key. It contains nothing secret.
+/// Requests a login: admission binds the caller's identity to a public key. The spec contains nothing secret.
 #[derive(CustomResource, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[kube(
     group = "confman.io",
@@ -35,7 +35,8 @@ pub struct ConfmanLoginSpec {
     pub user: Option<LoginUser>,
 }
 
-/// The caller as the API server authenticated them. Unsigned; nodes do not accept it.
+/// The caller as the API server authenticated them. This record has only a MAC and no signature, so nodes do not accept
+/// it as a credential.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LoginUser {
@@ -65,7 +66,8 @@ pub struct LoginUser {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ConfmanLoginStatus {
-    /// The signed login as JSON: write any text here and admission replaces it. Useless without the private key.
+    /// The signed login as JSON. To obtain it, write any text to this field; admission replaces the text. The login is
+    /// useless without the private key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub stamp: Option<String>,

@@ -67,8 +67,8 @@ pub fn generate_crds() -> Result<Vec<CustomResourceDefinition>, ManifestError> {
         .collect()
 }
 
-/// Adds the CEL rules that only work at the schema root: those that compare spec with status, and the one against
-/// removing the whole status.
+/// Adds the `PublishRequest` CEL rules that must be at the schema root: those that compare spec with status, and the
+/// one that forbids removing the whole status.
 fn add_root_rules(crd: &mut Value) -> Result<(), ManifestError> {
     let root = crd
         .pointer_mut("/spec/versions/0/schema/openAPIV3Schema")

@@ -62,12 +62,12 @@ pub struct ConfigNamespaceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 2048))]
     pub description: Option<String>,
-    /// Contact of the owning team: at most 256 bytes.
+    /// Contact details of the team that owns the namespace: at most 256 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, max = 256))]
     pub owner: Option<String>,
-    /// Whether the namespace inherits roles, schemas and values from its ancestors. Their workflow applies either way.
-    /// Default: true.
+    /// Whether the namespace inherits roles, schemas and values from its ancestors. The ancestors' workflow applies
+    /// even if this is false. Default: true.
     #[serde(default = "default_inherit")]
     pub inherit: bool,
     /// Role assignments: at most 256 subjects in all, each `user:NAME`, `group:NAME`, `serviceaccount:NAMESPACE/NAME`
@@ -79,8 +79,9 @@ pub struct ConfigNamespaceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub workflow: Option<Workflow>,
-    /// Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes
-    /// immediately. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
+    /// Change freeze: stops publishing in this namespace and all descendants. Approved requests wait, and undo still
+    /// works. `{}` freezes immediately. Lifting a freeze early needs approval; see
+    /// `docs/guides/undo-and-scheduling.md`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub freeze: Option<Freeze>,
@@ -89,12 +90,12 @@ pub struct ConfigNamespaceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub schema: Option<Schema>,
-    /// Retention of old versions. A version is deleted only when it exceeds both limits. Default: inherited from the
-    /// parent, else keep all.
+    /// Retention of old versions. A version is deleted only when it exceeds both the version limit and the age limit.
+    /// Default: inherited from the parent, else keep all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub history_retention: Option<HistoryRetention>,
-    /// See [`DeletionPolicy`], whose description the CRD shows.
+    /// What the operator deletes along with this object. The CRD shows the text of [`DeletionPolicy`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
     /// Webhooks that receive the namespace's events: at most 16.
@@ -144,7 +145,8 @@ pub struct ClusterRef {
     pub namespace: Option<String>,
 }
 
-/// Role assignments: at most 256 subjects in all. Each role includes the permissions of the roles before it.
+/// Role assignments: at most 256 subjects in all. The roles are `viewer`, `editor`, `publisher` and `admin`; each
+/// includes the permissions of those before it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Roles {
@@ -177,7 +179,7 @@ pub struct ConfigNamespaceStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
+    /// Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
     /// `Delivered`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
@@ -187,7 +189,7 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub cluster_id: Option<String>,
-    /// Log index of the last change.
+    /// Raft log index of the namespace's last change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<i64>,
     /// Number of keys with a published value, capped at 10000.
@@ -216,11 +218,12 @@ pub struct ConfigNamespaceStatus {
     /// A change that loosens governance and awaits approval. The previous settings stay in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance: Option<PendingGovernance>,
-    /// Reviews of `governance`. Each admin approves or rejects it by adding one entry in their own name.
+    /// Reviews of the pending change in `governance`. Each admin approves or rejects it by adding one entry in their
+    /// own name.
     #[serde(default)]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub reviews: Vec<Review>,
-    /// Reviews that the nodes rejected, with the reason.
+    /// Reviews that the nodes did not accept, with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
@@ -228,8 +231,8 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub governance_stamp: Option<String>,
-    /// Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
-    /// references this digest as its predecessor.
+    /// Digest of the governance stamp in effect as admission signed it. Set if the stamp's annotation holds a MAC
+    /// instead of the signature. The next stamp references this digest as its predecessor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub signed_governance_stamp: Option<String>,

@@ -19,7 +19,8 @@ pub struct NetworkSettings {
     ]))]
     #[garde(length(max = 32), inner(length(chars, min = 1, max = 43)))]
     pub trusted_proxies: Vec<String>,
-    /// HTTP proxy for OIDC signing keys, webhooks and backups. Peers, loopback, Services and cloud credential endpoints bypass it.
+    /// HTTP proxy through which nodes fetch OIDC signing keys, send webhooks and store backups. Traffic to peers,
+    /// loopback, Services and cloud credential endpoints bypasses it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub egress_proxy: Option<EgressProxy>,
@@ -50,8 +51,9 @@ pub struct EgressProxy {
     #[schemars(inner(regex(pattern = r"^[A-Za-z0-9._:/-]+$")))]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 253)))]
     pub no_proxy: Vec<String>,
-    /// Webhook hosts that are sent to the proxy by name, such as `hooks.slack.com` or `*.logic.azure.com`: at most 64. Nodes cannot check
-    /// their addresses, so list only domains that you trust. Other hosts are resolved and checked by the node, and sent by address.
+    /// Webhook hosts that nodes let the proxy resolve, such as `hooks.slack.com` or `*.logic.azure.com`: at most 64.
+    /// Nodes cannot check the addresses of these hosts, so list only domains that you trust. For any other host, the
+    /// node resolves the name, checks the address and gives the proxy that address.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(inner(regex(pattern = r"^(\*\.)?([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]([a-z0-9-]*[a-z0-9])?$")))]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 253)))]

@@ -31,7 +31,8 @@ pub struct Placement {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 8), dive)]
     pub topology_spread_constraints: Vec<TopologySpreadConstraint>,
-    /// Priority class of the pods. Choose a higher priority than that of the applications that read from them.
+    /// Priority class of the pods. Choose a higher priority than that of the applications that read configuration from
+    /// this cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 253))]
     pub priority_class_name: Option<String>,
@@ -46,7 +47,7 @@ pub struct Toleration {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 317))]
     pub key: Option<String>,
-    /// `Exists` or `Equal`. Default: `Equal`.
+    /// How the taint is matched: `Exists` or `Equal`. Default: `Equal`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("enum" = ["Exists", "Equal"]))]
     pub operator: Option<String>,
@@ -105,12 +106,12 @@ pub struct ObjectMetadata {
 #[serde(rename_all = "camelCase")]
 #[garde(allow_unvalidated)]
 pub struct Volumes {
-    /// What happens to a volume when the cluster is deleted or scaled down. `Retain`: it stays until a new node needs
-    /// its name. `Delete`: it is deleted with its pod. Default: `Retain`.
+    /// What happens to a volume when the cluster is deleted or scaled down. `Retain`: the volume stays until a new node
+    /// needs a volume of the same name. `Delete`: the volume is deleted with its pod. Default: `Retain`.
     #[serde(default)]
     pub deletion_policy: VolumeDeletionPolicy,
-    /// Seconds to wait after the only Kubernetes node that can mount a volume is removed, before the operator replaces
-    /// the volume with an empty one. Default: 600.
+    /// Seconds after which a volume counts as lost, once the only Kubernetes node that can mount it is removed. The
+    /// operator then replaces the volume with an empty one. Default: 600.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0, max = 604_800))]
     pub lost_after_seconds: Option<i64>,
@@ -119,7 +120,7 @@ pub struct Volumes {
 /// What happens to a node's volume when the cluster is deleted or scaled down.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum VolumeDeletionPolicy {
-    /// Keep the volume until a new node needs its name.
+    /// Keep the volume until a new node needs a volume of the same name.
     #[default]
     Retain,
     /// Delete the volume with its pod.
@@ -146,15 +147,15 @@ pub struct RaftSettings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 50, max = 1000))]
     pub heartbeat_milliseconds: Option<i64>,
-    /// Minimum election timeout in milliseconds, at least twice the heartbeat interval; the maximum is 7/4 of it.
-    /// Followers replace a leader that is silent for the sum of both. Raise it for high latency or stalling hosts.
-    /// Default: 400.
+    /// Minimum election timeout in milliseconds, at least twice the heartbeat interval. The maximum timeout is 7/4 of
+    /// this value. Followers replace a leader that is silent for the minimum plus the maximum. Raise the value for high
+    /// latency or stalling hosts. Default: 400.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 100, max = 10_000))]
     pub election_timeout_milliseconds: Option<i64>,
 }
 
-/// Disk, login, connection and watch limits of each node.
+/// Per-node limits on disk usage, failed logins, connections and watch streams.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeLimits {
@@ -163,8 +164,8 @@ pub struct NodeLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0, max = 1_099_511_627_776_i64))]
     pub disk_reserve_bytes: Option<i64>,
-    /// Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled. Default:
-    /// 20.
+    /// Number of failed logins from one address after which further invalid credentials from it get 429. Valid
+    /// credentials are never throttled. Default: 20.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 1_000_000))]
     pub login_failures: Option<i64>,
@@ -172,8 +173,8 @@ pub struct NodeLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 2, max = 1_000_000))]
     pub max_connections: Option<i64>,
-    /// Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free,
-    /// so at most half.
+    /// Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as the node
+    /// still has free, so at most half of `maxConnections`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 1_000_000))]
     pub max_connections_per_address: Option<i64>,
@@ -203,7 +204,7 @@ pub struct WebhookSettings {
     #[garde(length(max = 32), inner(length(chars, min = 1, max = 43)))]
     pub allow: Vec<String>,
     /// Your own public CIDRs that webhooks must not connect to, such as the IPv6 ranges of pods: at most 32. `allow`
-    /// overrides it.
+    /// takes precedence over this list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-validations" = [
         {"rule": "self.all(network, isCIDR(network) && cidr(network) == cidr(network).masked())",

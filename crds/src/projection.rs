@@ -20,9 +20,9 @@ pub struct Projection {
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub config_map_name: String,
-    /// `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.
+    /// File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.
     pub format: ProjectionFormat,
-    /// Include inherited values. Default: false.
+    /// Whether to include inherited values. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<bool>,
     /// Name of the file, for all formats but `keys`. Default: `config.json`, `config.yaml`, `config.env` or
@@ -31,7 +31,7 @@ pub struct Projection {
     #[schemars(regex(pattern = r"^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub file_name: Option<String>,
-    /// See [`DotenvDialect`], whose description the CRD shows.
+    /// The parser that a `dotenv` file is quoted for. The CRD shows the text of [`DotenvDialect`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dialect: Option<DotenvDialect>,
     /// Restarts workloads in stages when the values change; see `docs/guides/rollouts.md`. Default: nothing is
@@ -41,8 +41,8 @@ pub struct Projection {
     pub rollout: Option<Rollout>,
 }
 
-/// The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
-/// Default: `sh`.
+/// The parser that a `dotenv` file is quoted for: `sh` (a POSIX shell), `docker` (Docker and kustomize) or `node`
+/// (Node.js). See `docs/reference/formats.md`. Default: `sh`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum DotenvDialect {

@@ -52,7 +52,7 @@ with_terms! {
         /// The `ConfigNamespace` in the same Kubernetes namespace.
         #[garde(dive)]
         pub namespace_ref: NamespaceRef,
-        /// The key: up to 253 bytes of visible characters and inner spaces, without `/`.
+        /// The key to change: up to 253 bytes of visible characters and inner spaces, without `/`.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         #[garde(length(chars, max = 253))]
         pub key: String,
@@ -60,7 +60,7 @@ with_terms! {
         #[schemars(extend("enum" = ["Put", "Delete", "Rollback"]))]
         #[serde(default, skip_serializing_if = "String::is_empty")]
         pub operation: String,
-        /// Any JSON value.
+        /// The new value, as any JSON.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(schema_with = "schema::any_json")]
         pub value: Option<serde_json::Value>,
@@ -109,7 +109,7 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(adapt(byte_limit), length(bytes, max = 2048))]
         pub reason: Option<String>,
-        /// User names of the people on whose behalf it is submitted. They cannot approve it.
+        /// User names of the people on whose behalf the request is submitted. They cannot approve it.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(extend("x-kubernetes-list-type" = "set"))]
         #[garde(length(max = 16), inner(length(chars, min = 1, max = 256)))]
@@ -119,7 +119,7 @@ with_terms! {
         /// The requester, as the API server authenticated them. Written by admission only.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub requested_by: Option<RequestedBy>,
-        /// The `ConfigSet` whose edit this is. Only the operator creates such requests.
+        /// The `ConfigSet` whose edit this request publishes. Only the operator creates such requests.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(dive)]
         pub config_set_ref: Option<ConfigSetRef>,
@@ -163,11 +163,11 @@ pub struct KeyChange {
     /// The key to change.
     #[garde(length(chars, min = 1, max = 253))]
     pub key: String,
-    /// `Put`, `Delete` or `Rollback`. Default: `Put`.
+    /// The operation on the key: `Put`, `Delete` or `Rollback`. Default: `Put`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(extend("enum" = ["Put", "Delete", "Rollback"]))]
     pub operation: String,
-    /// Any JSON value.
+    /// The new value, as any JSON.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::any_json")]
     pub value: Option<serde_json::Value>,
@@ -221,7 +221,7 @@ pub struct ConfigSetRef {
     pub name: String,
 }
 
-/// A reference to the draft of the same key.
+/// A reference to the draft of the key that is being changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct DraftRef {
@@ -243,7 +243,7 @@ pub struct RequestedBy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub uid: Option<String>,
-    /// Groups other than `system:*`.
+    /// The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 200), inner(length(max = 256)))]
     pub groups: Vec<String>,
@@ -251,7 +251,7 @@ pub struct RequestedBy {
     #[serde(default)]
     #[schemars(length(max = 64))]
     pub cluster_id: String,
-    /// Digest of the rest of the spec.
+    /// Digest of the spec, excluding `requestedBy`.
     #[serde(default)]
     #[schemars(length(max = 71))]
     pub spec_digest: String,
@@ -267,13 +267,13 @@ pub struct RequestedBy {
     #[serde(default)]
     #[schemars(length(max = 64))]
     pub key_id: String,
-    /// Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+    /// MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
     #[serde(default)]
     #[schemars(length(max = 88))]
     pub signature: String,
 }
 
-/// The reviews, and the state of the request in the Raft log.
+/// The observed state of a request: its reviews, and its progress as recorded in the Raft log.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -286,7 +286,8 @@ pub struct PublishRequestStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// `Ready` (published), `Reconciling`, `Stalled`.
+    /// Conditions: `Ready` (the change is published), `Reconciling`, `Stalled` and, with rollouts or a watch,
+    /// `Delivered`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -313,11 +314,12 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub undo_window: Option<String>,
-    /// When the undo window of a published request ends. A later version of one of its keys also prevents the undo.
+    /// End of the undo window of a published request. The undo becomes impossible earlier if one of the request's keys
+    /// gets a newer version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub undo_until: Option<String>,
-    /// Set once the change is undone. `state` stays `Published`.
+    /// Details of the undo, once the change is undone. `state` stays `Published`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undone: Option<Undone>,
     /// For a change set: map of each changed key to the version that its change is based on.
@@ -334,12 +336,12 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 51), inner(length(max = 2048)))]
     pub effective: Vec<String>,
-    /// True while the request is open and would override a descendant's value as `final`. An admin of the config
-    /// namespace and of its parent must then be among the approvers.
+    /// True while the request is open and a `final` value in it would override a descendant's own value. The approvers
+    /// must then include an admin of both the config namespace and its parent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_admin: bool,
-    /// Role subjects that may approve the request, such as `group:leads` or `user:bob`: the first 64. Empty once it is
-    /// decided.
+    /// Subjects whose role lets them approve the request, such as `group:leads` or `user:bob`: the first 64. Empty once
+    /// the request is decided.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 600)))]
     pub eligible_approvers: Vec<String>,
@@ -362,7 +364,7 @@ pub struct PublishRequestStatus {
     #[serde(default)]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub reviews: Vec<Review>,
-    /// Reviews that the nodes rejected, with the reason.
+    /// Reviews that the nodes did not accept, with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["reviewer"]))]
     pub refused_reviews: Vec<RefusedReview>,
@@ -384,7 +386,7 @@ pub struct Undone {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RecordedStep {
-    /// `Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.
+    /// Kind of step: `Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.
     pub step: String,
     /// The principal that performed the step.
     pub actor: String,
@@ -411,8 +413,8 @@ pub struct Violation {
 /// A likely mistake in the change of one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Warning {
-    /// `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-    /// `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
+    /// Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
+    /// `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
     /// `TooManyWarnings`.
     #[schemars(length(max = 64))]
     pub code: String,
@@ -460,7 +462,7 @@ pub struct ReviewStamp {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256))]
     pub uid: Option<String>,
-    /// Groups other than `system:*`.
+    /// The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 200), inner(length(max = 256)))]
     pub groups: Vec<String>,
@@ -479,19 +481,19 @@ pub struct ReviewStamp {
     /// ID of the stamp key that admission used.
     #[schemars(length(max = 64))]
     pub key_id: String,
-    /// Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+    /// MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
     #[schemars(length(max = 88))]
     pub signature: String,
 }
 
-/// A review that the nodes rejected.
+/// A review that the nodes did not accept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RefusedReview {
     /// The reviewer's user name.
     #[schemars(length(max = 256))]
     pub reviewer: String,
-    /// The `decision` of the rejected review.
+    /// The `decision` of the review that was not accepted.
     #[schemars(length(max = 32))]
     pub decision: String,
     /// Machine-readable reason, such as `SelfApproval`.

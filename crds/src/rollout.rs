@@ -14,7 +14,7 @@ pub struct Rollout {
     /// The stages, in order: 1 to 8. Each stage keeps the previous values until the stage before it has passed.
     #[garde(length(min = 1, max = 8), dive)]
     pub stages: Vec<RolloutStage>,
-    /// How long all stages must stay healthy after the last has passed. Default: `10m`.
+    /// Bake time: how long all stages must stay healthy after the last stage has passed. Default: `10m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
     #[garde(length(chars, max = 32))]
@@ -52,7 +52,8 @@ pub struct Check {
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 63))]
     pub name: String,
-    /// `PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.
+    /// `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+    /// the result must be within the threshold.
     #[garde(length(chars, min = 1, max = 1024))]
     pub query: String,
     /// The highest value that passes.
@@ -97,8 +98,8 @@ pub struct RolloutStage {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 8), dive)]
     pub checks: Vec<Check>,
-    /// How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time of two
-    /// liveness failures, and at least `2m`.
+    /// How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time that the
+    /// stage's slowest liveness probe takes to kill a container twice, and at least `2m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
     #[garde(length(chars, max = 32))]
@@ -119,7 +120,7 @@ pub struct RolloutStage {
 /// A workload in the same Kubernetes namespace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct WorkloadRef {
-    /// `Deployment`, `StatefulSet` or `DaemonSet`.
+    /// Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.
     #[garde(skip)]
     pub kind: WorkloadKind,
     /// Name of the workload.

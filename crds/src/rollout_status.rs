@@ -1,4 +1,5 @@
-//! The progress of rollouts and watches. The operator resumes from it after a restart.
+//! Status types that record the progress of rollouts and watches. After a restart, the operator resumes from this
+//! status.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,11 +11,11 @@ use crate::rollout::WorkloadKind;
 pub struct Delivery {
     /// Name of the stage.
     pub stage: String,
-    /// `Deployment`, `StatefulSet` or `DaemonSet`.
+    /// Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.
     pub kind: WorkloadKind,
     /// Name of the workload.
     pub name: String,
-    /// `Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.
+    /// State of the change in this workload: `Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.
     pub state: DeliveryState,
     /// Number of pods that have the change.
     pub updated: i32,
@@ -50,13 +51,13 @@ pub struct RolloutStatus {
     pub digest: String,
     /// Log index of the content that is being rolled out.
     pub revision: i64,
-    /// Log index at which the rollout was configured. Earlier changes restarted nothing.
+    /// Log index at which the rollout was configured. Changes before this index did not restart any workload.
     pub first_revision: i64,
-    /// Log indexes of the most recent changes in this rollout. A publish that replaces one of them does not wait for
-    /// the rollout to finish.
+    /// Log indexes of the most recent changes that this rollout delivers. A newer publish normally waits for the
+    /// rollout to finish, but not if it overwrites one of these changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<i64>,
-    /// Log indexes of the most recent changes that were replaced before their rollout had finished.
+    /// Log indexes of the most recent changes that were overwritten before their rollout had finished.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replaced: Vec<i64>,
     /// Log indexes of the most recent changes that did not alter the projected content.
@@ -71,7 +72,7 @@ pub struct RolloutStatus {
     /// The last content that finished its bake. A failed stage is rolled back to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_good: Option<GoodContent>,
-    /// Time since which all stages have had the content and been healthy. The bake is measured from it.
+    /// Time since which all stages have had the content and been healthy. The bake period starts at this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub baking_since: Option<String>,
     /// Number of times that stages were rolled back from this content to the last good content.
@@ -83,7 +84,7 @@ pub struct RolloutStatus {
     /// The current problem with the rollout's `ConfigMap`s, also reported in the `Projected` condition.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<ProjectionProblem>,
-    /// Why the content cannot be read or written.
+    /// Why the operator cannot read or write the projected content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked: Option<String>,
     /// The progress of each stage, in order.
@@ -107,7 +108,8 @@ pub struct StageStatus {
     /// Log index of the content that was blamed for a failure of this stage. Cleared when a rollout finishes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_revision: Option<i64>,
-    /// Value of the pod template annotation `confman.io/config-revision`, until the stage passes.
+    /// Value that the operator writes to the pod template annotation `confman.io/config-revision` to restart the
+    /// stage's workloads. Cleared when the stage passes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<String>,
     /// Time at which the stage received its content. Checks use the minute before as their baseline.
@@ -117,7 +119,7 @@ pub struct StageStatus {
     /// recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored_at: Option<String>,
-    /// Time since which the stage has been continuously healthy. The soak is measured from it.
+    /// Time since which the stage has been continuously healthy. The soak period starts at this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub soaking_since: Option<String>,
     /// Which check blocks the stage, and why.
@@ -132,7 +134,7 @@ pub struct StageStatus {
     /// IDs of the publish requests that still have to be undone because of the failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pending_undos: Vec<String>,
-    /// Whether the stage passed without running a pod.
+    /// Whether the stage passed although none of its pods ran the change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub untested: bool,
     /// Results of the stage's checks, while a change is being monitored.
@@ -146,11 +148,11 @@ pub struct StageStatus {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkloadStatus {
-    /// `Deployment`, `StatefulSet` or `DaemonSet`.
+    /// Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.
     pub kind: WorkloadKind,
     /// Name of the workload.
     pub name: String,
-    /// `Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.
+    /// State of the workload: `Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.
     pub state: DeliveryState,
     /// Number of pods that have the content.
     pub updated: i32,
@@ -171,10 +173,11 @@ pub struct WorkloadStatus {
     /// Start time of the last interruption.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interrupted_at: Option<String>,
-    /// Timestamps of the pods as of the last time that all were ready.
+    /// Pod timestamps recorded when all pods were last ready. The operator compares against them to detect
+    /// interruptions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ready_pods: Option<ReadyPods>,
-    /// Which pod is crash-looping, while no change is being monitored.
+    /// Describes a pod that is crash-looping while no change is being monitored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crash_loop: Option<String>,
     /// Digest of the workload's pod template before the restart.
@@ -192,7 +195,7 @@ pub struct WorkloadStatus {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GoodContent {
-    /// Digest of the content; empty if an earlier release did not retain it.
+    /// Digest of the content; empty if an earlier operator release did not retain the content.
     pub digest: String,
     /// Log index of the content.
     pub revision: i64,
@@ -208,7 +211,8 @@ pub struct ProjectionProblem {
     pub message: String,
 }
 
-/// Two timestamps that distinguish a pod that lost readiness from a new pod, without listing the pods.
+/// Summarizes a workload's ready pods in two timestamps, so that the operator can distinguish a pod that lost readiness
+/// from a new pod without recording every pod.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReadyPods {
@@ -228,7 +232,7 @@ pub struct CheckStatus {
     pub query: String,
     /// The check's threshold, such as `max 0.05`.
     pub threshold: String,
-    /// `Pending`, `Passing`, `Breaching`, `NoData` or `Error`.
+    /// State of the check: `Pending`, `Passing`, `Breaching`, `NoData` or `Error`.
     pub state: CheckState,
     /// The worst value of the result: the one closest to the threshold, or furthest beyond it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -242,13 +246,14 @@ pub struct CheckStatus {
     /// Time at which the check entered its current state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
-    /// Number of consecutive breaches.
+    /// Number of consecutive evaluations in which the check was beyond its threshold.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub breaches: i32,
     /// Number of times that the check interrupted the soak or bake and then passed again.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub interruptions: i32,
-    /// Whether the check already breached in the minute before the change. If so, it triggers no undo.
+    /// Whether the check was already beyond its threshold in the minute before the change. If so, the check does not
+    /// trigger an undo.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_before: Option<bool>,
 }
@@ -281,15 +286,15 @@ pub struct WatchProgress {
     pub revision: i64,
     /// Log index of the newest change that finished its bake.
     pub delivered_revision: i64,
-    /// A failure is blamed on the changes after this log index.
+    /// Log index after which changes are held responsible if the watch fails.
     pub suspects_after: i64,
-    /// Log indexes of the newest changes that were replaced during their bake.
+    /// Log indexes of the newest changes that were overwritten during their bake.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replaced: Vec<i64>,
     /// Log indexes of the newest changes that were blamed for a failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failed: Vec<i64>,
-    /// Publish time of the first change that a failure would be blamed on. Checks use the minute before as their
+    /// Publish time of the first change after `suspectsAfter`. Checks use the minute before this time as their
     /// baseline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_at: Option<String>,

@@ -1,4 +1,5 @@
-//! Declares a request's terms once for every spec that has them. They stay top-level fields, in manifests and in Rust.
+//! The terms of a request (`undoWindow`, `autoUndo` and `publishAt`), and the `with_terms!` macro that adds them to
+//! every spec that has them. The terms remain top-level fields, both in manifests and in Rust.
 
 /// The undo and scheduling options of a request, as written in a manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -11,9 +12,10 @@ pub struct Terms {
     pub publish_at: Option<String>,
 }
 
-/// Declares the spec of a `request` or `config_set`, or an `edit`, with a field for each term, and accessors for them
-/// as one [`Terms`]. Fields in `after_terms` are serialized after the terms. Admission writes an edit's terms, so the
-/// schema does not constrain those.
+/// Declares a struct with a field for each term, and accessors that get and set the fields as one [`Terms`].
+///
+/// The leading `request:`, `config_set:` or `edit:` selects the field descriptions and schema constraints. An `edit`
+/// has no constraints, because admission writes its terms. Fields in `after_terms` are serialized after the terms.
 macro_rules! with_terms {
     (request: $($item:tt)*) => { with_terms!(@declare request = true, set = false, edit = false; $($item)*); };
     (config_set: $($item:tt)*) => { with_terms!(@declare request = false, set = true, edit = false; $($item)*); };

@@ -1,13 +1,15 @@
-//! Validation with garde. schemars reads the same `length` and `range` attributes, so the CRDs and admission share their limits.
+//! Validates specs with garde. schemars reads the same `length` and `range` attributes, so the CRD schemas and
+//! admission enforce the same limits.
 //!
-//! Kubernetes counts the length of a string in characters, and so does `length(chars, …)`.
+//! Strings use `length(chars, …)`, because Kubernetes counts the length of a string in characters.
 
 use garde::Validate;
 
 /// Maximum number of field errors in one rejection message.
 const MAX_ERRORS: usize = 8;
 
-/// Validates `value`, which is at `field` of an object. The error names each invalid field by its path in the manifest.
+/// Validates `value`, found at the path `field` (such as `spec`) of an object. The error names up to `MAX_ERRORS`
+/// invalid fields by their path in the manifest.
 pub fn validate(field: &str, value: &impl Validate<Context = ()>) -> Result<(), String> {
     value.validate().map_err(|report| {
         let errors = report.iter().take(MAX_ERRORS);
@@ -28,8 +30,8 @@ fn to_json_path(path: &str) -> String {
     renamed
 }
 
-/// garde rule: a valid Kubernetes object name. Needed because admission puts the name into a request path before the
-/// API server has checked its pattern.
+/// A garde rule that checks that `name` is a valid Kubernetes object name. Admission puts the name into a request URL
+/// before the API server has checked it against the schema's pattern.
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature of a garde rule")]
 pub(crate) fn check_object_name(name: &str, (): &()) -> garde::Result {
     let is_alphanumeric = |character: char| character.is_ascii_lowercase() || character.is_ascii_digit();

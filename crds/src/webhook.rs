@@ -15,10 +15,11 @@ pub struct Webhook {
     #[schemars(regex(pattern = r"^[a-z0-9-]+$"))]
     #[garde(length(chars, min = 1, max = 63))]
     pub name: String,
-    /// An https URL with a public address. `{secret}` in its path or query is replaced by the Secret's `token`.
+    /// The https URL that receives the events; its host must have a public address. `{secret}` in the path or query is
+    /// replaced by the Secret's `token`.
     #[garde(length(chars, min = 1, max = 2048))]
     pub url: String,
-    /// See [`WebhookFormat`], whose description the CRD shows.
+    /// Payload format. The CRD shows the text of [`WebhookFormat`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<WebhookFormat>,
     /// Event types to send. Default: all.
@@ -27,8 +28,8 @@ pub struct Webhook {
     #[garde(length(max = 6))]
     pub events: Vec<WebhookEvent>,
     /// Secret in the same Kubernetes namespace, labelled `confman.io/use: webhook`. Its entries are `key` (one to four
-    /// signing keys, each a line of `whsec_` and base64), `namespace` (the path that may use it, with its descendants)
-    /// and, for `{secret}`, `token`.
+    /// signing keys, one per line, each `whsec_` followed by base64), `namespace` (the config namespace that may use
+    /// the Secret, along with its descendants) and `token` (the value of `{secret}`, if that is used).
     #[garde(dive)]
     pub secret_ref: WebhookSecretRef,
     /// Also send the events of descendant namespaces. Default: false.
@@ -47,8 +48,9 @@ pub struct Webhook {
     pub values: Option<bool>,
 }
 
-/// A webhook's Secret. Its entries are `key` (one to four lines of `whsec_` and base64), `namespace` (the path that may
-/// use it, with its descendants) and, if the URL or a header contains `{secret}`, `token`.
+/// A webhook's Secret. Its entries are `key` (one to four signing keys, one per line, each `whsec_` followed by
+/// base64), `namespace` (the config namespace that may use the Secret, along with its descendants) and, if the URL or a
+/// header contains `{secret}`, `token`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct WebhookSecretRef {

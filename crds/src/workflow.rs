@@ -19,10 +19,10 @@ pub struct Workflow {
     #[serde(default = "default_min_approvers")]
     #[garde(range(min = 1, max = 16))]
     pub min_approvers: i32,
-    /// See [`PublishMode`], whose description the CRD shows.
+    /// How an approved change is published. The generated CRD replaces this text with that of [`PublishMode`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub publish: Option<PublishMode>,
-    /// See [`RollbackMode`], whose description the CRD shows.
+    /// Whether a rollback needs approval. The generated CRD replaces this text with that of [`RollbackMode`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<RollbackMode>,
     /// Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
@@ -35,7 +35,7 @@ pub struct Workflow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 2000))]
     pub max_keys_per_request: Option<i32>,
-    /// See [`WarningMode`], whose description the CRD shows.
+    /// Whether warnings block a change. The generated CRD replaces this text with that of [`WarningMode`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warnings: Option<WarningMode>,
     /// The undo window of requests that set no `undoWindow`, such as `1h`. Default: inherited, else none.
@@ -54,15 +54,15 @@ pub struct Workflow {
     pub protect_inherited: Option<bool>,
 }
 
-/// A period in which nothing is published.
+/// A period during which publishing in the namespace is blocked.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[garde(allow_unvalidated)]
 pub struct Freeze {
-    /// Start, in RFC 3339. Default: now.
+    /// When the freeze starts, as an RFC 3339 time. Default: now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub from: Option<String>,
-    /// End, in RFC 3339. Default: until the freeze is removed.
+    /// When the freeze ends, as an RFC 3339 time. Default: it lasts until it is removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub until: Option<String>,
@@ -80,8 +80,8 @@ fn default_min_approvers() -> i32 {
     1
 }
 
-/// `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
-/// `automatic`.
+/// How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+/// inherited, else `automatic`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PublishMode {
@@ -91,8 +91,8 @@ pub enum PublishMode {
     Manual,
 }
 
-/// `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
-/// else `reviewed`.
+/// Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+/// approval. Default: inherited, else `reviewed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum RollbackMode {
@@ -102,8 +102,8 @@ pub enum RollbackMode {
     Reviewed,
 }
 
-/// `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
-/// else `warn`.
+/// Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
+/// Default: inherited, else `warn`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum WarningMode {
@@ -155,11 +155,11 @@ pub struct SchemaConfigMapRef {
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub name: String,
-    /// Key of the entry, such as `schema.json`, with JSON text of at most 1 MiB.
+    /// Key of the `ConfigMap` entry, such as `schema.json`. The entry holds JSON text of at most 1 MiB.
     #[schemars(regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub key: String,
-    /// SHA-256 of the entry, as from `sha256sum`: `sha256:` and 64 hex digits.
+    /// SHA-256 of the entry: `sha256:` followed by the 64 hex digits that `sha256sum` prints.
     #[schemars(regex(pattern = r"^sha256:[0-9a-f]{64}$"))]
     #[garde(length(chars, max = 71))]
     pub digest: String,
@@ -172,7 +172,7 @@ pub struct SchemaReference {
     /// Path of the schema under `/api/v1/schemas`, such as `/teams/payments`.
     #[garde(length(chars, min = 1, max = 512))]
     pub path: String,
-    /// Revision number, from 1.
+    /// Revision number of the schema, starting at 1.
     #[garde(range(min = 1))]
     pub revision: i64,
 }

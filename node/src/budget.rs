@@ -22,12 +22,12 @@ impl Default for MemoryBudget {
 }
 
 impl MemoryBudget {
-    /// A smaller limit does not shrink the shares any further.
+    /// Lower bound of the budget in bytes, used even if the memory limit is smaller.
     const MIN_BYTES: usize = 256 * MIB;
-    /// A larger limit does not make a node faster.
+    /// Upper bound of the budget in bytes; more memory does not make a node faster.
     const MAX_BYTES: usize = 8192 * MIB;
 
-    /// `limit` is in bytes, and is clamped to the supported range.
+    /// Creates a budget for a memory limit of `limit` bytes, clamped to the supported range.
     pub fn new(limit: u64) -> Self {
         Self {
             limit: usize::try_from(limit)
@@ -42,12 +42,13 @@ impl MemoryBudget {
         cgroup_limit(&cgroups, Path::new("/sys/fs/cgroup")).map_or_else(Self::default, Self::new)
     }
 
-    /// In bytes.
+    /// The total budget in bytes.
     pub const fn limit(self) -> usize {
         self.limit
     }
 
-    /// Bytes allowed for request bodies in flight. Writes forwarded by followers get the same amount again.
+    /// Bytes allowed for request bodies in flight. Writes forwarded by followers have a separate allowance of the same
+    /// size.
     pub const fn request_body_bytes(self) -> usize {
         self.limit / 64
     }
@@ -76,8 +77,8 @@ impl MemoryBudget {
     }
 }
 
-/// Returns the lowest memory limit of the cgroup named in `cgroups` (`/proc/self/cgroup`) and its ancestors. Inside a
-/// container, the mount's root is the container's own cgroup, regardless of the path named.
+/// Returns the lowest memory limit of the cgroup named in `cgroups` (the text of `/proc/self/cgroup`) and its
+/// ancestors. Inside a container, the root of `mount` is the container's own cgroup, whatever path `cgroups` names.
 fn cgroup_limit(cgroups: &str, mount: &Path) -> Option<u64> {
     /// cgroup v1 represents "no limit" as a number just below 2^63.
     const UNLIMITED: u64 = 1 << 62;

@@ -9,6 +9,7 @@ use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_store::{ReadError, SnapshotView};
 
+/// The effective value of one key before and after a change; `None` where the key has no value.
 pub(crate) struct KeyDiff<'r> {
     pub(crate) key: &'r ConfigKey,
     pub(crate) before: Option<EffectiveValue>,
@@ -20,12 +21,12 @@ impl KeyDiff<'_> {
         self.before.iter().chain(&self.after)
     }
 
-    /// Returns `true` if either side is a secret. Both are then masked, because the old value hints at the new one.
+    /// Returns `true` if the old or new value is a secret. Both values are then masked, because one hints at the other.
     pub(crate) fn is_secret(&self) -> bool {
         self.present_values().any(|side| side.is_secret)
     }
 
-    /// False once retention has dropped one of the values.
+    /// Returns `false` if history retention has dropped the old or new value.
     pub(crate) fn is_complete(&self) -> bool {
         self.present_values().all(|side| side.value.is_some())
     }
@@ -49,8 +50,9 @@ impl KeyDiff<'_> {
 
 /// Returns the diff for one `change` of `request`, in the request's own namespace.
 ///
-/// Given the `effect` of an open request, an override is compared with the currently inherited value. A deletion always
-/// shows the inherited value recorded at submission, since no other can be published.
+/// `effect` is given for an open request; a new override is then compared with the value that is inherited now. A
+/// deletion shows the inherited value recorded at submission, if there is one, because it cannot be published with any
+/// other.
 pub(crate) fn diff_for_request<'r>(
     state: &SnapshotView<'_>,
     request: &'r PublishRequest,
@@ -85,7 +87,8 @@ pub(crate) fn diff_for_request<'r>(
     Ok(KeyDiff { key, before, after }.mask_if(change.is_masked()))
 }
 
-/// Returns the diff for a `change` in any affected view. `new` is the value that the request writes to the key, if any.
+/// Returns the diff for a `change` in any effective view that a request affects. `new` is the value that the request
+/// writes to the key, if any.
 pub(crate) fn diff_for_effect<'r>(
     state: &SnapshotView<'_>,
     change: &'r KeyEffect,

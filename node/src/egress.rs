@@ -24,7 +24,8 @@ const PASSWORD_VAR: &str = "CONFMAN_EGRESS_PROXY_PASSWORD";
 const NO_PROXY_VAR: &str = "CONFMAN_EGRESS_NO_PROXY";
 const WEBHOOK_HOSTS_VAR: &str = "CONFMAN_EGRESS_PROXY_WEBHOOK_HOSTS";
 
-/// Destinations that a proxy cannot reach for the node: localhost, cloud metadata endpoints and Kubernetes Services.
+/// Destinations that always bypass the proxy, which cannot reach them: localhost, cloud metadata endpoints and
+/// Kubernetes Services.
 const BUILT_IN_NO_PROXY: &str = "localhost,127.0.0.0/8,::1,169.254.0.0/16,fe80::/10,fd00:ec2::/32,fd20:ce::254,\
                              metadata.google.internal,.svc,.cluster.local";
 
@@ -39,7 +40,7 @@ pub enum EgressError {
     WebhookHost(String),
 }
 
-/// An egress proxy. Cheap to clone.
+/// The settings of the HTTP proxy for outbound requests. Cheap to clone.
 #[derive(Clone)]
 pub struct EgressProxy(Arc<ProxySettings>);
 
@@ -57,7 +58,7 @@ impl fmt::Debug for EgressProxy {
 }
 
 impl EgressProxy {
-    /// `None` if no proxy is configured.
+    /// Reads the proxy settings from the environment. Returns `None` if no proxy is configured.
     pub fn from_env() -> Result<Option<Self>, EgressError> {
         Self::from_variables(|name| std::env::var(name).ok())
     }
@@ -93,12 +94,13 @@ impl EgressProxy {
         &self.0.no_proxy
     }
 
-    /// `authority` is `host:port`.
+    /// Returns `true` if connections to `authority` (`host:port`) go through the proxy.
     pub fn applies_to(&self, authority: &str) -> bool {
         self.match_destination(authority).is_some()
     }
 
-    /// Whether the proxy is configured to resolve this webhook host, so that the node cannot check its addresses.
+    /// Returns `true` if the proxy resolves this webhook host name itself, in which case the node cannot check its
+    /// addresses.
     pub fn resolves_webhook_host(&self, name: &str) -> bool {
         let matches = |host: &String| {
             host.strip_prefix('*')
@@ -131,7 +133,7 @@ impl EgressProxy {
 fn parse_proxy_url(text: &str, username: Option<String>, password: Option<String>) -> Result<Url, EgressError> {
     let is_plain = |url: &Url| url.scheme() == "http" && url.path() == "/" && url.query().is_none();
     let mut url = Url::parse(text).ok().filter(is_plain).ok_or(EgressError::Url)?;
-    // `Url` escapes everything but the percent sign.
+    // `Url` percent-encodes credentials, but leaves `%` itself unchanged.
     let escaped = |text: String| text.replace('%', "%25");
     match (username.map(escaped), password.map(escaped)) {
         (Some(username), password) => url
@@ -141,7 +143,7 @@ fn parse_proxy_url(text: &str, username: Option<String>, password: Option<String
         (None, Some(_)) => return Err(EgressError::Username),
         (None, None) => {}
     }
-    // The matcher would silently ignore a URL that it cannot parse.
+    // Check the URL here, because hyper's `Matcher` would silently ignore one that it cannot parse.
     url.as_str().parse::<Uri>().map_err(|_| EgressError::Url)?;
     Ok(url)
 }
@@ -164,7 +166,7 @@ pub(crate) mod tests {
         })
     }
 
-    /// Proxy settings for tests that never connect.
+    /// Returns proxy settings for tests that never open a connection.
     pub(crate) fn test_proxy(no_proxy: &str, webhook_hosts: &str) -> EgressProxy {
         let variables = [
             (URL_VAR, "http://proxy.test:3128"),

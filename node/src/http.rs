@@ -47,34 +47,40 @@ use crate::tasks::watch::Feed;
 use crate::telemetry::metrics::Metrics;
 use crate::validate::Validator;
 
-/// The node's components and limits, shared by all handlers. Hidden fields keep released names; use their accessors.
+/// The node's components and limits, shared by all handlers. The `#[doc(hidden)]` fields keep their released names for
+/// compatibility; use their accessor methods instead.
 pub struct App {
     pub reader: Reader,
     /// The change feed for watches and long polls.
     pub feed: Feed,
     pub proposer: Proposer,
     pub bootstrap: Bootstrap,
-    /// Only for reading Raft's status.
+    /// The Raft handle. Handlers use it for status and snapshots; writes go through `proposer`.
     pub raft: Raft,
+    /// The schema validator; use [`Self::validator`].
     #[doc(hidden)]
     pub judge: Validator,
     pub reporter: Reporter,
     pub membership: MembershipManager,
     pub backups: Backups,
+    /// The free space monitor of the data volume; use [`Self::disk_space`].
     #[doc(hidden)]
     pub room: DiskSpace,
-    /// Storage sizes, for metrics.
+    /// The store's statistics, for metrics and the readiness probe.
     pub stats: StoreStats,
     pub authenticator: Arc<Authenticator>,
     pub rotation: RotationTracker,
     pub metrics: Metrics,
+    /// The public port's concurrency limiter; use [`Self::public_limiter`].
     #[doc(hidden)]
     pub public_places: Arc<ConcurrencyLimiter>,
+    /// The internal port's concurrency limiter; use [`Self::internal_limiter`].
     #[doc(hidden)]
     pub internal_places: Arc<ConcurrencyLimiter>,
     /// The memory budget for large request bodies, in bytes, shared fairly between principals.
     pub bodies: Shares<Principal>,
     pub views: ViewCache,
+    /// The semaphore for audit exports and verifications; use [`Self::audit_permits`].
     #[doc(hidden)]
     pub audit_walks: Arc<Semaphore>,
     /// Limits concurrent parsing of configuration files.
@@ -102,7 +108,8 @@ impl App {
         &self.public_places
     }
 
-    /// Limits concurrent requests on the internal port. Separate, so that clients cannot starve the operator.
+    /// Limits concurrent requests on the internal port, separately from the public port so that clients cannot starve
+    /// the operator.
     pub fn internal_limiter(&self) -> &Arc<ConcurrencyLimiter> {
         &self.internal_places
     }
@@ -114,8 +121,8 @@ impl App {
 
     /// Waits until the local state meets the request's `consistency` and `maxAge`.
     ///
-    /// Only authorized callers may wait for a future index. If `may_read` fails even on the latest committed state,
-    /// this returns without waiting, and the handler rejects the request.
+    /// Only authorized callers may wait for a future log index. If `may_read` returns `false` even for the latest
+    /// committed state, this returns without waiting for that index, and the handler must reject the request.
     pub(crate) async fn wait_for_consistency(
         &self,
         ctx: &RequestContext,
@@ -179,6 +186,7 @@ impl App {
         })
     }
 
+    /// Returns `version` with its value decrypted, or unchanged if the value is not encrypted.
     pub(crate) fn decrypt(&self, mut version: Arc<Version>) -> Result<Arc<Version>, Problem> {
         if let Some(value) = decrypt_value(self.validator().secrets(), &version)? {
             Arc::make_mut(&mut version).value = Some(value);
@@ -219,7 +227,7 @@ fn decrypt_value(secrets: &Secrets, version: &Version) -> Result<Option<ConfigVa
     })
 }
 
-/// A panic in `work` becomes a 500.
+/// Runs `work` on a blocking thread. A panic in it becomes a 500.
 pub(crate) async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
     let result = tokio::task::spawn_blocking(work).await;
     result.map_err(|_| Problem::new(ProblemType::Internal, "the node failed; its log says why"))

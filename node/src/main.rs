@@ -6,7 +6,8 @@ use clap::Parser as _;
 use confman_node::cli::args::{Args, Command};
 use confman_node::cli::{audit, dev, healthcheck, keys, recover, run};
 
-/// Faster than the C library's allocator for the many buffer sizes that requests use. The C++ databases use it too.
+/// mimalloc is faster than the C library's allocator for the many buffer sizes that requests use. It also replaces
+/// `malloc` for the embedded C++ databases.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -1,4 +1,4 @@
-//! The composition root: opens the store, starts Raft and the listeners, and stops them in the right order.
+//! Assembles a running `Node`: opens the store, starts Raft and the listeners, and stops them in the right order.
 
 mod authentication;
 mod background;
@@ -29,7 +29,7 @@ const TASK_STOP_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Addresses {
     pub http: SocketAddr,
-    /// The operator's API; `None` if disabled.
+    /// The address of the internal port, which serves the operator's API; `None` if it is disabled.
     pub internal: Option<SocketAddr>,
     pub peer: SocketAddr,
     pub metrics: SocketAddr,
@@ -76,7 +76,7 @@ impl Node {
         &self.app
     }
 
-    /// Completes with the reason if the storage fails or Raft stops unexpectedly.
+    /// Waits until the storage fails or Raft stops unexpectedly, and returns the reason.
     pub async fn wait_for_failure(&self) -> String {
         // Watch the server metrics; the full metrics change several times per write and would wake this task as often.
         let mut metrics = self.raft.server_metrics();
@@ -98,7 +98,7 @@ impl Node {
     /// Shuts down in order: report not ready, transfer leadership, drain requests, stop Raft, close the store.
     pub async fn stop(self) {
         self.app.stopping.cancel();
-        // Shutdown continues even if there is no successor.
+        // Shutdown continues even if no other node can take over as leader.
         leader_transfer::transfer_leadership(&self.raft, |_| true).await;
         self.client_tasks.stop(DRAIN_TIMEOUT).await;
         if let Err(error) = self.raft.shutdown().await {

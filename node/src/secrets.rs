@@ -28,12 +28,12 @@ pub use crate::compat::secrets::*;
 const MAX_KEYS: usize = 16;
 const MAX_FILE_BYTES: u64 = 64 * 1024;
 
-/// Messages never contain key material.
+/// An error loading the encryption key file. Messages never contain key material.
 #[derive(Debug, thiserror::Error)]
 pub enum KeysError {
     #[error("the sealing keys cannot be read from {path}")]
     Read { path: String, source: std::io::Error },
-    /// `line` starts at 1.
+    /// A line is malformed. `line` is 1-based.
     #[error(
         "line {line} of the sealing keys must be NAME:BASE64 with a name of 1 to 64 of [A-Za-z0-9._-] and 32 bytes"
     )]
@@ -76,7 +76,7 @@ pub struct Secrets {
 }
 
 struct EncryptionKeySet {
-    /// In file order; never empty.
+    /// The key names in file order; never empty.
     names: Vec<String>,
     /// Name of the key used for encryption.
     current: String,
@@ -130,7 +130,7 @@ impl EncryptionKeySet {
 }
 
 impl Secrets {
-    /// The key that encrypts; `None` if no keys are loaded.
+    /// The name of the key used for encryption; `None` if no keys are loaded.
     pub fn current_key_name(&self) -> Option<String> {
         self.keys.load().as_ref().map(|keys| keys.current.clone())
     }
@@ -140,7 +140,7 @@ impl Secrets {
         self.keys.load().as_ref().map(|keys| keys.fingerprint)
     }
 
-    /// In file order.
+    /// The names of all loaded keys, in file order.
     pub fn key_names(&self) -> Vec<String> {
         self.keys().map(|keys| keys.names.clone()).unwrap_or_default()
     }
@@ -149,7 +149,8 @@ impl Secrets {
         self.keys.load_full().ok_or(SecretError::NoKey)
     }
 
-    /// Encrypts `value` if its key is `encrypted`, or gives it a keyed digest if the key is only `sensitive`.
+    /// Encrypts `value` if `rules` mark it as `encrypted`, or gives it a keyed digest if they mark it only as
+    /// `sensitive`.
     pub(crate) fn protect(
         &self,
         path: KeyPath<'_>,

@@ -1,8 +1,8 @@
 //! A weighted semaphore that divides a limited resource fairly: a holder may own at most as much as is still free.
 //!
-//! A lone holder gets half, so greedy holders always leave capacity for others. A fixed per-holder limit with the same
-//! guarantee would be too low for many clients behind one address. (Choudhury and Hahne, "Dynamic queue length
-//! thresholds for shared-memory packet switches", 1998.)
+//! A lone holder can take about half in small steps, so greedy holders leave capacity for others. A fixed per-holder
+//! limit with the same guarantee would be too low for many clients behind one address. (Choudhury and Hahne, "Dynamic
+//! queue length thresholds for shared-memory packet switches", 1998.)
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,6 +23,7 @@ struct Usage<K: Ord> {
     queues: BTreeMap<K, Arc<tokio::sync::Mutex<()>>>,
 }
 
+/// The limit on how much of a pool one holder may own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Quota {
     /// At most the capacity that is currently free.

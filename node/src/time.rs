@@ -2,7 +2,7 @@
 
 use confman_core::ids::Timestamp;
 
-/// May be skewed, and is not monotonic.
+/// Returns the wall clock time, which may be skewed and is not monotonic.
 pub fn now() -> Timestamp {
     Timestamp::from_millis(jiff::Timestamp::now().as_millisecond())
 }

@@ -80,7 +80,7 @@ pub struct Validator {
     pub(crate) state: StateReader,
     pub(crate) schemas: Arc<SchemaCache>,
     secrets: Secrets,
-    /// Set when running on an async worker, where expensive work fails with `TakesLong` instead of blocking it.
+    /// Set when running on an async worker thread, which must not block: expensive work then fails with `TakesLong`.
     is_inline: bool,
     active_schemas: Arc<RwLock<ActiveSchemaCache>>,
 }
@@ -250,15 +250,16 @@ impl Validator {
         value: &ConfigValue,
     ) -> Result<Vec<Violation>, ValidationError> {
         let edit = Edit::single_value(key, Some(value));
-        // Descendants may be named: only editors read drafts, and descendants inherit roles along with values.
+        // Violations may name any descendant: only editors read drafts, and descendants inherit roles along with
+        // values.
         let verdict = self
             .state
             .read(|view| self.build_verdict(view, namespace, &edit, ValidationPurpose::Write, &|_| true))?;
         Ok(verdict.map(|verdict| verdict.violations).unwrap_or_default())
     }
 
-    /// Returns the verdict on publishing `edit`, with warnings if the workflow denies them. `actor` is the HTTP caller,
-    /// if any; violations name only the descendants that they may read.
+    /// Returns the verdict on publishing `edit`, including warnings if `workflow.warnings` is `deny`. `actor` is the
+    /// HTTP caller, if any; violations name only the descendants that this caller may read.
     fn validate_write(
         &self,
         view: &SnapshotView<'_>,
@@ -295,7 +296,7 @@ impl Validator {
         Ok(())
     }
 
-    /// Like [`Self::defer_if`], but estimates the cost of validating `object`, and only in inline mode.
+    /// In inline mode, fails with `TakesLong` if validating `object` against `schema_set` would be slow.
     fn defer_if_slow(&self, schema_set: &SchemaSet, object: &NamespaceDocument) -> Result<(), ValidationError> {
         self.defer_if(self.is_inline && !schema_set.fits_quick_budget(object))
     }
@@ -319,7 +320,7 @@ impl Validator {
         SchemaValue::from_value(&self.secrets.decrypt_or_original(namespace, key, value))
     }
 
-    /// Protects `value` if the verdict marks its key as a secret.
+    /// Encrypts `value`, or gives it a keyed digest, if the verdict marks its key as a secret.
     fn protect_secret(
         &self,
         namespace: &NamespacePath,
@@ -341,8 +342,8 @@ impl Validator {
     }
 }
 
-/// Always `false` without an `actor`: the rejection then goes into an object's status or the log, and must not name
-/// descendants.
+/// Returns whether `actor` may read the namespace at `path`. Without an actor the result is `false`: the rejection then
+/// goes into an object's status or the log, and must not name descendants.
 fn can_read_namespace(view: &SnapshotView<'_>, actor: Option<&Actor>, path: &NamespacePath) -> bool {
     let lineage = || lineage(view.namespaces(), path);
     actor.is_some_and(|actor| is_authorized(iter_lineage(&lineage()), actor, Action::ReadPublished))

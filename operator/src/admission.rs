@@ -2,9 +2,10 @@
 //!
 //! 1. The webhook (`server`) validates a write and adds a stamp that carries a MAC, not yet a signature.
 //! 2. The admission policies let only the user named in the stamp store it.
-//! 3. The operator asks for a signature; `stored` reads the stamp back from the API server and signs it.
+//! 3. The operator requests a signature; the `stored` module reads the stamp back from the API server and signs it.
 //!
-//! The nodes' state machine repeats every decision. Admission denies a write only to fail early with a clear message.
+//! The nodes' state machine enforces the governance rules again, so admission checks those only to fail early with a
+//! clear message. The nodes cannot repeat checks that need the API server, such as the RBAC check on a reviewer.
 
 pub mod args;
 mod certificate;

@@ -1,5 +1,5 @@
-//! Issues X.509 certificates: CAs, and leaves for the nodes, the operator's client and the admission webhook. A
-//! holder's permissions follow from the names in its leaf.
+//! Issues X.509 certificates: CAs, and leaf certificates for the nodes, the operator's client and the admission
+//! webhook. The names in a leaf certificate determine what its holder may do.
 
 use std::time::Duration;
 

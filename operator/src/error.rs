@@ -19,7 +19,7 @@ pub enum Error {
         doing: &'static str,
         source: Box<ClientError>,
     },
-    /// No client for the cluster's nodes could be built.
+    /// No client for the cluster's nodes could be built. The variant keeps its name for compatibility.
     #[error("reach the nodes")]
     Courier(#[from] NodeClientError),
     /// Admission temporarily cannot sign a stamp.
@@ -38,6 +38,7 @@ pub enum Error {
 }
 
 impl Error {
+    /// Returns a function for `map_err` that wraps a Kubernetes error with the `action` that failed.
     pub fn kubernetes(action: &'static str) -> impl FnOnce(kube::Error) -> Self {
         move |source| Self::Kubernetes {
             doing: action,
@@ -59,6 +60,7 @@ impl Error {
         }
     }
 
+    /// Returns a function for `map_err` that wraps a node's error with the `action` that failed.
     pub fn node(action: &'static str) -> impl FnOnce(ClientError) -> Self {
         move |source| Self::Node {
             doing: action,

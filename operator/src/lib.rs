@@ -1,9 +1,9 @@
 //! The Kubernetes operator of Confman. It runs clusters, relays Kubernetes objects to their nodes, and reports the
 //! results in status.
 //!
-//! The nodes decide what is published: roles, approvals and schemas. The operator has rules of its own: admission
-//! attests who wrote each object and checks RBAC, and the controllers decide how a `ConfigSet` becomes requests, how
-//! published values reach pods, and when a failed rollout asks for an undo.
+//! The nodes decide what is published, by checking roles, approvals and schemas. The operator has rules of its own:
+//! admission attests who wrote each object and checks RBAC, and the controllers decide how a `ConfigSet` becomes
+//! requests, how published values reach pods, and when a failed rollout triggers an undo.
 //!
 //! - `admission`: the webhook, and the endpoint that signs stamps.
 //! - `controllers`: the reconcilers, each of which observes, plans without I/O, executes and writes the status.

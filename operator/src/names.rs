@@ -5,7 +5,8 @@ use confman_crds::{ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
 
 const UID_LEN: usize = 36;
-/// Name suffixes of a cluster's own `ConfigMap`s. They are reserved, because nodes trust those contents.
+/// Name suffixes of a cluster's own `ConfigMap`s. Projections may not use them, because nodes and clients trust the
+/// contents of those `ConfigMap`s.
 const SERVER_CA_SUFFIX: &str = "-server-ca";
 const SERVICE_ACCOUNTS_SUFFIX: &str = "-service-accounts";
 
@@ -16,7 +17,8 @@ pub fn is_reserved_config_map_name(name: &str) -> bool {
     name.ends_with(SERVER_CA_SUFFIX) || name.ends_with(SERVICE_ACCOUNTS_SUFFIX)
 }
 
-/// Returns the cluster ID: the UID of the cluster's original object, plus `-N` after each quorum recovery.
+/// Returns the cluster ID: the UID of the cluster's original object, followed by `-N` if it was recovered after quorum
+/// loss.
 pub fn cluster_id(cluster: &ConfmanCluster) -> String {
     let original = original_uid(cluster);
     let recorded = cluster.status.as_ref().and_then(|status| status.cluster_id.clone());
@@ -39,7 +41,8 @@ pub(super) fn original_uid(cluster: &ConfmanCluster) -> String {
     first.or_else(|| cluster.uid()).unwrap_or_default()
 }
 
-/// 1 if `id` is `uid`, and N if it is `uid-N` (after N - 1 recoveries). `None` if `id` belongs to another cluster.
+/// Returns which incarnation of the cluster with the original `uid` has the ID `id`: 1 if `id` is `uid`, and N if it is
+/// `uid-N` (after N - 1 quorum recoveries). `None` if `id` belongs to another cluster.
 pub(super) fn incarnation_number(id: &str, uid: &str) -> Option<u32> {
     match id.strip_prefix(uid)? {
         "" => Some(1),
@@ -114,6 +117,7 @@ impl ClusterNames {
         format!("{}-courier", self.cluster)
     }
 
+    /// The Secret with the nodes' certificates and keys.
     pub fn nodes_secret(&self) -> String {
         format!("{}-nodes", self.cluster)
     }
@@ -123,7 +127,7 @@ impl ClusterNames {
         format!("{}-http", self.cluster)
     }
 
-    /// The `ConfigMap` with the CA that clients verify the nodes with.
+    /// The `ConfigMap` that publishes the CA of the serving certificate to clients.
     pub fn server_ca_config_map(&self) -> String {
         format!("{}{SERVER_CA_SUFFIX}", self.cluster)
     }
@@ -148,7 +152,7 @@ impl ClusterNames {
     }
 }
 
-/// 1 if `status.clusterVersion` is not set yet.
+/// Returns `status.clusterVersion`, or 1 if that is not set yet.
 pub(crate) fn cluster_version(cluster: &ConfmanCluster) -> u16 {
     let version = cluster.status.as_ref().and_then(|status| status.cluster_version);
     version.and_then(|version| u16::try_from(version).ok()).unwrap_or(1)

@@ -5,11 +5,11 @@
 #[derive(Clone, Debug, PartialEq, Eq, strum::Display, strum::EnumString)]
 #[rustfmt::skip]
 pub(crate) enum Reason {
-    // Several kinds of object.
+    // Reasons shared by several kinds of object.
     AdmissionNotEnforced, AdmissionUnavailable, AlreadyPublished, ChangedElsewhere, ClusterMissing, ClusterNotReady,
     ClusterUnavailable, ClusterVersionTooOld, Forbidden, Frozen, InvalidSpec, InvalidStamp, NameTaken, NamespaceMissing,
     NamespaceNotReady, NotStamped, Outdated, Published, Rejected, Superseded, WaitingForReviews, Withdrawn,
-    // `ConfmanCluster`.
+    // Reasons of a `ConfmanCluster`.
     Adopting, ApiKeysSecretMissing, AsInstalled, AuthorityMismatch, AuthorityMissing, Bootstrapping, CertManagerMissing,
     CertificatePending, CertificateSecretMissing, DamagedSecret, Deleting, EncryptionKeySecretMissing,
     EncryptionKeysNotInUse, Enforced, Expired, ExpiresSoon, Failed, Invalid, InvalidTime, KubernetesNodeMissing,
@@ -17,21 +17,22 @@ pub(crate) enum Reason {
     NotAsInstalled, NothingLeft, NothingLost, NothingToAdopt, OtherCluster, Paused, Pending, PresetRequired,
     PruningFailed, Quorum, QuorumLost, Recovering, Restoring, RollingUpdate, Scaling, SecretsOfAnotherCluster, Serving,
     StampKeysMissing, Taken, TooFewAdmins, TooOld, VolumeLost, VolumesCannotGrow, VolumesGrow, VolumesRenewed,
-    // `ConfigNamespace`, with its projections and webhooks.
+    // Reasons of a `ConfigNamespace`, including its projections and webhooks.
     AncestorNotDeclared, ContentLost, Declared, DelegationRemoved, DeliveryFails, FreezeScheduled, GovernancePending,
     NodeRefused, NotRenderable, Projected, Projecting, RestartDenied, SchemaChanged, SchemaMissing, SecretInvalid,
     SecretMissing, SecretNotLabelled, SecretNotReadable, SecretOfAnother, SecretsReady, TooLarge, ValuesBreakSchema,
     ValuesHold, ValuesTooOld, WriteDenied,
-    // `PublishRequest`.
+    // Reasons of a `PublishRequest`.
     AlreadyApplied, OfAnotherCluster, Submitted, Unreadable, ValueChangedSince, WaitingForPublisher,
-    // `ConfigSet`.
+    // Reasons of a `ConfigSet`.
     Drifted, KeyClaimedTwice, NotPruned, PrunesClaimedKey, Submitting,
-    // The `Delivered` condition; `DeliveryReason` ranks them.
+    // Reasons of the `Delivered` condition; `DeliveryReason` defines their priority.
     NotProjected, Delivered, PartlyProjected, Untested, CrashLooping, Queued, Baking, Soaking, RollingOut,
     RolloutBlocked, RolloutFailed, Replaced, Undone,
     // Rejections by the nodes that the operator acts on.
     NewerClusterVersion, StaleGovernanceStamp, StampKeyExpired, UnknownStampKey, ValidationFailed,
-    /// Any other code, from a node or a stored status. Only parsing creates it, so it never holds one of those above.
+    /// An unknown code, from a node or a stored status. Only parsing creates this variant, so it never duplicates a
+    /// named one.
     #[strum(default)]
     Other(String),
 }
@@ -43,7 +44,7 @@ impl Reason {
     }
 }
 
-/// Compares a stored code.
+/// Allows comparing the `reason` string of a stored condition with a `Reason`.
 impl PartialEq<Reason> for String {
     fn eq(&self, reason: &Reason) -> bool {
         Reason::from(self.as_str()) == *reason
@@ -54,17 +55,18 @@ impl PartialEq<Reason> for String {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Cause {
     pub reason: Reason,
-    /// For people; includes the fix if a user must act.
+    /// Human-readable explanation, including the fix if a user must act.
     pub message: String,
 }
 
 impl Cause {
-    /// For a `code` that is known only at run time, such as a node's rejection.
+    /// Creates a cause from a reason `code` that is known only at run time, such as that of a node's rejection.
     pub(crate) fn from_code(code: &str, message: impl Into<String>) -> Self {
         Reason::from(code).with(message)
     }
 
-    /// Returns the reason of the first cause with the messages of all, since a condition has only one reason.
+    /// Merges `causes` into one, since a condition has only one reason: keeps the first reason and joins all messages.
+    /// `None` if `causes` is empty.
     pub(crate) fn combine<'a>(causes: impl IntoIterator<Item = &'a Self>) -> Option<Self> {
         let mut causes = causes.into_iter().peekable();
         let first = *causes.peek()?;

@@ -1,25 +1,27 @@
-//! Derives the phase of the rollouts and the watch from a `ConfigNamespace`, for planners, conditions and metrics.
+//! Derives the phases of a `ConfigNamespace`'s rollouts and of its `spec.watch` (health monitoring after a publish)
+//! from the object's status. Used by planners, conditions and metrics.
 
 use confman_crds::{ConfigNamespaceStatus, DeliveryState, RolloutStatus, StageStatus, WatchProgress, WorkloadStatus};
 
 pub(crate) use crate::telemetry::metrics::RolloutPhase;
 
-/// Converts a log index, term or version to the signed integer that the status stores.
+/// Converts a log index, term or version to the signed integer that a status stores, saturating at `i64::MAX`.
 pub(crate) fn saturating_i64(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
 }
 
-/// Whether `status` has a rollout or a watch in effect, or the progress of a rollout.
+/// Whether `status` records an active watch, a projection with a rollout, or the progress of a rollout.
 pub(crate) fn has_rollouts(status: &ConfigNamespaceStatus) -> bool {
     status.watch.is_some() || !status.rollouts.is_empty() || status.projections.iter().any(|it| it.rollout.is_some())
 }
 
-/// Whether `stage` has passed with the content of `rollout`.
+/// Whether `stage` has finished rolling out the current content of `rollout`.
 pub(crate) fn has_passed(rollout: &RolloutStatus, stage: &StageStatus) -> bool {
     stage.digest == rollout.digest && stage.restart.is_none()
 }
 
-/// The log index up to which every change is fully rolled out. Release 0.2 had no bake, and recorded it per stage.
+/// Returns the log index up to which every change is fully rolled out. A status from release 0.2, which had no bake,
+/// records this index per stage instead of in `last_good`.
 pub(crate) fn last_good_revision(rollout: &RolloutStatus) -> i64 {
     let passed = rollout.stages.iter().map(|stage| stage.delivered_revision).min();
     let good = rollout.last_good.as_ref().map(|good| good.revision);
@@ -52,7 +54,8 @@ fn describe_workloads_in_state(workloads: &[WorkloadStatus], state: DeliveryStat
         .map(describe_workload)
 }
 
-/// The failure messages of `rollout`, including pods that fail with the last good content, which no stage records.
+/// Returns the failure messages of the stages of `rollout`. If no stage records a failure, reports the workloads that
+/// fail with the last good content instead.
 pub(crate) fn rollout_failures(rollout: &RolloutStatus) -> Vec<String> {
     let failures: Vec<_> = rollout.stages.iter().filter_map(|it| it.failure.clone()).collect();
     if !failures.is_empty() {

@@ -5,12 +5,13 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::PostParams;
 
-/// `None` if the entry is missing or not UTF-8.
+/// Returns the value of `entry` in `secret` as text. `None` if the entry is missing or not UTF-8.
 pub(crate) fn entry_text<'s>(secret: &'s Secret, entry: &str) -> Option<&'s str> {
     std::str::from_utf8(&secret.data.as_ref()?.get(entry)?.0).ok()
 }
 
-/// Creates the Secret `name`, or replaces `found` at its resource version. `None` if another replica wrote first.
+/// Creates the Secret `name`, or replaces `existing` at its resource version. Returns `None` on a conflict, as when
+/// another replica wrote first.
 pub(crate) async fn write(
     api: &Api<Secret>,
     name: &str,

@@ -14,8 +14,8 @@ pub struct SignRequest {
     pub resource: String,
     pub namespace: String,
     pub name: String,
-    /// The stamp's stored `signature` field. It selects one of the object's stamps, and proves that the caller has read
-    /// it.
+    /// The MAC in the stamp's stored `signature` field. It selects one of the object's stamps, and proves that the
+    /// caller has read that stamp.
     #[serde(with = "base64_bytes")]
     pub mac: Vec<u8>,
 }
@@ -27,6 +27,7 @@ pub struct SignResponse {
     /// Ed25519 signature over the stored statement.
     #[serde(with = "base64_bytes")]
     pub signature: Vec<u8>,
-    /// Vouchers that introduce the signing key to a cluster that does not know it yet.
+    /// Vouchers (public keys, each signed by its predecessor) that let a cluster register the signing key if it does
+    /// not know that key yet.
     pub vouchers: Vec<Signed<StampKeyStatement>>,
 }

@@ -9,13 +9,15 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, Client};
 use serde::de::DeserializeOwned;
 
-/// Name of the Secret and of the ConfigMap.
+/// Name of both the Secret with the private stamp keys and the `ConfigMap` with the public ones.
 pub const NAME: &str = "confman-stamp-keys";
 /// `ConfigMap` entry with a JSON list of public keys, starting with the current signing key.
 pub const PUBLIC_ENTRY: &str = "keys.json";
-/// `ConfigMap` entry with a JSON list of vouchers: for each cluster, each key's signed introduction of its successor.
+/// `ConfigMap` entry with a JSON list of vouchers. A voucher is a new public key signed by its predecessor, for one
+/// cluster.
 pub const VOUCHERS_ENTRY: &str = "vouchers.json";
-/// `ConfigMap` entry with a JSON list of orders to retire earlier keys, signed by the current key for each cluster.
+/// `ConfigMap` entry with a JSON list of statements that retire earlier keys, signed by the current key for each
+/// cluster.
 pub const RETIREMENTS_ENTRY: &str = "retirements.json";
 
 #[derive(Debug, thiserror::Error)]

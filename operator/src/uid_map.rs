@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// Clones share the entries.
+/// A thread-safe map from an object's UID to its in-memory state. Clones share the entries.
 pub struct UidMap<T>(Arc<Mutex<HashMap<String, T>>>);
 
 impl<T> Clone for UidMap<T> {
@@ -30,12 +30,12 @@ impl<T> UidMap<T> {
         self.with_entries(|all| all.get(uid).map(read))
     }
 
-    /// Returns the previous entry.
+    /// Sets the entry of `uid`, and returns the previous one.
     pub fn set(&self, uid: &str, value: T) -> Option<T> {
         self.with_entries(|all| all.insert(uid.to_owned(), value))
     }
 
-    /// Inserts the default first if `uid` has no entry.
+    /// Runs `change` on the entry of `uid`, inserting the default value first if there is none.
     pub fn update<R>(&self, uid: &str, change: impl FnOnce(&mut T) -> R) -> R
     where
         T: Default,
@@ -48,6 +48,7 @@ impl<T> UidMap<T> {
 pub trait Forget {
     fn forget(&self, uid: &str);
 
+    /// Removes every entry whose UID is not in `live_uids`.
     fn keep(&self, live_uids: &HashSet<String>);
 }
 

@@ -14,9 +14,10 @@ use utoipa::ToSchema;
 pub struct IssueKeyBody {
     /// Name of the key, which must never have been used before: 1 to 63 characters of `[a-z0-9._-]`, starting and
     /// ending with a letter or digit. If `scope` has a namespace, prefix the name with its path, as in
-    /// `teams/a/reader`. Roles refer to the key as `key:NAME`.
+    /// `teams/a/reader`. Role assignments refer to the key as `key:NAME`.
     pub name: String,
-    /// The `ENV` of `confman_ENV_RANDOM`: 1 to 16 letters, digits or dashes.
+    /// Environment label, which becomes the `ENV` part of the key `confman_ENV_RANDOM`: 1 to 16 letters, digits or
+    /// dashes.
     pub environment: String,
     /// Restricts the key to a `namespace` and its descendants, to reads (`readOnly`), or both.
     #[serde(default)]
@@ -61,7 +62,7 @@ pub struct ApiKeyView {
     /// The subject to use in role assignments.
     #[schema(value_type = String, example = "key:reader")]
     pub principal: Principal,
-    /// The `ENV` of `confman_ENV_RANDOM`.
+    /// Environment label: the `ENV` part of the key `confman_ENV_RANDOM`.
     pub environment: String,
     /// The key's restrictions: a `namespace` with its descendants, `readOnly`, or both.
     #[schema(value_type = Object)]

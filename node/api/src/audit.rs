@@ -20,7 +20,7 @@ pub use self::values::{ActorType, AuditEventWithValues, AuditValue, OmissionReas
 pub use crate::compat::audit::*;
 use crate::config::PositionView;
 
-/// One event. `hash` is SHA-256 over the canonical JSON (RFC 8785) of the event without `hash`.
+/// One audit event. Its `hash` is the SHA-256 of the event's canonical JSON (RFC 8785) without the `hash` member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct AuditEventView(pub AuditEvent);
@@ -48,12 +48,12 @@ pub struct AuditBegin {
     pub cluster_id: ClusterId,
     /// The export shows the events of this namespace and its descendants that the caller may read.
     pub namespace: NamespacePath,
-    /// True if query filters hide some of those events.
+    /// True if query filters hide some of the events in `namespace` that the caller may read.
     pub filtered: bool,
 }
 
 impl AuditBegin {
-    /// The format that this version writes and reads.
+    /// The export format version that this crate writes and reads.
     pub const FORMAT: u32 = 1;
 }
 
@@ -78,7 +78,7 @@ enum NonEventLine {
     End(AuditEnd),
 }
 
-/// Detects which tag a line has, if any, without parsing the rest.
+/// Detects whether a line has a `begin`, `hidden` or `end` member, without parsing that member's content.
 #[derive(Deserialize)]
 struct LineKindProbe<'a> {
     #[serde(borrow)]
@@ -227,9 +227,9 @@ pub struct AuditActorSchema {
 #[schema(as = AuditResource)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct AuditResourceSchema {
-    /// Config namespace.
+    /// The config namespace that the event is about.
     namespace: String,
-    /// Key, for changes of a key.
+    /// The key that the event is about, if any.
     key: Option<String>,
 }
 
@@ -244,7 +244,7 @@ pub struct AuditChangeSchema {
     new_version: Option<u64>,
     /// Digest before the event: of the value, or of a namespace's governance fields.
     previous_digest: Option<String>,
-    /// Digest after the event.
+    /// Digest after the event: of the value, or of a namespace's governance fields.
     new_digest: Option<String>,
     /// With `values=true`: the value before, any JSON including `null`; binary as a base64 string. Not hashed.
     #[schema(value_type = Option<Value>)]
@@ -275,7 +275,7 @@ pub struct AuditWorkflowSchema {
     digest: String,
     /// The operation that the request performs on its key.
     operation: Option<String>,
-    /// Live version at submission, 0 for none.
+    /// The key's live version when the request was submitted; 0 if there was none.
     base_version: Option<u64>,
     /// The version that a rollback restores.
     to_version: Option<u64>,

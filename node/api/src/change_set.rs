@@ -78,7 +78,7 @@ pub struct KeyChangeBody {
     /// The key to change.
     #[schema(value_type = String)]
     pub key: ConfigKey,
-    /// `Put` (default), `Delete` or `Rollback`.
+    /// The operation on the key: `Put` (default), `Delete` or `Rollback`.
     #[serde(default = "put")]
     #[schema(value_type = String, example = "Put")]
     pub operation: Operation,
@@ -141,7 +141,7 @@ pub struct KeyChangeView {
     /// The key to change.
     #[schema(value_type = String)]
     pub key: ConfigKey,
-    /// `Put`, `Delete` or `Rollback`.
+    /// The operation on the key: `Put`, `Delete` or `Rollback`.
     #[schema(value_type = String, example = "Put")]
     pub operation: Operation,
     /// The proposed value, any JSON; binary as a base64 string. Absent for a deletion and for secrets.
@@ -160,7 +160,7 @@ pub struct KeyChangeView {
     pub expected_version: Option<u64>,
     /// The key's last version at submission; 0 if it had none.
     pub base_version: u64,
-    /// The version that the request published, or found already live.
+    /// The version that the request published or, if the key was unchanged, the version that was already live.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_version: Option<u64>,
     /// True if the value is a secret and so is not shown.

@@ -38,16 +38,16 @@ pub use reqwest::Body as RelayBody;
 pub use watch::{Watch, WatchEvent, WatchOptions};
 pub use write::{NewValue, RollbackResult};
 
-/// Why a request failed. Only `OutcomeUnknown` leaves open whether a write took effect.
+/// Why a request failed. A write that may have taken effect is reported as `OutcomeUnknown`.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     /// The state machine rejected the write; nothing changed. A retry fails the same way until the state changes.
     #[error("refused: {0}")]
     Refused(Rejection, Box<Problem>),
-    /// The node responded with any other problem; nothing changed.
+    /// A node or a proxy responded with an error status that is neither a rejection nor an unknown outcome.
     #[error("the node answered {} {}: {}", .0.status, .0.title, .0.detail)]
     Problem(Box<Problem>),
-    /// No endpoint could be reached, or none responded to a read; nothing changed.
+    /// No endpoint could be reached, none responded to a read, or the request could not be built; nothing changed.
     #[error("no node can be reached: {0}")]
     Unreachable(String),
     /// The response to a read could not be parsed; nothing changed.
@@ -72,8 +72,8 @@ impl ClientError {
         self.problem().is_some_and(|problem| problem.status == 404)
     }
 
-    /// Returns `true` if retrying the same request may succeed: no leader, overload, no connection or an unknown
-    /// outcome.
+    /// Returns `true` if retrying the same request may succeed: after a timeout, rate limit, server error, full disk,
+    /// connection failure, unreadable response or unknown outcome.
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Refused(..) => false,

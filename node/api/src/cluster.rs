@@ -14,7 +14,7 @@ use crate::validation::{check_peer_address, node_id};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterStatusView {
-    /// UID of the `ConfmanCluster`.
+    /// ID of the cluster, normally the UID of its `ConfmanCluster`.
     #[schema(value_type = String)]
     pub cluster_id: ClusterId,
     /// The replicated cluster version. Features of later versions cannot be used yet.
@@ -101,6 +101,7 @@ pub struct MembershipBody {
 }
 
 impl MembershipBody {
+    /// Checks that exactly one of `add` and `remove` is set, and that `add` is a valid peer address.
     fn check_add_or_remove(&self) -> garde::Result {
         match (&self.add, &self.remove) {
             (Some(address), None) => check_peer_address(address),

@@ -60,7 +60,7 @@ pub struct BinaryView {
     pub digest: Digest,
 }
 
-/// Deserializes a present field as `Some`, even if it is `null`.
+/// A `deserialize_with` helper that deserializes a field that is present as `Some`, even if it is `null`.
 pub(crate) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
     T::deserialize(deserializer).map(Some)
 }
@@ -91,6 +91,7 @@ impl DiffEntryView {
     }
 }
 
+/// Returns the content as either JSON or the summary of a binary value.
 fn split_content(content: Option<DiffContent>) -> (Option<Box<RawValue>>, Option<BinaryView>) {
     match content {
         None => (None, None),

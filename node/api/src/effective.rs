@@ -36,7 +36,7 @@ pub struct EffectiveValueView {
     /// True if the schema marks the key as sensitive or encrypted.
     #[serde(default)]
     pub sensitive: bool,
-    /// What to use instead, if the schema marks the key as deprecated.
+    /// The schema's deprecation notice, which says what to use instead. Absent unless the key is deprecated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deprecated: Option<String>,
 }

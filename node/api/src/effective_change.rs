@@ -1,4 +1,5 @@
-//! A change as applications will see it: the effective value before and after, and where each comes from.
+//! Response types that show a change as applications will see it: the effective value before and after, and the
+//! namespace that each comes from.
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::text::is_invisible;
@@ -9,9 +10,9 @@ use utoipa::ToSchema;
 
 use crate::diff::present;
 
-/// Larger values are omitted; the request's diff shows them.
+/// Largest value, as JSON, that a `ChangedValueView` includes. The request's diff shows larger ones.
 const MAX_VALUE_BYTES: usize = 1024;
-/// Longer values are truncated in a summary.
+/// Number of characters at which a value is truncated in the one-line summary.
 const MAX_SUMMARY_CHARS: usize = 60;
 
 /// The change of one key in one namespace's effective view.
@@ -40,10 +41,11 @@ pub struct ChangedValueView {
     /// The namespace that owns the value.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// The version in that namespace; absent for the proposed value.
+    /// Version of the key in `namespace`; absent for the proposed value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
-    /// Any JSON. Absent for secrets, binary values, values over 1 KiB, and those that are not retained.
+    /// The value, as any JSON. Absent for secrets, binary values, values over 1 KiB, and versions that are no longer
+    /// retained.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     #[schema(value_type = Option<Value>)]
     pub value: Option<Box<RawValue>>,
@@ -56,15 +58,16 @@ pub struct ChangedValueView {
 pub struct EffectiveValue {
     /// The namespace that owns the value.
     pub namespace: NamespacePath,
-    /// The version in that namespace; `None` for the proposed value.
+    /// Version of the key in `namespace`; `None` for the proposed value.
     pub version: Option<u64>,
-    /// `None` if the version is no longer retained.
+    /// The value itself; `None` if the version is no longer retained.
     pub value: Option<ConfigValue>,
     /// True if the value must be masked.
     pub is_secret: bool,
 }
 
 impl EffectiveValue {
+    /// Returns the value as JSON text, or `None` if it is secret, binary or no longer retained.
     fn visible_json(&self) -> Option<String> {
         let value = self.value.as_ref().filter(|_| !self.is_secret)?;
         (value.value_type() != ValueType::Binary).then(|| value.to_json_text())

@@ -62,7 +62,8 @@ pub struct VersionView {
 }
 
 impl VersionView {
-    /// Builds the view of `version`. The value is included if `values` is true and the version is not sensitive.
+    /// Builds the view of `version`, with `live` and `pinned` left false for the caller to set. The value is included
+    /// if `values` is true and the version is not sensitive.
     pub fn from_version(version: Version, values: bool) -> Self {
         let hidden = is_value_hidden(&version);
         let value = version.value.as_ref().filter(|_| values && !hidden);
@@ -84,7 +85,7 @@ impl VersionView {
     }
 }
 
-/// True if histories and diffs do not show the value of `version`.
+/// Returns `true` if `version` is a secret, whose value histories and diffs must not show.
 pub fn is_value_hidden(version: &Version) -> bool {
     version.is_secret()
 }

@@ -1,8 +1,9 @@
-//! Types of the operator's internal API, `/internal/v1/*`. It has its own port, and requires a client certificate from
-//! the cluster's CA.
+//! Types of the operator's internal API, `/internal/v1/*`. The API has its own port, and requires a client certificate
+//! from the cluster's CA.
 //!
-//! The operator reads names, numbers and diffs with secrets masked, and no command outcome contains a value. Command
-//! bodies are the command types of `confman-core` as JSON; a node decides nothing about them before they reach the log.
+//! The operator can read names, counts, diffs with secrets masked, and the non-secret values of projected namespaces.
+//! No command outcome contains a value. Command bodies are the command types of `confman-core` as JSON; a node decides
+//! whether to accept one only after it is in the Raft log.
 //!
 //! Commands, which return a [`CommandResponse<Outcome>`]:
 //!
@@ -33,7 +34,7 @@
 //! | `GET namespace-standing?namespace=PATH` (L) | `NamespaceStatus` |
 //! | `GET projection?namespace=PATH&format=F&effective=B` (L) | `Projection` |
 //! | `GET publications?namespace=PATH&effective=B&after=N&upTo=N` (L) | `Items<Publication>` |
-//! | `POST compare` (L) | `CompareValues` → `CompareResponse` |
+//! | `POST compare` (L) | `CompareRequest` → `CompareResponse` |
 //! | `GET watch` | Every change in the cluster, as in `GET /api/v1/watch`, without values |
 //! | `GET publish-requests?state=PendingReview&after=ID&limit=N` (L) | [`RequestPage`] |
 //! | `GET publish-requests/{id}` (L) | [`PublishRequestView`] with its review, without its value; or 404 |
@@ -104,7 +105,7 @@ pub struct RequestPage {
     pub next: Option<RequestId>,
 }
 
-/// Asks the node with ordinal 0 to bootstrap the cluster.
+/// Request to bootstrap the cluster, sent to the node with ordinal 0.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -117,7 +118,7 @@ pub struct InitialiseRequest {
     pub kubernetes_namespace: String,
     /// Name of the `ConfmanCluster`.
     pub name: String,
-    /// Peer addresses (`host:port`) of all N members, this node's included, in ordinal order.
+    /// Peer addresses (`host:port`) of all initial members, including the receiving node, in ordinal order.
     pub members: Vec<String>,
     /// Admins of `/`.
     pub root_admins: Vec<Principal>,
@@ -126,7 +127,7 @@ pub struct InitialiseRequest {
     /// Default retention of old versions; `None` keeps them forever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history_retention: Option<HistoryRetention>,
-    /// First public key of the admission service.
+    /// The cluster's first stamp key: the public key that verifies admission's stamps.
     pub stamp_key: StampKey,
     /// Authentication settings other than stamps, and the rules for who counts as a person.
     #[serde(default)]
@@ -142,7 +143,8 @@ pub struct InitialiseRequest {
 pub struct ClusterGovernanceStatus {
     /// The governance in effect.
     pub governance: ClusterGovernance,
-    /// Digest of the stamp of the object's last change; `None` if nothing has changed since bootstrap.
+    /// Digest of the stamp on the last governance change made through the `ConfmanCluster`; `None` if there has been
+    /// none since bootstrap.
     pub governance_stamp: Option<Digest>,
     /// A requested change that awaits approval.
     pub pending: Option<PendingGovernance>,
@@ -189,8 +191,8 @@ pub struct NodeStatus {
     pub leader: Option<String>,
     /// Index of the last log entry.
     pub last_log_index: u64,
-    /// Term of the last log entry. Among surviving logs, the most up-to-date has the highest term, then the highest
-    /// index.
+    /// Term of the last log entry. To find the most up-to-date of the surviving logs, compare this term first, then
+    /// `last_log_index`.
     #[serde(default)]
     pub last_log_term: u64,
     /// Index of the last applied entry.

@@ -1,4 +1,4 @@
-//! A cheap syntax check for API keys, which runs before anything is computed from a key.
+//! A cheap syntax check for API keys, which lets a node reject malformed keys before hashing them.
 
 use crate::limits;
 

@@ -14,7 +14,7 @@ pub use crate::compat::limits::*;
 /// A named limit of the HTTP API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {
-    /// The stable name that problems and the docs use.
+    /// The stable name by which error responses and the docs refer to the limit.
     pub name: &'static str,
     /// The limit, in `unit`.
     pub value: usize,
@@ -25,7 +25,7 @@ pub struct Limit {
 }
 
 impl Limit {
-    /// Formats the limit as problems show it, such as `1048576 bytes`.
+    /// Formats the value and unit as error responses show them, such as `1048576 bytes`.
     pub fn format_value(&self) -> String {
         format!("{} {}", self.value, self.unit)
     }

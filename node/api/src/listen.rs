@@ -6,7 +6,8 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use socket2::{Domain, Socket, Type};
 use tokio::net::TcpListener;
 
-/// Large enough for all pods of a big Deployment to connect at once. The kernel caps it at `net.core.somaxconn`.
+/// The listen backlog: large enough for all pods of a big Deployment to connect at once. The kernel caps it at
+/// `net.core.somaxconn`.
 const BACKLOG: i32 = 16_384;
 
 /// Listens on `address`. As in Kubernetes' own components, `0.0.0.0` and `[::]` both mean every address of both families, or of
@@ -23,7 +24,7 @@ pub async fn bind(address: SocketAddr) -> io::Result<TcpListener> {
 fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
     if address.is_ipv6() {
-        // The default depends on the host (`net.ipv6.bindv6only`).
+        // Accept IPv4 too. This must be explicit, because the default depends on the host (`net.ipv6.bindv6only`).
         socket.set_only_v6(false)?;
     }
     socket.set_reuse_address(true)?;
@@ -35,7 +36,8 @@ fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 
 fn fall_back_to_ipv4(dual_stack: io::Result<TcpListener>, port: u16) -> io::Result<TcpListener> {
     match dual_stack {
-        // Kernels and sandboxes report a lack of IPv6 with different errors.
+        // Kernels and sandboxes report a lack of IPv6 with different errors, so fall back on any error except a port
+        // conflict.
         Err(error) if error.kind() != ErrorKind::AddrInUse => listen((Ipv4Addr::UNSPECIFIED, port).into()),
         bound => bound,
     }

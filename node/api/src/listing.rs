@@ -38,7 +38,7 @@ impl<T> Page<T> {
 /// Selects a page of a list. The default is the first page, with the node's default size.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Paging {
-    /// Maximum number of items, from 1 to the limit `page`. `None` uses the limit `page-default`.
+    /// Maximum number of items, from 1 to the `page` limit (1000). `None` uses the default page size (100).
     pub limit: Option<usize>,
     /// `nextCursor` of the previous page. The rest of the query must be unchanged.
     pub cursor: Option<String>,

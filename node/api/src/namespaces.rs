@@ -1,5 +1,5 @@
-//! Request and response types of `/api/v1/namespaces`: a config namespace's own and effective settings, and their
-//! parts.
+//! Request and response types of `/api/v1/namespaces`: a config namespace's own and effective settings, and
+//! sub-resources such as `:roles`.
 
 pub mod settings;
 
@@ -38,8 +38,8 @@ pub struct NamespaceView {
     pub managed_by: Option<Claim>,
     /// Log index of the namespace's last change; also its entity tag.
     pub revision: u64,
-    /// ID of the last request to loosen the settings, whether open or rejected; absent if the settings have changed
-    /// since.
+    /// ID of the last publish request that would loosen the settings, whether it is open or was rejected. Absent if the
+    /// settings have changed since.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub governance_request: Option<RequestId>,
@@ -134,7 +134,7 @@ impl NamespaceView {
         }
     }
 
-    /// Adds the effective settings that depend on `cluster`.
+    /// Fills in `protect_inherited`, the effective setting that depends on the version and defaults of `cluster`.
     #[must_use]
     pub fn with_cluster_defaults(mut self, cluster: Option<&ClusterRecord>) -> Self {
         let cluster = cluster.filter(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);
@@ -186,7 +186,7 @@ pub struct CreateNamespaceBody {
     pub settings: NamespaceSettings,
 }
 
-/// The `:roles` part of a namespace.
+/// The `:roles` sub-resource of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -196,7 +196,7 @@ pub struct RolesView {
     pub roles: RoleAssignments,
 }
 
-/// The `:schema` part of a namespace.
+/// The `:schema` sub-resource of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -206,7 +206,7 @@ pub struct SchemaBindingView {
     pub schema: Option<SchemaBinding>,
 }
 
-/// The `:workflow` part of a namespace.
+/// The `:workflow` sub-resource of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -216,13 +216,13 @@ pub struct WorkflowView {
     pub workflow: Option<Workflow>,
 }
 
-/// The `:freeze` part of a namespace.
+/// The `:freeze` sub-resource of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(deny_unknown_fields)]
 #[garde(allow_unvalidated)]
 pub struct FreezeSettingView {
-    /// The namespace's own freeze; `null` lifts it. Required, so that an empty body neither lifts a freeze nor appears
-    /// to set one.
+    /// The namespace's own freeze; `null` lifts it. The field is required, so that an empty body is rejected instead of
+    /// lifting the freeze or seeming to set one.
     #[serde(deserialize_with = "Option::deserialize")]
     #[schema(value_type = Option<FreezeSchema>, required = true)]
     pub freeze: Option<Freeze>,

@@ -22,7 +22,8 @@ use crate::problem::ProblemType;
 use crate::routes::operation::BodyKind;
 use crate::routes::{Access, Method, Port, ROUTES, Route};
 
-/// Security scheme of API keys. Client certificates have no scheme, because they are not part of a request.
+/// Name of the security scheme for API keys. Client certificates have no scheme, because they are not part of a
+/// request.
 const API_KEY_SCHEME: &str = "apiKey";
 const BEARER_SCHEME: &str = "bearer";
 const BASIC_SCHEME: &str = "basic";
@@ -152,6 +153,7 @@ fn ref_content(schema: &str) -> Content {
     ContentBuilder::new().schema(Some(schema)).build()
 }
 
+/// Returns content that matches exactly one of the named schemas, or any JSON if there are none.
 fn one_of_content(schemas: &[&str]) -> Content {
     match schemas {
         [] => return any_content(),

@@ -14,14 +14,14 @@ pub struct ParsedView {
     pub format: Option<String>,
     /// The `changes` of a change set, sorted by key. Empty if any message is an error.
     pub changes: Vec<KeyChangeBody>,
-    /// Notes, warnings and errors, in this order.
+    /// Diagnostics about the file: notes first, then warnings, then errors.
     pub messages: Vec<ParseMessageView>,
 }
 
 /// A message about content of the file that is invalid, ambiguous or would be lost.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ParseMessageView {
-    /// `note`, `warning` or `error`.
+    /// Severity of the message: `note`, `warning` or `error`.
     #[schema(example = "warning")]
     pub severity: String,
     /// Line number, starting at 1.
@@ -32,7 +32,7 @@ pub struct ParseMessageView {
     pub key: Option<String>,
     /// Human-readable description.
     pub text: String,
-    /// Query parameters, any one of which resolves the message.
+    /// Suggested query parameters. Setting any one of them resolves the message.
     pub options: Vec<ParseOptionView>,
 }
 

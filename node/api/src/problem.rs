@@ -107,7 +107,7 @@ problem_types! {
     Overloaded = "overloaded", 503, "The node is overloaded";
     /// The node's state is older than the read allows.
     TooStale = "too-stale", 503, "The state of this node is stale";
-    /// The write may or may not have been applied; check, or retry with the same ID.
+    /// The write may or may not have been applied. Read the state to find out, or retry with the same idempotency key.
     OutcomeUnknown = "outcome-unknown", 504, "The outcome is not known";
     /// The volume is (almost) full; nothing was written.
     StorageFull = "storage-full", 507, "The storage is full";
@@ -255,14 +255,14 @@ impl Problem {
         problem
     }
 
-    /// Sets the invalid field, parameter or header.
+    /// Sets `field`, which names the invalid field, parameter or header.
     #[must_use]
     pub fn field(mut self, field: impl Into<String>) -> Self {
         self.field = Some(field.into());
         self
     }
 
-    /// Sets the exceeded limit or the required format.
+    /// Sets `limit`, which tells the caller the limit that was exceeded or the format that was expected.
     #[must_use]
     pub fn limit(mut self, limit: impl Into<String>) -> Self {
         self.limit = Some(limit.into());

@@ -68,9 +68,9 @@ impl ProjectionFormat {
     }
 }
 
-/// Returns the name of the namespace label that lists its projected formats, comma-separated. There is one label for
-/// projections with inherited keys (`effective`) and one for those without. Nodes warn about changes that a listed
-/// format cannot render.
+/// Returns the name of the namespace label that lists the projected formats, comma-separated. Projections with
+/// inherited keys (`effective`) and without them use separate labels. Nodes warn about changes that a listed format
+/// cannot render.
 pub const fn formats_label(effective: bool) -> &'static str {
     if effective {
         "confman.io/effective-projections"
@@ -90,7 +90,7 @@ pub struct ProjectionQuery {
     pub effective: bool,
 }
 
-/// The files of a projection, together at most [`crate::limits::PROJECTION`].
+/// The files of a projection. Their total size is at most [`crate::limits::PROJECTION`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Projection {
@@ -116,7 +116,7 @@ pub struct OmittedKey {
     pub message: String,
 }
 
-/// A log entry that changed a key that is, or until then was, part of a projection.
+/// A log entry that changed a projected key, including a change that removed the key from the projection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
@@ -142,7 +142,7 @@ pub struct Publication {
     /// Time of publication. Nodes before version 0.3 omit it.
     #[serde(default)]
     pub time: Option<Timestamp>,
-    /// Number of changed keys that a projection may contain.
+    /// Number of changed keys that are not secrets, and so can be projected.
     #[serde(default)]
     pub projected_keys: usize,
     /// Number of changed keys that are secrets, which are never projected.
@@ -150,7 +150,7 @@ pub struct Publication {
     pub withheld_keys: usize,
 }
 
-/// Asks which live values of a namespace differ from the expected ones.
+/// Request to find out which live values of a namespace differ from the expected ones.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CompareRequest {
@@ -160,7 +160,7 @@ pub struct CompareRequest {
     pub expected: BTreeMap<ConfigKey, Option<Digest>>,
 }
 
-/// The response to [`CompareRequest`].
+/// The response to a [`CompareRequest`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CompareResponse {
@@ -216,13 +216,13 @@ pub struct PendingGovernance {
     pub request_id: RequestId,
     /// Digest of the change, which reviewers approve.
     pub digest: Digest,
-    /// The requester, as review stamps name them.
+    /// The requester's name, in the form that a review's stamp must repeat.
     pub requested_by: String,
     /// One-line summary of the settings that the change loosens.
     pub loosens: String,
     /// The principals that have approved so far.
     pub approved_by: Vec<Principal>,
-    /// Time of each login's last approval. Nodes of version 0.1 omit it.
+    /// Time of the last approval by each login. Nodes of version 0.1 omit it.
     #[serde(default)]
     pub approved_at: BTreeMap<Principal, Timestamp>,
 }

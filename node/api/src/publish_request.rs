@@ -68,8 +68,8 @@ with_terms! {
         /// The content revision that the namespace must still have when the request is published. Set for a restore.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub expected_revision: Option<u64>,
-        /// The keys of a change set. The request's own `operation` is then the one that all keys share, or else `Put`, and
-        /// its `baseVersion` is 0.
+        /// The key changes of a change set. For a change set, the request's top-level `operation` is the one that all
+        /// keys share (`Put` if they differ), and its `baseVersion` is 0.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub changes: Vec<KeyChangeView>,
         /// The governance change, for the operation `Govern`.
@@ -113,7 +113,7 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<String>, format = DateTime)]
         pub undo_until: Option<Timestamp>,
-        /// Set once the change is undone. `state` stays `Published`.
+        /// Details of the undo, once the change is undone. `state` stays `Published`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub undone: Option<UndoneView>,
         /// The request's state transitions, oldest first.
@@ -166,7 +166,7 @@ impl UndoneView {
 /// A schedule or freeze that holds back an open request, regardless of approvals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct WaitingView {
-    /// `Scheduled` or `Frozen`.
+    /// Why the request waits: `Scheduled` or `Frozen`.
     #[schema(example = "Scheduled")]
     pub reason: String,
     /// Human-readable explanation.
@@ -210,18 +210,19 @@ pub struct ReviewView {
     /// The principals whose approvals currently count, in order.
     #[schema(value_type = Vec<String>)]
     pub approvals_counted: Vec<Principal>,
-    /// Role subjects that may approve, excluding contributors to the change. Groups are not expanded, because nodes do
-    /// not know their members. Empty once the request is decided.
+    /// Subjects whose role lets them approve, excluding contributors to the change. Groups are not expanded, because
+    /// nodes do not know their members. Empty once the request is decided.
     #[schema(value_type = Vec<String>)]
     pub eligible_approvers: BTreeSet<Principal>,
-    /// The keys because of which approval would publish nothing: keys of an open change set that have a newer version,
-    /// deleted keys of any open request that would now reveal a different inherited value, and keys that have changed
-    /// since `expectedRevision`.
+    /// Keys that have changed since submission, so that approving the request would publish nothing. These are: keys of
+    /// an open change set that have a newer version, deleted keys of any open request that would now reveal a different
+    /// inherited value, and keys that have changed since `expectedRevision`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub outdated_keys: Vec<ConfigKey>,
-    /// The keys whose old or new value is inherited. While the request is open, also the first 200 values that it
-    /// changes through `final` or `inherit`; a descendant is listed only if it differs from the namespace.
+    /// Changes of effective values, for the keys whose old or new value is inherited. While the request is open, also
+    /// the first 200 values that it changes through `final` or `inherit`; a descendant is listed only if its change
+    /// differs from that of the request's namespace.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub effective: Vec<EffectiveChangeView>,
     /// True if the approvers must include an admin of both the namespace and its parent; publishers can give the other
@@ -241,8 +242,8 @@ pub struct ReviewView {
     pub refusals: Option<RefusalsView>,
 }
 
-/// For each decision, why it would be rejected if the caller made it now; absent if it is allowed. The content is
-/// validated only when the decision is made.
+/// For each decision (approve, reject and so on), why the caller may not make it now; absent if it is allowed. This
+/// does not cover validation of the request's content, which runs only when the decision is made.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
 pub struct RefusalsView {
@@ -263,7 +264,7 @@ pub struct RefusalsView {
     pub undo: Option<RefusalView>,
 }
 
-/// The reason why a decision would be rejected.
+/// Why the caller may not make a decision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RefusalView {
     /// Machine-readable code, as in the `rejection` of a problem.
@@ -394,7 +395,7 @@ with_terms! {
         /// The key to change.
         #[schema(value_type = String)]
         pub key: ConfigKey,
-        /// `Put` (default), `Delete` or `Rollback`.
+        /// The operation on the key: `Put` (default), `Delete` or `Rollback`.
         #[serde(default = "put")]
         #[schema(value_type = String, example = "Put")]
         pub operation: Operation,
@@ -472,7 +473,7 @@ pub struct DecisionBody {
     pub comment: Option<String>,
 }
 
-/// Rolls the key in the URL path back to an earlier version.
+/// Request to roll the key in the URL path back to an earlier version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -484,7 +485,7 @@ pub struct RollbackBody {
     pub comment: Option<String>,
 }
 
-/// Rolls the given key back to an earlier version.
+/// Request to roll a key back to an earlier version, with the namespace and key in the body.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -607,7 +608,7 @@ impl PublishRequestView {
         })
     }
 
-    /// Returns `true` if the request is superseded because the same object has already published the same spec.
+    /// Returns `true` if the request is superseded because its Kubernetes object has already published the same spec.
     pub fn is_already_applied(&self) -> bool {
         let has_version = |change: &KeyChangeView| change.published_version.is_some();
         self.state == RequestState::Superseded

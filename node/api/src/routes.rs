@@ -89,8 +89,7 @@ pub struct Route {
 }
 
 impl Route {
-    /// Returns `true` if the route honours `If-Match`. Other routes reject the header, so that no client relies on it
-    /// in vain.
+    /// Returns `true` if the route honours `If-Match`. Other routes reject the header instead of silently ignoring it.
     pub fn is_conditional(&self) -> bool {
         use RouteId as Id;
         [
@@ -105,7 +104,8 @@ impl Route {
         .contains(&self.id)
     }
 
-    /// True for Spring Cloud Config's protocol. Only there is an API key accepted as the password of Basic authentication.
+    /// Returns `true` for the Spring Cloud Config routes. Only these accept an API key as the password of Basic
+    /// authentication.
     pub fn is_spring(&self) -> bool {
         matches!(self.id, RouteId::Spring | RouteId::SpringLabelled)
     }

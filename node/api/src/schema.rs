@@ -62,7 +62,8 @@ pub struct SchemaWrittenView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SchemaReport {
-    /// Violations by live values. These stay live; only changes that introduce a violation are rejected.
+    /// Violations by the current live values. Those values stay live; only changes that introduce a violation are
+    /// rejected.
     #[schema(value_type = Vec<Object>)]
     pub live: Vec<Violation>,
     /// Open publish requests that violate the schema, and so could no longer be published.

@@ -13,7 +13,7 @@ use crate::limits;
 use crate::problem::{Problem, ProblemType};
 use crate::target::invalid_path;
 
-/// The labels that mean the published values. Confman has no branches.
+/// The Spring labels (branch names) that are accepted. Confman has no branches, so each selects the published values.
 const ACCEPTED_LABELS: [&str; 2] = ["main", "master"];
 /// Spring's escape for a slash inside a path segment.
 const SLASH_ESCAPE: &str = "(_)";
@@ -39,7 +39,7 @@ pub struct SpringEnvironment {
 pub struct SpringPropertySource {
     /// Name of the source, which identifies its namespace or file.
     pub name: String,
-    /// Strings, numbers and booleans, by property name.
+    /// The properties, by name. Each value is a string, number or boolean.
     pub source: BTreeMap<String, serde_json::Value>,
 }
 
@@ -52,7 +52,7 @@ pub struct SpringTarget {
     pub applications: Vec<NamespacePath>,
     /// The profiles; later ones take precedence.
     pub profiles: Vec<String>,
-    /// The requested label, if any. It always includes `main` or `master`.
+    /// The requested label, if any. It may be a comma-separated list, and always includes `main` or `master`.
     pub label: Option<String>,
 }
 
@@ -86,7 +86,7 @@ impl SpringTarget {
         };
         let is_served = |label: &str| label.split(',').any(|label| ACCEPTED_LABELS.contains(&label.trim()));
         if !target.label.as_deref().is_none_or(is_served) {
-            // 404, so that the client tries its next label.
+            // Respond with 404, so that the Spring client tries its next label.
             let detail = "there is no such label; unset spring.cloud.config.label, and write the root as one segment, \
                           such as teams-payments";
             let problem = Problem::new(ProblemType::NotFound, detail);

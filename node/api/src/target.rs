@@ -1,5 +1,5 @@
-//! Parses and builds the URL paths of namespaces and keys, such as those under `/config` and `/audit`. All path
-//! splitting happens here.
+//! Parses and builds the URL paths of namespaces and keys, such as those under `/config` and `/audit`. Used by the
+//! node's handlers and by the client.
 
 #![allow(clippy::result_large_err, reason = "a problem is the final response to a request")]
 
@@ -16,12 +16,12 @@ use crate::problem::{Problem, ProblemType};
 pub const META_SUFFIX: &str = ":meta";
 /// Suffix for the difference between two versions of a key.
 pub const DIFF_SUFFIX: &str = ":diff";
-/// Suffix for the key itself; required if the key's name ends with one of the three suffixes.
+/// Suffix that addresses the key itself; required if the key's name ends with `:meta`, `:diff` or `:key`.
 ///
 /// Escaping the colon would not disambiguate: generated clients send suffixes as `%3A`, and proxies may decode it.
 const KEY_SUFFIX: &str = ":key";
 
-/// Everything but the unreserved characters of RFC 3986.
+/// The characters to percent-encode in a key: all but the unreserved characters of RFC 3986.
 const KEY_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// A key and its namespace, parsed from a URL path.
@@ -52,7 +52,7 @@ pub fn key_path(namespace: &NamespacePath, key: &ConfigKey) -> String {
     suffixed_path(namespace, key, suffix)
 }
 
-/// Builds the URL path of a key followed by [`META_SUFFIX`] or [`DIFF_SUFFIX`].
+/// Builds the URL path of a key followed by `suffix`, such as [`META_SUFFIX`] or [`DIFF_SUFFIX`].
 pub fn suffixed_path(namespace: &NamespacePath, key: &ConfigKey, suffix: &str) -> String {
     let parent = namespace.as_str().trim_end_matches('/');
     format!("{parent}/{}{suffix}", utf8_percent_encode(key.as_str(), KEY_ENCODE_SET))
@@ -120,6 +120,7 @@ pub fn parse_request_id(text: &str) -> Result<RequestId, Problem> {
     RequestId::parse(text).map_err(|error| invalid_path("id", &error))
 }
 
+/// Converts `error` to an `invalid-path` problem about `field`.
 pub(crate) fn invalid_path(field: &str, error: &IdError) -> Problem {
     let limit = match error {
         IdError::NotAbsolute => "begins with /".to_owned(),

@@ -1,10 +1,13 @@
-//! Declares a request's terms once for every body that has them.
+//! The `with_terms!` macro, which adds a request's terms (`undoWindow`, `autoUndo` and `publishAt`) to every body that
+//! has them.
 //!
-//! The terms are top-level members in JSON and public fields in Rust. `#[serde(flatten)]` would lose the fields, and
-//! does not work with `deny_unknown_fields`.
+//! The terms are top-level members in JSON and public fields in Rust. With `#[serde(flatten)]` they would no longer be
+//! direct fields, and `deny_unknown_fields` would not work.
 
-/// Declares a `body` (sent to a node) or a `view` (returned by one) with a field for each term, and accessors for them
-/// as one `Terms`. Fields in `after_terms` are serialized after the terms.
+/// Declares a struct with a field for each term, and accessors that get and set the fields as one `Terms`.
+///
+/// The leading `body:` (a request) or `view:` (a response) selects the field descriptions. Fields in `after_terms` are
+/// serialized after the terms.
 macro_rules! with_terms {
     (body: $($item:tt)*) => { with_terms!(@declare is_body = true; $($item)*); };
     (view: $($item:tt)*) => { with_terms!(@declare is_body = false; $($item)*); };

@@ -45,7 +45,7 @@ pub fn parse_node_id(text: &str) -> Option<u64> {
     text.parse().ok().filter(|id| *id > 0)
 }
 
-/// `garde` rule: `text` is a decimal node ID.
+/// A `garde` rule that checks that `text` is a decimal node ID.
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "garde passes its context by reference")]
 pub(crate) fn node_id(text: &str, (): &()) -> garde::Result {
     parse_node_id(text).map(drop).ok_or_else(|| {

@@ -7,8 +7,8 @@ use utoipa::ToSchema;
 #[schema(as = Warning)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct WarningSchema {
-    /// `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-    /// `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
+    /// Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
+    /// `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
     /// `TooManyWarnings`. Later versions may add codes.
     #[schema(example = "InvalidSyntax")]
     code: String,

@@ -99,7 +99,7 @@ impl ChangeKind {
     }
 }
 
-/// One change. The event's `id` is its log position, `INDEX.SEQ`.
+/// The payload of a change event. The event's `id` is the change's log position, `INDEX.SEQ`.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangeView {
@@ -150,7 +150,8 @@ pub struct ChangedRequest {
     /// State of the request after the change.
     #[schema(value_type = String, example = "PendingReview")]
     pub state: RequestState,
-    /// For a value of a change set: the number of values of the set that follow, regardless of the watch's filters.
+    /// For a value published by a change set: how many more values of that set follow, regardless of the watch's
+    /// filters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remaining: Option<u32>,
 }
@@ -169,7 +170,7 @@ pub struct ChangeSetEndView {
 impl ChangeView {
     /// Builds the watcher's view of `event`, without its actor, comment or value.
     pub fn from_event(event: &AuditEvent) -> Self {
-        // A change that is only proposed exposes neither version nor digest.
+        // Hide the version and digest of a change that is only proposed.
         let is_in_effect = ChangeKind::from_action(event.action) != ChangeKind::Workflow;
         let change = event.change.as_ref().filter(|_| is_in_effect);
         Self {
@@ -211,7 +212,7 @@ pub enum ResetReason {
     AheadOfLog,
     /// The position matches no change in this log.
     Unknown,
-    /// The position's log entry was lost, because the cluster was recovered from an earlier one.
+    /// The position's log entry was lost, because the cluster was recovered from an earlier point in the log.
     Recovered,
 }
 

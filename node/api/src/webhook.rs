@@ -1,5 +1,5 @@
-//! The `:webhooks` part of a namespace: its targets and their delivery status, for admins. It never contains secrets or
-//! the targets' responses.
+//! The `:webhooks` sub-resource of a namespace: the webhook targets and their delivery status, for admins. It never
+//! contains secrets or the targets' responses.
 
 use confman_core::ids::Timestamp;
 use confman_core::webhook::{TargetHealth, TargetState};

@@ -48,8 +48,8 @@ pub struct WhoamiView {
     pub roles: Vec<RoleView>,
 }
 
-/// The kind of credential that a caller presented. `courier` is the operator's client certificate, and `nothing` an
-/// anonymous caller.
+/// The kind of credential that a caller presented. `courier` means the operator's client certificate, and `nothing`
+/// means that the caller is anonymous.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum CredentialKind {
@@ -63,7 +63,7 @@ pub enum CredentialKind {
     ClientCertificate,
     /// The operator's client certificate.
     Courier,
-    /// No credential, if the cluster allows anonymous reads.
+    /// No credential: an anonymous caller, which is possible if the cluster allows anonymous reads.
     Nothing,
 }
 
@@ -74,7 +74,7 @@ pub struct RoleView {
     /// The namespace in which the role applies.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
-    /// `viewer`, `editor`, `publisher` or `admin`.
+    /// The role: `viewer`, `editor`, `publisher` or `admin`.
     #[schema(value_type = String, example = "viewer")]
     pub role: Role,
 }
@@ -83,7 +83,7 @@ pub struct RoleView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HealthView {
-    /// `ok`, `ready` or `not-ready`.
+    /// The result of the probe: `ok`, `ready` or `not-ready`.
     pub status: String,
     /// Why the node is not ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,17 +1,17 @@
 //! Converts JSON to block-style YAML that keeps the member order and reads the same in YAML 1.1 and 1.2.
 //!
-//! A string is left unquoted only if it is a plain word: it begins with a letter, `/` or `_`, has only letters, digits
-//! and `._/-`, and is not a boolean or null in either version. Any other string is double-quoted, with control
-//! characters, separators and surrogates escaped, so `no`, `1e3`, `0x1`, `2001-01-01` and `~` stay strings. Numbers are
-//! written in a form that both versions parse as a number.
+//! A string is left unquoted only if it is a short plain word: it begins with a letter, `/` or `_`, has only letters,
+//! digits and `._/-`, and is not a boolean or null in either version. Any other string is double-quoted, so `no`,
+//! `1e3`, `0x1`, `2001-01-01` and `~` stay strings; control characters, Unicode line separators and noncharacters are
+//! escaped. Numbers are written in a form that both versions parse as a number.
 
 use std::fmt::Write as _;
 
 pub use crate::compat::yaml::*;
 use confman_core::json::{Json, JsonNode};
 
-/// Longer keys, in bytes as written, use the explicit `? key` form: YAML parsers stop looking for `:` after 1024
-/// characters.
+/// Longest key, in bytes after quoting, that is written as `key: value`. Longer keys use the explicit `? key` form,
+/// because YAML parsers stop looking for `:` after 1024 characters.
 const MAX_IMPLICIT_KEY_BYTES: usize = 256;
 
 /// From this indentation on, collections use flow style, so that deep nesting cannot multiply a document's size.
@@ -100,7 +100,8 @@ fn write_block(json: &Json<'_>, indent: usize, multiline: MultilineStyle, out: &
     }
 }
 
-/// Indents every child but the first, whose line the parent has already begun.
+/// Writes the indentation for a collection's child at `position`. The first child needs none, because the parent has
+/// already begun its line.
 fn begin_line(position: usize, indent: usize, out: &mut String) {
     if position > 0 {
         out.extend(std::iter::repeat_n(' ', indent));
@@ -163,7 +164,8 @@ fn write_member(json: &Json<'_>, indent: usize, multiline: MultilineStyle, out: 
     }
 }
 
-/// Returns the string if it should be a block scalar. Those have no escapes, so every character must be printable.
+/// Returns the string in `json` if it should be written as a block scalar. Block scalars have no escapes, so every
+/// character must be printable.
 fn as_block_scalar<'j>(json: &'j Json<'_>, multiline: MultilineStyle) -> Option<&'j str> {
     let JsonNode::Text(text) = &json.node else {
         return None;

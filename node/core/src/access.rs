@@ -24,7 +24,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// Weakest first.
+    /// All roles, ordered from the weakest to the strongest.
     pub const ALL: [Self; 4] = *Self::VARIANTS.as_array().expect("one per variant");
 }
 
@@ -84,6 +84,7 @@ impl fmt::Display for Action {
     }
 }
 
+/// Returns whether `role` is strong enough to perform `action`.
 pub fn allows(role: Role, action: Action) -> bool {
     role >= action.minimum_role()
 }

@@ -15,12 +15,13 @@ const ENVIRONMENT_FORMAT: &str = "[A-Za-z0-9-]{1,16}";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ApiKeyRecord {
-    /// Unique and stable: 1 to 63 of `[a-z0-9._-]`, starting and ending with a letter or digit. It is prefixed with the
-    /// scope's namespace, as in `teams/a/reader`, so that one team cannot use up another's names.
+    /// The key's unique, stable name: 1 to 63 of `[a-z0-9._-]`, starting and ending with a letter or digit. A scoped
+    /// key's name is prefixed with its namespace, as in `teams/a/reader`, so that one team cannot use up another's
+    /// names.
     pub name: String,
     /// SHA-256 of the key's text.
     pub hash: Digest,
-    /// The `ENV` of `confman_ENV_RANDOM`: 1 to 16 letters, digits or dashes.
+    /// The `ENV` part of the key's text, `confman_ENV_RANDOM`: 1 to 16 letters, digits or dashes.
     pub environment: String,
     #[serde(default)]
     pub scope: KeyScope,
@@ -29,7 +30,7 @@ pub struct ApiKeyRecord {
     pub created_at: Timestamp,
     #[serde(default)]
     pub expires_at: Option<Timestamp>,
-    /// Once set, the key is rejected permanently.
+    /// When the key was revoked. Revocation is permanent.
     #[serde(default)]
     pub revoked_at: Option<Timestamp>,
 }

@@ -35,7 +35,8 @@ use crate::state::{Change, StateView};
 pub struct Transition {
     /// A rejection is a normal result, not a failure of the node.
     pub result: Result<Outcome, Rejection>,
-    /// Rows to write in order, atomically with `last_applied`. Empty for a rejection or a no-op.
+    /// The rows to write, in order and atomically with `last_applied`. Empty for a rejection. A no-op changes no rows
+    /// either, except for idempotency records if its proposal has an idempotency key.
     pub changes: Vec<Change>,
 }
 
@@ -82,7 +83,8 @@ pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal)
     }
 }
 
-/// Evaluates `proposal` at `position` and discards its changes. Ignores which channels are open for submitting.
+/// Evaluates `proposal` at `position` and discards its changes. For `OpenRequest`, it skips the check that the HTTP
+/// channel is open.
 ///
 /// # Errors
 /// Only if `view` could not be read.

@@ -106,9 +106,10 @@ pub struct AuditResource {
     pub key: Option<ConfigKey>,
 }
 
-/// What an event changed, as digests; the values are in the named versions. For a namespace the digest is
-/// [`crate::namespace::governance_digest`], which covers roles and workflow, including the admins and workflow floor of
-/// `/` at bootstrap.
+/// The versions and digests before and after an event. The values themselves are stored only in those versions.
+///
+/// For a namespace, the digest is [`crate::namespace::governance_digest`], which covers roles and workflow, including
+/// the admins and workflow floor of `/` at bootstrap.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditChange {
@@ -123,7 +124,7 @@ pub struct AuditChange {
 }
 
 impl AuditChange {
-    /// A change of something that has no version numbers.
+    /// Describes a change by its digests only, for state without version numbers, such as drafts and settings.
     pub(crate) fn from_digests(previous_digest: Option<Digest>, new_digest: Option<Digest>) -> Self {
         Self {
             previous_version: None,
@@ -143,6 +144,7 @@ impl AuditChange {
     }
 }
 
+/// The publish request that an audit event belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditWorkflow {
@@ -206,8 +208,8 @@ pub struct AuditEvent {
     pub hash: Digest,
 }
 
-/// Stands in for a hidden event in a partial export. It carries the full event's hash, so the chain still verifies and
-/// the event can be matched to it later.
+/// A placeholder for an event that is hidden from a partial export. It carries the full event's hash, so the chain
+/// still verifies and the event can be matched to it later.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AuditStub {

@@ -35,7 +35,7 @@ pub fn canonical_json(value: &impl Serialize) -> String {
     out
 }
 
-/// For externally supplied text.
+/// Canonicalizes externally supplied JSON text. Rejects numbers that a double cannot represent.
 pub(crate) fn canonicalize(text: &str) -> Result<String, Error> {
     canonicalize_with(text, write_number)
 }
@@ -54,7 +54,7 @@ pub(crate) fn has_exact_canonical_form(text: &str) -> bool {
     canonicalize_with(text, check).is_ok()
 }
 
-/// A 64-bit integer keeps its digits; any other number becomes the nearest double.
+/// Writes a number of a schema: a 64-bit integer keeps its digits, and any other number becomes the nearest double.
 fn write_schema_number(raw: &str, out: &mut String) -> Result<(), Error> {
     let nearest = nearest_double(raw)?;
     let is_integer = raw.parse::<u64>().is_ok() || raw.parse::<i64>().is_ok();
@@ -163,6 +163,7 @@ fn write_string(text: &Cow<'_, str>, out: &mut String) {
     }
 }
 
+/// Writes a number of one of Confman's own types. An unsigned 64-bit integer keeps all its digits.
 fn write_internal_number(raw: &str, out: &mut String) -> Result<(), Error> {
     match raw.parse::<u64>() {
         Ok(_) => out.push_str(raw),

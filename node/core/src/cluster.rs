@@ -1,4 +1,5 @@
-//! The replicated cluster record: its ID, version, cluster-wide governance, recoveries and trusted stamp keys.
+//! The replicated cluster record (ID, version, cluster-wide governance and recoveries), and the stamp keys that the
+//! cluster trusts.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ use crate::principal::Principal;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClusterRecord {
-    /// Part of every content digest and stamp, which ties them to this cluster.
+    /// The cluster's ID. Every content digest and stamp includes it, which ties them to this cluster.
     pub cluster_id: ClusterId,
     /// Kubernetes namespace of the `ConfmanCluster`: the only one that may declare config namespaces without a delegation.
     pub kubernetes_namespace: String,
@@ -31,7 +32,8 @@ pub struct ClusterRecord {
     /// The recoveries that this cluster's state has been through, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub recoveries: Vec<Recovery>,
-    /// The cluster version. Every member understands the commands and rows up to it. It never decreases.
+    /// The cluster version, which never decreases. Every member understands the commands and row formats up to this
+    /// version.
     #[serde(default = "first_version")]
     pub version: u16,
     /// Which other Kubernetes namespaces may declare which paths.
@@ -40,14 +42,15 @@ pub struct ClusterRecord {
     /// Digest of the last `ConfmanCluster` stamp that was applied; `None` if there was none since bootstrap.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_stamp: Option<Digest>,
-    /// The last open or rejected request for a loosening by the `ConfmanCluster`. Cleared when one of its changes is
-    /// applied.
+    /// The last governance request that a loosening in the `ConfmanCluster` opened, unless it was published. Cleared
+    /// when governance from the `ConfmanCluster` is applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_request: Option<RequestId>,
     /// When the identity settings were last changed other than through the `ConfmanCluster`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity_set_at: Option<Timestamp>,
-    /// The cluster version at creation, if 3 or later. Upgrades and restores keep it, and with it the defaults.
+    /// The cluster version at creation, if 3 or later. It selects the defaults of newer settings, so upgrades and
+    /// restores do not change it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub initial_version: Option<u16>,
 }
@@ -67,6 +70,7 @@ pub struct ClusterGovernance {
 impl ClusterGovernance {
     pub const MAX_ROOT_ADMINS: usize = 64;
 
+    /// The governance that currently applies, read from the cluster record and the `root` namespace.
     pub fn in_force(cluster: &ClusterRecord, root: &ConfigNamespace) -> Self {
         let admins = root.settings.governance.roles.get(&Role::Admin);
         Self {
@@ -89,24 +93,26 @@ const fn first_version() -> u16 {
 }
 
 impl ClusterRecord {
-    /// The default of `workflow.protectInherited` and of a webhook's `values`. An upgrade changes neither.
+    /// Returns whether the cluster was created at version 3 or later. This is the default of
+    /// `workflow.protectInherited` and of a webhook's `values`, so an upgrade changes neither.
     pub fn has_version_3_defaults(&self) -> bool {
         self.initial_version >= Some(EFFECTIVE_VIEWS_VERSION)
     }
 
-    /// `protectInherited` of an effective `workflow`, or its default.
+    /// Returns `protectInherited` of the effective `workflow`, or the cluster's default if it is unset.
     pub fn protects_inherited(&self, workflow: Workflow) -> bool {
         workflow
             .protect_inherited
             .unwrap_or_else(|| self.has_version_3_defaults())
     }
 
+    /// Returns whether objects in `kubernetes_namespace` may declare the config namespace `path`.
     pub fn may_declare(&self, kubernetes_namespace: &str, path: &NamespacePath) -> bool {
         self.kubernetes_namespace == kubernetes_namespace || self.delegations.allows(kubernetes_namespace, path)
     }
 
-    /// Returns whether the log entry at `index` was lost in a recovery. A client that saw it saw state that this
-    /// cluster never had.
+    /// Returns whether the log entry at `index` was lost in a recovery. A client that has seen that entry has seen
+    /// state that this cluster never had.
     pub fn has_lost_entry(&self, index: u64) -> bool {
         self.recoveries
             .iter()
@@ -114,13 +120,14 @@ impl ClusterRecord {
     }
 }
 
+/// A record of one recovery of a lost cluster from a volume or a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Recovery {
     /// The cluster that was lost.
     pub from: ClusterId,
     pub cause: RecoveryCause,
-    /// Last log entry that was kept.
+    /// Index of the last log entry that survived from the lost cluster.
     pub kept_index: u64,
     /// Log index of the recovery itself, far enough ahead that no index of the lost cluster is reused.
     pub at_index: u64,
@@ -128,11 +135,11 @@ pub struct Recovery {
 }
 
 impl Recovery {
-    /// The log index at which a cluster recovered at `time` from entries up to `kept_index` continues: 2^21 per second
-    /// since 1970.
+    /// The log index at which a recovered cluster continues: 2^21 for each second from 1970 to `time`, and at least
+    /// 2^21 beyond `kept_index`, the last surviving entry.
     ///
-    /// No cluster writes that fast, so the index is beyond the lost cluster and any earlier recovery attempt. JSON
-    /// numbers represent it exactly until the year 2106.
+    /// No cluster writes that fast, so the index is beyond those of the lost cluster and of any earlier recovery
+    /// attempt. JSON numbers represent it exactly until the year 2106.
     pub fn first_index(kept_index: u64, time: Timestamp) -> u64 {
         let seconds = u64::try_from(time.as_millis() / 1000).unwrap_or(0);
         (seconds << 21).max(kept_index + (1 << 21))
@@ -142,13 +149,13 @@ impl Recovery {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum RecoveryCause {
-    /// The volume of a member that survived a quorum loss.
+    /// The state came from the volume of a member that survived a quorum loss.
     Volume,
     Backup,
 }
 
 impl RecoveryCause {
-    /// Appears in the audit log.
+    /// The lower-case name of the cause, as it appears in the audit log.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Volume => "volume",

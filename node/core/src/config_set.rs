@@ -22,7 +22,7 @@ pub struct NewConfigSet<'a> {
     pub prune: bool,
     pub reason: Option<&'a str>,
     pub on_behalf_of: &'a [String],
-    /// The resubmit annotation. A new value makes the write an edit.
+    /// The value of the resubmit annotation. Changing it makes the write a new edit, even if nothing else changed.
     pub resubmit: Option<&'a str>,
 }
 
@@ -37,12 +37,13 @@ pub struct StoredConfigSet<'a> {
     pub status: ReportedStatus<'a>,
 }
 
+/// The last edit that admission stamped on a `ConfigSet`.
 pub struct StoredEdit<'a> {
     pub nonce: &'a str,
     pub author: &'a String,
     pub contributors: &'a [String],
     pub deletes: &'a [String],
-    /// `None` if they are invalid.
+    /// The edit's terms, or `None` if they are invalid.
     pub terms: Option<Terms>,
 }
 
@@ -58,6 +59,7 @@ pub struct ReportedStatus<'a> {
     pub drifted_keys: &'a [String],
 }
 
+/// What a write of a `ConfigSet` amounts to.
 pub enum WriteKind {
     /// Nothing relevant changed, so the last edit stays current.
     Unchanged,
@@ -66,12 +68,12 @@ pub enum WriteKind {
     Edit(NewEdit),
 }
 
-/// What an edit's request has besides the set's values.
+/// A new edit: the parts of its publish request other than the `ConfigSet`'s values.
 #[derive(Default)]
 pub struct NewEdit {
     pub deletes: Vec<String>,
     pub reason: Option<String>,
-    /// The other authors, who cannot approve either.
+    /// The authors besides the user who writes the edit. Like that user, they cannot approve it.
     pub contributors: Vec<String>,
     pub terms: Terms,
 }
@@ -103,12 +105,13 @@ impl StoredConfigSet<'_> {
         (!(is_current && self.status.is_request_closed)).then_some(edit)
     }
 
-    /// Returns whether `new` requests nothing that this set has not requested. `edit` is what `new` would request.
+    /// Returns whether writing `new` needs no new publish request. `edit` is the edit that the write would otherwise
+    /// create.
     fn is_unchanged_by(&self, new: &NewConfigSet<'_>, edit: &NewEdit) -> bool {
         let deleted = self.last_edit.iter().flat_map(|last| last.deletes);
         let is_resubmitted = new.resubmit.is_some() && new.resubmit != self.resubmit;
         let replaces_open_request = self.open_edit().is_some_and(|open| {
-            // The open request does not yet bar an added author from approving.
+            // An author who is new in `onBehalfOf` could still approve the open request, so it must be replaced.
             let is_known = |name| self.unpublished_authors().any(|author| author == name);
             // Compare the specs too, because an edit's terms change by themselves once `publishAt` passes.
             let changes_terms = self.terms != Some(new.terms) && open.terms != Some(edit.terms);
@@ -121,7 +124,7 @@ impl StoredConfigSet<'_> {
     }
 }
 
-/// Decides what it means that `username` writes `new` over `stored`.
+/// Classifies the write of `new` over `stored` by `username`: as unchanged, as empty, or as a new edit.
 pub fn classify_write(
     stored: Option<&StoredConfigSet<'_>>,
     new: &NewConfigSet<'_>,
@@ -153,7 +156,7 @@ pub fn classify_write(
     Ok(WriteKind::Edit(edit))
 }
 
-/// Rejects more listed and pruned keys than one request can have.
+/// Rejects an edit with more `keys`, listed and pruned together, than one request can have.
 pub fn check_key_count(keys: usize) -> Result<(), EditError> {
     if keys > RequestSpec::MAX_KEYS {
         return Err(EditError::TooManyKeys(keys));
@@ -196,7 +199,8 @@ pub fn overwritten_keys<'a>(drifted: &'a [String], before: &KeyValues, after: &K
     drifted.iter().map(String::as_str).filter(is_unedited).collect()
 }
 
-/// Builds the reason shown to reviewers. Overwritten keys come first, since the editor may not have intended that.
+/// Builds the request's reason for reviewers. If the edit would overwrite drifted keys, the reason starts with a list
+/// of them, since the author may not have meant to overwrite them.
 fn request_reason(stored: Option<&StoredConfigSet<'_>>, new: &NewConfigSet<'_>) -> Option<String> {
     let keys = stored.and_then(|set| {
         Some(overwritten_keys(
@@ -213,6 +217,7 @@ fn request_reason(stored: Option<&StoredConfigSet<'_>>, new: &NewConfigSet<'_>) 
     Some(truncate(text.trim_end(), RequestSpec::MAX_REASON_BYTES))
 }
 
+/// The name of the `PublishRequest` object for the edit with `nonce` of the `ConfigSet` named `set`.
 pub fn request_name(set: &str, nonce: &str) -> String {
     let prefix: String = set.chars().take(MAX_PREFIX_CHARS).collect();
     let suffix: String = nonce.chars().take(8).collect();

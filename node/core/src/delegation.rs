@@ -14,7 +14,7 @@ pub struct Delegations(BTreeMap<String, BTreeSet<NamespacePath>>);
 
 impl Delegations {
     pub const MAX_KUBERNETES_NAMESPACES: usize = 256;
-    /// Per Kubernetes namespace.
+    /// Maximum paths delegated to one Kubernetes namespace.
     pub const MAX_PATHS: usize = 64;
 
     pub fn iter(&self) -> impl Iterator<Item = (&String, &BTreeSet<NamespacePath>)> {

@@ -11,7 +11,7 @@ use crate::digest::Digest;
 use crate::json::{Json, JsonNode, pointer_token};
 use crate::value::{ConfigValue, ValueType};
 
-/// A longer diff is truncated.
+/// Maximum entries in a diff. A longer diff is truncated.
 pub const MAX_ENTRIES: usize = 1_000;
 /// Maximum total size of a diff's pointers. A long member name is repeated in the pointer of everything nested in it.
 pub const MAX_POINTER_BYTES: usize = 256 * 1024;

@@ -28,6 +28,7 @@ impl Digest {
         Self(Sha256::digest(bytes).into())
     }
 
+    /// Computes the SHA-256 digest of `value` serialized as canonical JSON.
     pub fn of_canonical(value: &impl Serialize) -> Self {
         Self::of(crate::canonical_json::canonical_json(value).as_bytes())
     }
@@ -37,8 +38,8 @@ impl Digest {
         hex::encode(self.0)
     }
 
-    /// Formats without allocating, because every read puts a digest in its `ETag` and every write several in its audit
-    /// event.
+    /// Formats the digest without allocating. This is a hot path: every read formats one digest for its `ETag`, and
+    /// every write several for its audit event.
     fn format_text(&self) -> DigestText {
         let mut text = [0; TEXT_BYTES];
         let (prefix, digits) = text.split_at_mut(PREFIX.len());

@@ -1,9 +1,9 @@
 //! Computes how a change alters effective views: each key's value and origin, before and after, in the changed
 //! namespace and in every descendant that inherits from it.
 //!
-//! Applications read effective views, so every rule is about them. Validation, approval rules, diffs, impact and
-//! warnings all start from [`Effect::compute`]. It works on digests rather than values, and is linear in the
-//! descendants and their overrides.
+//! Applications read effective views, so the governance rules apply to those. Validation, approval rules, diffs, impact
+//! and warnings all start from [`Effect::compute`]. It works on digests rather than values, and takes time linear in
+//! the descendants and their overrides.
 
 mod compute;
 mod fingerprint;
@@ -26,7 +26,7 @@ pub use self::protection::is_protected;
 /// Maximum descendants that may inherit from a namespace whose values are changed.
 pub const MAX_DESCENDANTS: usize = 20_000;
 
-/// The message about a frozen descendant for a reader who may not see its path.
+/// The message that reports a frozen descendant to a caller who may not see the descendant's path.
 pub const FROZEN_DESCENDANT_MESSAGE: &str = "a namespace whose values it changes is frozen";
 
 pub fn too_many_descendants(namespace: &NamespacePath) -> Rejection {
@@ -66,7 +66,7 @@ impl<'a> Edit<'a> {
         Self::Values(vec![(key, value)])
     }
 
-    /// Excludes deletions.
+    /// The keys that the edit writes, with their new values. Deleted keys are left out.
     pub fn new_values(&self) -> impl Iterator<Item = (&'a ConfigKey, &'a ConfigValue)> {
         let values = match self {
             Self::Values(values) => values.as_slice(),
@@ -83,6 +83,7 @@ struct EffectiveValue {
     is_final: bool,
 }
 
+/// How an edit changes one key of an effective view.
 #[derive(Clone, Debug)]
 pub struct KeyEffect {
     key: ConfigKey,
@@ -129,9 +130,10 @@ pub struct ViewEffect {
     layer_count: usize,
     /// The namespaces whose schemas apply after the edit, with their settings after the edit.
     schema_owners: Vec<Arc<ConfigNamespace>>,
-    /// The keys as the edited namespace sees them, in key order. All views share them.
+    /// The effect on each edited key in the edited namespace, in key order. All views share this list.
     base_keys: Arc<[KeyEffect]>,
-    /// By index into `shared`: the keys that a namespace between the edited one and this one owns.
+    /// The keys that this namespace, or one between it and the edited namespace, overrides. Keyed by index into
+    /// `base_keys`.
     overrides: Arc<BTreeMap<usize, KeyEffect>>,
 }
 
@@ -140,7 +142,8 @@ impl ViewEffect {
         &self.namespace.path
     }
 
-    /// The namespace and its ancestors, nearest first, with the settings in force. Those decide who must approve the edit.
+    /// The namespace and its ancestors, nearest first, with their settings before the edit. Those settings decide who
+    /// must approve the edit.
     pub fn lineage(&self) -> &[Arc<ConfigNamespace>] {
         &self.lineage
     }
@@ -172,24 +175,26 @@ impl ViewEffect {
         self.keys().filter(|key| key.changes_value())
     }
 
-    /// Returns whether no namespace below the edited one overrides an edited key in this view, so that both views
-    /// change alike.
+    /// Returns whether no namespace below the edited one overrides an edited key in this view. The view then changes
+    /// exactly as the edited namespace's does.
     pub fn has_no_overrides(&self) -> bool {
         self.overrides.is_empty()
     }
 }
 
+/// How an edit changes the effective views of its namespace and of the descendants that inherit from it.
 #[derive(Clone, Debug)]
 pub struct Effect {
     own: ViewEffect,
     /// Every descendant that inherits from the namespace, affected or not, in path order.
     descendants: Vec<ViewEffect>,
-    /// What ancestors provide for the keys that the edit adds to the namespace or removes from it.
+    /// The inherited value of each key that the edit adds to the namespace or removes from it.
     inherited: BTreeMap<ConfigKey, Origin>,
     /// The edited keys that are live and final before or after the edit, except those that it deletes.
     final_keys: Vec<ConfigKey>,
     /// The changed keys that a descendant overrides, and that Spring may merge.
     merged_keys: Vec<ConfigKey>,
+    /// The descendants that the edit affects even though they override the key.
     override_impact: OverrideImpact,
     is_governance: bool,
 }
@@ -204,7 +209,7 @@ impl Effect {
         &self.descendants
     }
 
-    /// [`Self::own`], then [`Self::descendants`].
+    /// The view of the edited namespace, followed by those of [`Self::descendants`].
     pub fn views(&self) -> impl Iterator<Item = &ViewEffect> {
         std::iter::once(&self.own).chain(&self.descendants)
     }
@@ -227,8 +232,8 @@ impl Effect {
         &self.inherited
     }
 
-    /// The edited final keys, which may override the same Spring property under another spelling in a descendant. Only
-    /// the leader can tell, by parsing values.
+    /// The edited keys that are final; empty if there are no descendants. In a descendant, such a key may override the
+    /// same Spring property under another spelling. Only the leader can detect that, by parsing values.
     pub fn final_keys(&self) -> &[ConfigKey] {
         if self.descendants.is_empty() {
             &[]
@@ -242,12 +247,13 @@ impl Effect {
         &self.override_impact.overridden
     }
 
-    /// The keys whose old or new value Spring may merge into a descendant's override. Only the leader can tell whether it does.
+    /// The keys whose old or new value Spring may merge into a descendant's override. Only the leader can detect an
+    /// actual merge, by parsing values.
     pub fn merged_keys(&self) -> &[ConfigKey] {
         &self.merged_keys
     }
 
-    /// Adds the descendants that the leader found by parsing values.
+    /// Adds the affected descendants that the leader found by parsing values.
     pub fn add_override_impact(&mut self, impact: &OverrideImpact) {
         self.override_impact.merge(impact);
     }

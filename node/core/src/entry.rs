@@ -46,7 +46,8 @@ pub struct EntryMeta {
 }
 
 impl ConfigEntry {
-    /// The entry that most keys have: `live` is the newest version, no version was dropped, and there is no metadata.
+    /// Builds the entry that most keys have: `live` is the newest version, no version was dropped, and there is no
+    /// metadata.
     pub fn plain(namespace: &NamespacePath, key: &ConfigKey, live: u64) -> Self {
         Self {
             namespace: namespace.clone(),
@@ -135,11 +136,11 @@ impl Origin {
 pub struct Version {
     pub namespace: NamespacePath,
     pub key: ConfigKey,
-    /// Counts up from 1 for each key.
+    /// The version number, which counts up from 1 for each key.
     pub number: u64,
-    /// `None` for a tombstone.
+    /// The published value, or `None` for a tombstone.
     pub value: Option<ConfigValue>,
-    /// `None` for a tombstone.
+    /// Digest of the value, or `None` for a tombstone.
     pub digest: Option<Digest>,
     /// Proposal time of the publish.
     pub published_at: Timestamp,

@@ -10,7 +10,8 @@ use crate::namespace::{ConfigNamespace, Freeze, iter_lineage};
 pub enum Hold<'a> {
     /// The request's `publishAt` is in the future.
     Scheduled(Timestamp),
-    /// The given namespace, the request's own or an ancestor, is frozen now or at `publishAt`.
+    /// The given namespace, which is the request's own or an ancestor, is frozen at `publishAt`, or now if that is
+    /// unset or past.
     Frozen(&'a NamespacePath, &'a Freeze),
 }
 

@@ -87,9 +87,10 @@ text_conversions!(IdempotencyKeyError: IdempotencyKey);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Idempotency {
-    /// From [`key_digest`], so keys of different principals never collide.
+    /// Digest of the principal and the idempotency key, from [`key_digest`], so keys of different principals never
+    /// collide.
     pub key: Digest,
-    /// From [`fingerprint`].
+    /// Digest of the HTTP request, from [`fingerprint`]. A retry has the same one.
     pub fingerprint: Digest,
 }
 

@@ -35,7 +35,8 @@ pub struct Identity {
     pub aliases: BTreeMap<Principal, Principal>,
     /// Lets unauthenticated callers read, with the roles granted to `user:anonymous/anonymous`.
     pub anonymous_reads: bool,
-    /// Enables the rules for cloud identities. `None` only in clusters created at version 1 that have not adopted them.
+    /// The platform whose rules decide which cloud identities are people. `None` only in clusters that were created at
+    /// version 1 and have not adopted a preset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preset: Option<Preset>,
     /// Patterns of the AWS role ARNs whose session name identifies a person; at most [`Identity::MAX_PATTERNS`].
@@ -46,21 +47,21 @@ pub struct Identity {
 /// The platform that authenticates Kubernetes users. It decides which names are people without an explicit rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 pub enum Preset {
-    /// Any name that is neither a known machine nor a bare ID.
+    /// Treats any name as a person, unless it is a known machine name or a bare ID.
     Generic,
-    /// Sessions of IAM Identity Center roles.
+    /// Treats sessions of IAM Identity Center roles as people.
     #[serde(rename = "EKS")]
     #[strum(serialize = "EKS")]
     Eks,
-    /// Email addresses and workforce identities.
+    /// Treats email addresses and workforce identities as people.
     #[serde(rename = "GKE")]
     #[strum(serialize = "GKE")]
     Gke,
-    /// User principal names.
+    /// Treats user principal names as people.
     #[serde(rename = "AKS")]
     #[strum(serialize = "AKS")]
     Aks,
-    /// Users of an identity provider.
+    /// Treats the users of an identity provider as people.
     OpenShift,
 }
 
@@ -72,9 +73,9 @@ pub struct Issuer {
     pub realm: String,
     /// The exact `iss` claim of its tokens: an https URL of at most [`Identity::MAX_URL_BYTES`] bytes.
     pub url: String,
-    /// A token must name one of these as `aud`; at least one.
+    /// The accepted values of a token's `aud` claim. At least one is required.
     pub audiences: Vec<String>,
-    /// Must not be empty.
+    /// The accepted signing algorithms. At least one is required.
     #[serde(default = "default_algorithms")]
     pub algorithms: Vec<SigningAlgorithm>,
     /// The claim with the user name, read as a JSON pointer if it starts with `/`.
@@ -103,12 +104,12 @@ pub struct Issuer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ConsoleClient {
-    /// Must be one of the issuer's audiences.
+    /// The OIDC client ID, which must be one of the issuer's audiences.
     pub client_id: String,
     /// The scopes to request besides `openid`. Default: `profile` and `email`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub scopes: Vec<String>,
-    /// The https origins that the login calls besides the issuer's, such as that of its token endpoint.
+    /// The https origins that the console calls during login besides the issuer's, such as that of the token endpoint.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub origins: Vec<String>,
 }
@@ -131,12 +132,13 @@ impl ConsoleClient {
 }
 
 impl Issuer {
-    /// True if the user name is the `email` claim, in either spelling.
+    /// Returns whether the user name comes from the `email` claim, written as `email` or `/email`.
     pub fn uses_email_as_username(&self) -> bool {
         matches!(self.username_claim.as_str(), "email" | "/email")
     }
 
-    /// Before presets, the spelling `/email` accepted tokens without `email_verified`.
+    /// Returns whether the issuer relies on a rule from before presets: with the user name claim written as `/email`,
+    /// tokens without `email_verified` are accepted.
     fn uses_legacy_email_rule(&self) -> bool {
         self.username_claim == "/email" && self.require_email_verified.is_none()
     }
@@ -159,6 +161,7 @@ fn default_groups_claim() -> Option<String> {
     Some("groups".to_owned())
 }
 
+/// The kind of principal that an issuer's tokens stand for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum IssuerSubjects {
@@ -171,6 +174,7 @@ pub enum IssuerSubjects {
     Machines,
 }
 
+/// Where the nodes get an issuer's signing keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum IssuerKeys {
@@ -208,9 +212,10 @@ pub enum SigningAlgorithm {
     EdDsa,
 }
 
-/// Which users are people: those that match a pattern of `include` and none of `exclude`. A pattern is a subject in which
-/// `*` stands for any text, such as `user:corp/*`. Groups, service accounts, API keys, anonymous callers and the
-/// `system:*` users of Kubernetes never are, whatever the patterns say.
+/// The patterns that decide which users are people: a person matches `include` and does not match `exclude`.
+///
+/// A pattern is a subject in which `*` stands for any text, such as `user:corp/*`. Whatever the patterns say, groups,
+/// service accounts, API keys, anonymous callers and the `system:*` users of Kubernetes are never people.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct HumanPatterns {
@@ -245,12 +250,12 @@ impl Default for HumanPatterns {
 impl Identity {
     pub const MAX_ISSUERS: usize = 16;
     pub const MAX_ALIASES: usize = 4096;
-    /// Applies to each list of [`HumanPatterns`].
+    /// Maximum patterns in `aws_roles` and in each list of [`HumanPatterns`].
     pub const MAX_PATTERNS: usize = 64;
-    /// Applies to each pattern, audience and claim name.
+    /// Maximum size of one pattern, audience or claim name.
     pub const MAX_TEXT_BYTES: usize = 256;
     pub const MAX_URL_BYTES: usize = 512;
-    /// Applies to each PEM text and inline JWKS.
+    /// Maximum size of one PEM text or inline JWKS.
     pub const MAX_KEYS_BYTES: usize = 64 * 1024;
     pub const MAX_AUDIENCES: usize = 16;
 
@@ -290,8 +295,8 @@ impl Identity {
         filled
     }
 
-    /// These settings as they take effect in place of `current`. A cluster that has a preset never returns to the
-    /// legacy rules.
+    /// Returns the settings that take effect if `self` replaces `current`. A cluster that has a preset keeps one, so it
+    /// never returns to the rules from before presets.
     #[must_use]
     pub fn resolve_against(&self, current: &Self) -> Self {
         if current.preset.is_some() {
@@ -315,9 +320,9 @@ impl Identity {
         }
     }
 
-    /// Checks that the people among `logins` can be told apart: after alias resolution all are in one realm, or each is
-    /// the target of an alias. Otherwise returns the first unmapped person. Machines are ignored, since they never
-    /// approve.
+    /// Checks that the people among `logins` are provably distinct: after alias resolution all are in one realm, or
+    /// each is the target of an alias. Otherwise returns the first person who is not an alias target. Machines are
+    /// ignored, since they never approve.
     ///
     /// Pass all logins of a decision at once: the requester, the contributors and the approvers.
     pub fn check_comparable(&self, logins: &[&Principal]) -> Result<(), Principal> {

@@ -107,7 +107,7 @@ impl NamespacePath {
         self.0 == "/"
     }
 
-    /// From the top down; empty for `/`.
+    /// The segments of the path, from the root down. Yields nothing for `/`.
     pub fn segments(&self) -> impl Iterator<Item = &str> {
         self.0.split('/').filter(|segment| !segment.is_empty())
     }
@@ -147,6 +147,7 @@ impl NamespacePath {
                 || (self.0.starts_with(&other.0) && self.0.as_bytes().get(other.0.len()) == Some(&b'/')))
     }
 
+    /// The full path of `key` in this namespace.
     pub fn join(&self, key: &ConfigKey) -> String {
         if self.is_root() {
             format!("/{key}")
@@ -190,7 +191,8 @@ impl ConfigKey {
         }
     }
 
-    /// The cluster version that can store this key. Version 1 allows `[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?`.
+    /// The minimum cluster version that can store this key. Version 1 allows only
+    /// `[A-Za-z0-9_]([A-Za-z0-9._-]{0,61}[A-Za-z0-9_])?`.
     pub fn min_cluster_version(&self) -> u16 {
         let edge = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
         let inner = |byte: u8| edge(byte) || matches!(byte, b'.' | b'-');
@@ -206,7 +208,7 @@ impl ConfigKey {
     }
 }
 
-/// A UUID in text form (RFC 9562).
+/// Length of a Kubernetes UID, which is a UUID in text form (RFC 9562).
 const UID_LENGTH: usize = 36;
 
 /// Id of a cluster: the UID of its `ConfmanCluster`. 1 to 64 characters of `[A-Za-z0-9_-]`.
@@ -235,7 +237,8 @@ impl ClusterId {
     }
 }
 
-/// Id of a publish request: the UID of its object. 1 to 64 characters of `[A-Za-z0-9_-]`.
+/// ID of a publish request: the UID of its object, or `pr-` and a log index if it has none. 1 to 64 characters of
+/// `[A-Za-z0-9_-]`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String")]
 pub struct RequestId(String);
@@ -338,7 +341,8 @@ pub struct LogPosition {
 pub struct Timestamp(i64);
 
 impl Timestamp {
-    /// Clamped to the range that can be formatted: the years 1970 to 9999.
+    /// Converts milliseconds since the Unix epoch, clamping them to the range that can be formatted: the years 1970
+    /// to 9999.
     pub fn from_millis(millis: i64) -> Self {
         Self(millis.clamp(0, jiff::Timestamp::MAX.as_second() * 1000))
     }

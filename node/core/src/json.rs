@@ -41,6 +41,7 @@ impl<'t> Json<'t> {
         Self::try_parse(text).ok()
     }
 
+    /// Like `parse`, but the error says whether `text` is malformed or nested too deeply.
     pub fn try_parse(text: &'t str) -> Result<Self, JsonParseError> {
         let mut parser = Parser {
             text,

@@ -22,13 +22,13 @@ use crate::proposal::Command;
 use crate::stamp::{Signed, StampedUser, Statement, stamp_digest};
 
 const TOKEN_PREFIX: &str = "confman-login.";
-/// Key id of a proof; the key itself is in the stamp.
+/// The fixed key ID in every proof. The public key itself is in the login stamp.
 const PROOF_KEY_ID: &str = "login";
 /// Maximum difference between the time of a proof or stamp and a node's clock.
 const MAX_CLOCK_SKEW_MS: i64 = 60_000;
 
-/// The `field` of the HTTP problem with which a node rejects a login token. Nodes that predate logins use
-/// `Authorization`.
+/// The `field` of the HTTP problem with which a node rejects a login token. Nodes that predate Kubernetes logins report
+/// `Authorization` instead.
 pub const PROBLEM_FIELD: &str = "Kubernetes login";
 
 /// Binds a Kubernetes user to a public key for [`Self::LIFETIME_MS`].
@@ -69,7 +69,8 @@ pub struct RequestHead {
 }
 
 impl RequestHead {
-    /// The headers that affect what a request does. Covering `idempotency-key` makes a replayed write a no-op.
+    /// The headers that a proof covers, because they affect what a request does. Covering `idempotency-key` makes a
+    /// replayed write a no-op.
     pub const SIGNED_HEADERS: [&str; 5] = [
         "content-type",
         "idempotency-key",
@@ -95,7 +96,7 @@ impl RequestHead {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Proof {
-    /// [`stamp_digest`] of the login, which names the cluster.
+    /// [`stamp_digest`] of the login stamp. That stamp names the cluster, so the proof is bound to it too.
     pub login: Digest,
     pub request: RequestHead,
     /// Digest of the request body.
@@ -183,8 +184,8 @@ impl LoginToken {
 
     /// Verifies both signatures and returns the user. `key` is the cluster's stamp key with the stamp's key ID.
     ///
-    /// This passes for the login's whole lifetime, so the receiver of a request must also call [`Self::check_fresh`],
-    /// [`Self::check_head`] and [`Self::check_body`].
+    /// This does not look at the request, and succeeds for the login's whole lifetime. The receiver must also call
+    /// [`Self::check_fresh`], [`Self::check_head`] and [`Self::check_body`].
     pub fn verify(
         &self,
         cluster_id: &ClusterId,
@@ -257,7 +258,7 @@ pub const fn allows_command(command: &Command) -> bool {
             | Command::AddStampKey(_)
             | Command::IssueApiKey(_)
             | Command::RevokeApiKey(_)
-            // Administration can open a governance request.
+            // An administrative command can open a governance request, so its author must be able to withdraw it.
             | Command::WithdrawRequest(_)
     )
 }

@@ -16,14 +16,15 @@ pub struct Loosening {
     /// Digest of content that several people may edit, such as a schema. `None` if `what` describes the change fully.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<Digest>,
-    /// The authors of this loosening, under all their names. None of them may approve it.
+    /// The authors of this loosening, each with their login and the person that it resolved to. None of them may
+    /// approve it.
     #[serde(default)]
     pub written_by: BTreeSet<Principal>,
 }
 
 impl Loosening {
     const MAX_IN_SUMMARY: usize = 8;
-    /// The end of a summary that omits some loosenings.
+    /// The text that ends a summary from which some loosenings were left out.
     pub const TRUNCATION_SUFFIX: &str = "see the publish request";
 
     pub(crate) const fn new(what: String) -> Self {
@@ -34,7 +35,8 @@ impl Loosening {
         }
     }
 
-    /// A loosening that replaces content, which is identified by the digest of `text`.
+    /// Builds a loosening that replaces content, such as a schema. `text` is the new content, of which only the digest
+    /// is kept.
     pub(crate) fn with_content(what: &str, text: &impl Serialize) -> Self {
         Self {
             text: Some(Digest::of_canonical(text)),
@@ -55,12 +57,15 @@ impl Loosening {
         }
     }
 
-    /// Assigns authors to each of `loosened`, which `author` requests.
+    /// Sets the authors of each loosening in `loosened`, which `author` requests now.
     ///
-    /// An object keeps its content even after that was rejected, so anyone who edits it also requests the loosenings of
-    /// others. A loosening that is in `earlier` keeps its authors, who still may not approve it. If its content has
-    /// changed, the parts cannot be separated, so `author` is added. Otherwise `author` is not added, or two admins
-    /// could never approve it.
+    /// An object keeps its content after a rejection, so the next user to edit it also requests the loosenings of
+    /// others again:
+    ///
+    /// - A loosening that is not in `earlier` is written by `author`.
+    /// - One that is in `earlier` unchanged keeps its authors. Adding `author` could leave two admins unable to approve
+    ///   it.
+    /// - One whose content has changed gets both sets of authors, since their parts cannot be separated.
     pub(crate) fn assign_authors(loosened: Vec<Self>, earlier: &[Self], author: &BTreeSet<Principal>) -> Vec<Self> {
         let written_by = |loosening: &Self| match earlier.iter().find(|before| before.what == loosening.what) {
             None => author.clone(),

@@ -35,7 +35,8 @@ pub struct MemoryState {
     deliveries: BTreeMap<String, Delivery>,
     target_health: BTreeMap<(NamespacePath, String), TargetHealth>,
     idempotency: BTreeMap<Digest, IdempotencyRecord>,
-    /// The idempotency records by expiry time. Maintained separately, as on disk, so that both prune the same records.
+    /// An index of the idempotency records by expiry time. The on-disk store has the same index, so both prune the same
+    /// records.
     idempotency_expiries: BTreeSet<(Timestamp, Digest)>,
     audit: Vec<AuditEvent>,
 }
@@ -131,12 +132,12 @@ impl MemoryState {
                 self.idempotency.remove(&key);
             }
             Change::AppendAudit(event) => self.audit.push(*event),
-            // An index for readers; no rule reads it.
+            // This row only indexes audit events for queries. Apply never reads it, so it is not stored here.
             Change::ListInheritedEvent { .. } => {}
         }
     }
 
-    /// Ordered by namespace and key.
+    /// All drafts, ordered by namespace and key.
     pub fn drafts(&self) -> impl Iterator<Item = &Draft> {
         self.drafts.values()
     }
@@ -146,7 +147,7 @@ impl MemoryState {
         self.deliveries.values()
     }
 
-    /// Oldest first.
+    /// All audit events, oldest first.
     pub fn audit(&self) -> &[AuditEvent] {
         &self.audit
     }
@@ -155,7 +156,7 @@ impl MemoryState {
         self.requests.values()
     }
 
-    /// Ordered by namespace, key and number.
+    /// All retained versions, ordered by namespace, key and number.
     pub fn versions(&self) -> impl Iterator<Item = &Version> {
         self.versions.values()
     }

@@ -25,8 +25,8 @@ pub use self::lineage::{
 };
 pub use crate::compat::namespace::*;
 
-/// The label with the total soak time of a namespace's longest rollout. The operator sets it, and nodes reject an
-/// automatic undo whose window would expire first.
+/// The label that holds the total soak time of a namespace's longest rollout. The operator sets it, and nodes reject a
+/// request with `autoUndo` whose undo window is not longer than that.
 pub const SOAK_LABEL: &str = "confman.io/soak";
 
 pub type RoleAssignments = BTreeMap<Role, BTreeSet<Principal>>;
@@ -35,7 +35,8 @@ pub type RoleAssignments = BTreeMap<Role, BTreeSet<Principal>>;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Workflow {
-    /// False lets publishers write directly; such writes are audited as unreviewed.
+    /// Whether changes need approval. If false, publishers may write directly, and such writes are audited as
+    /// unreviewed.
     pub require_approval: bool,
     /// Distinct eligible approvers needed, 1 to 16.
     pub min_approvers: u8,
@@ -136,7 +137,7 @@ pub struct HistoryRetention {
 }
 
 impl HistoryRetention {
-    /// The live version and the one before it.
+    /// The lowest allowed value of `versions`: the live version and the one before it are always kept.
     pub const MIN_VERSIONS: u32 = 2;
 }
 
@@ -154,9 +155,10 @@ pub enum SchemaBinding {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SchemaReference {
-    /// The path after `/schemas`. The admins of the nearest namespace own the schema.
+    /// The schema's path, as it follows `/schemas` in URLs. The admins of the nearest namespace at or above this path
+    /// own the schema.
     pub path: NamespacePath,
-    /// Counts up from 1 for each path.
+    /// The revision number, which counts up from 1 for each path.
     pub revision: u64,
 }
 
@@ -165,7 +167,7 @@ impl Workflow {
     /// The longest undo window that a namespace may allow.
     pub const MAX_UNDO_WINDOW: Period = Period::from_secs(7 * 24 * 3600);
 
-    /// Approval by one other person: the default.
+    /// The default workflow, which requires approval by one other person.
     pub const REVIEWED: Self = Self {
         require_approval: true,
         min_approvers: 1,
@@ -179,8 +181,8 @@ impl Workflow {
         protect_inherited: None,
     };
 
-    /// Combines two workflows, taking the stricter value of each rule. `default_undo_window` is not a rule, so that of
-    /// `self` wins.
+    /// Combines two workflows, taking the stricter value of each rule. `default_undo_window` has no stricter value, so
+    /// the one in `self` wins if it is set.
     #[must_use]
     pub fn merge_strictest(self, other: Self) -> Self {
         Self {
@@ -249,19 +251,19 @@ impl Default for Workflow {
 pub struct Claim {
     pub kubernetes_namespace: String,
     pub name: String,
-    /// An object recreated under the same name has another UID.
+    /// The object's UID, which distinguishes it from an object recreated under the same name.
     pub uid: String,
 }
 
-/// The settings of a namespace. The governance stamp covers `governance` and `webhooks`, but not the descriptive
-/// fields.
+/// The settings of a namespace. The governance stamp covers `governance`, `webhooks` and the checks and watch in the
+/// safeguards label, but not the descriptive fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NamespaceSettings {
-    /// At most 128 bytes.
+    /// A name for display, at most 128 bytes.
     #[serde(default)]
     pub display_name: Option<String>,
-    /// At most 2 KiB.
+    /// A free-text description, at most 2 KiB.
     #[serde(default)]
     pub description: Option<String>,
     /// At most 64 labels, with names of up to 63 bytes and values of up to 256.
@@ -283,7 +285,7 @@ pub struct Governance {
     pub inherit: bool,
     /// Role assignments, at most 256 subjects in all.
     pub roles: RoleAssignments,
-    /// `None` uses the workflow floor of the ancestors.
+    /// The namespace's own workflow. With `None`, the strictest rules of its ancestors apply.
     pub workflow: Option<Workflow>,
     /// The schema for this namespace's values. With `None`, only inherited schemas apply.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -300,6 +302,7 @@ pub struct Governance {
 }
 
 impl Governance {
+    /// Governance that sets nothing itself and inherits everything.
     pub fn inherited() -> Self {
         Self {
             owner: None,
@@ -321,8 +324,8 @@ impl Governance {
             .max(freeze_version)
     }
 
-    /// The stored schema that `self` binds and `before` did not. The caller must be allowed to read it, because
-    /// violations quote it. An existing binding is not checked again.
+    /// The stored schema that `self` binds and `before` did not. The user who binds it must be allowed to read it,
+    /// because violation messages quote it. An existing binding is not checked again.
     pub fn newly_bound_schema(&self, before: Option<&Self>) -> Option<&SchemaReference> {
         match &self.schema {
             Some(SchemaBinding::Stored(reference)) => {
@@ -333,8 +336,8 @@ impl Governance {
         }
     }
 
-    /// The inline schema that `self` binds and `before` did not. The caller must be allowed to read the stored schemas
-    /// that it refers to.
+    /// The inline schema that `self` binds and `before` did not. The user who binds it must be allowed to read the
+    /// stored schemas that it refers to.
     pub fn new_inline_schema(&self, before: Option<&Self>) -> Option<&str> {
         match &self.schema {
             Some(SchemaBinding::Inline(text)) if before.is_none_or(|before| before.schema != self.schema) => Some(text),
@@ -358,7 +361,7 @@ impl NamespaceSettings {
         self.governance.min_cluster_version()
     }
 
-    /// Empty if the safeguards label is missing or invalid.
+    /// Parses the rollout safeguards from their label. Returns empty safeguards if the label is missing or invalid.
     pub fn safeguards(&self) -> Safeguards {
         let label = self.labels.get(SAFEGUARDS_LABEL);
         label.and_then(|text| Safeguards::parse(text).ok()).unwrap_or_default()
@@ -377,7 +380,7 @@ impl NamespaceSettings {
 
 impl Governance {
     pub const MAX_OWNER_BYTES: usize = 256;
-    /// Across all roles.
+    /// Maximum subjects in a namespace's role assignments, summed over all roles.
     pub const MAX_SUBJECTS: usize = 256;
 }
 
@@ -405,7 +408,8 @@ pub struct ConfigNamespace {
     pub updated_by: Principal,
     /// Log index of the last change.
     pub revision: u64,
-    /// The last open or rejected request for looser settings. Cleared when the settings change.
+    /// The last governance request for looser settings, unless it was published. Cleared when the governance settings
+    /// change.
     #[serde(default)]
     pub governance_request: Option<RequestId>,
 }

@@ -16,15 +16,15 @@ pub use crate::compat::outcome::*;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
-    /// Also returned for a retry with the same cluster ID.
+    /// The cluster was bootstrapped, by this command or by an earlier one with the same cluster ID.
     ClusterInitialised {
         cluster_id: ClusterId,
     },
-    /// The key may sign stamps from now on (or already could).
+    /// The stamp key was registered, now or earlier.
     StampKeyRegistered {
         key_id: String,
     },
-    /// The key's stamps are refused from now on (or already were).
+    /// The stamp key was retired, now or earlier, so its stamps are rejected.
     StampKeyRetired {
         key_id: String,
     },
@@ -81,7 +81,7 @@ pub enum Outcome {
     },
     /// The webhook delivery attempt was recorded, now or earlier.
     DeliveryRecorded,
-    /// The due rotation was recorded, now or earlier, or another version is live.
+    /// The key was marked as due for rotation, now or earlier. Also returned if that version is no longer live.
     RotationNoted,
     /// The state now belongs to a new cluster.
     ClusterRecovered {

@@ -140,8 +140,8 @@ impl Principal {
         Self::parse(&self.to_string()).as_ref() == Ok(self)
     }
 
-    /// True for a named person. Machines may submit, never approve: service accounts, keys, groups, `system:*` and
-    /// the cluster's break-glass login `kubernetes-admin`.
+    /// Returns whether this is a user other than `system:*` and the cluster's break-glass login `kubernetes-admin`.
+    /// This looks only at the name; `Identity::check_person` decides who may approve.
     pub fn is_human(&self) -> bool {
         match self.kind {
             PrincipalKind::User => !self.name.starts_with("system:") && self.name != "kubernetes-admin",
@@ -185,7 +185,7 @@ impl TryFrom<String> for Principal {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Actor {
     pub principal: Principal,
-    /// At most 200. For a trusted AWS session, this also includes the session's ARN.
+    /// The caller's groups, at most 200. For a trusted AWS session, they also include the session's ARN.
     #[serde(default)]
     pub groups: BTreeSet<Principal>,
     #[serde(default)]

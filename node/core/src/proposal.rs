@@ -56,7 +56,7 @@ pub enum Command {
     DeclareNamespace(DeclareNamespace),
     ReleaseNamespace(ReleaseNamespace),
     SubmitRequest(SubmitRequest),
-    /// Records an approval. The last required one publishes the request.
+    /// Records an approval. The last required one publishes the request, unless it waits for a publisher or is held.
     ApproveRequest(ReviewRequest),
     /// Rejects a request, which is final.
     RejectRequest(ReviewRequest),
@@ -72,6 +72,7 @@ pub enum Command {
     RollBackEntry(RollBackEntry),
     PutNamespace(PutNamespace),
     DeleteNamespace(DeleteNamespace),
+    /// Updates a key's metadata.
     DescribeEntry(UpdateEntryMetadata),
     PutSchema(PutSchema),
     SetIdentity(SetIdentity),
@@ -82,6 +83,7 @@ pub enum Command {
     RevokeApiKey(RevokeApiKey),
     /// Records one webhook delivery attempt. Not audited.
     RecordDelivery(RecordDelivery),
+    /// Marks a live value as due for rotation.
     NoteRotation(MarkRotationDue),
     /// Turns the state of a lost cluster into a new cluster. Never proposed to a running cluster.
     RecoverCluster(RecoverCluster),
@@ -101,8 +103,8 @@ pub enum Command {
 }
 
 impl Command {
-    /// The cluster version that this command and its fields need. Older members could not apply it, so it is rejected
-    /// until the cluster has that version.
+    /// The minimum cluster version for this command and the fields that it uses. Older members could not apply it, so
+    /// it is rejected until the cluster has that version.
     #[expect(clippy::wildcard_enum_match_arm, reason = "few commands have newer fields")]
     pub fn min_cluster_version(&self) -> u16 {
         let fields_version = match self {
@@ -165,8 +167,8 @@ impl Command {
         }
     }
 
-    /// Returns whether the command leaves an audit event when accepted. Webhook deliveries, divergence checks and
-    /// version changes do not.
+    /// Returns whether this kind of command is audited when it changes the state. Webhook deliveries, divergence checks
+    /// and cluster version changes are not.
     pub const fn is_audited(&self) -> bool {
         match self {
             Self::InitialiseCluster(_)
@@ -267,6 +269,7 @@ pub struct DeclareNamespace {
     pub governance: Signed<GovernanceStatement>,
 }
 
+/// Releases the claim of a deleted `ConfigNamespace` object on its path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ReleaseNamespace {
@@ -302,11 +305,11 @@ pub struct DeleteNamespace {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PutSchema {
-    /// Must be an admin of the namespace at `path`, or of its nearest ancestor.
+    /// The caller, who must be an admin of the namespace at `path`, or of its nearest ancestor.
     pub actor: Actor,
-    /// The path after `/schemas`.
+    /// The schema's path, as it follows `/schemas` in URLs.
     pub path: NamespacePath,
-    /// Canonical JSON text; the proposer has compiled it.
+    /// The schema as canonical JSON. The proposing node has already checked that it compiles.
     pub text: String,
     /// The latest revision that the caller expects, 0 if there must be none. `None` skips the check.
     #[serde(default)]
@@ -317,16 +320,16 @@ pub struct PutSchema {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct IssueApiKey {
-    /// Must be an admin of the key's scope, or of `/`.
+    /// The caller, who must be an admin of the key's scope, or of `/`.
     pub actor: Actor,
-    /// Apply overwrites the creator and the creation time.
+    /// The key to store. Apply overwrites its creator, creation time and revocation time.
     pub key: ApiKeyRecord,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RevokeApiKey {
-    /// Must be an admin of the key's scope, or of `/`.
+    /// The caller, who must be an admin of the key's scope, or of `/`.
     pub actor: Actor,
     pub name: String,
 }
@@ -338,6 +341,6 @@ pub struct RecordDelivery {
     /// The number of earlier attempts, so that a duplicate command counts only once.
     pub attempt: u32,
     pub result: DeliveryResult,
-    /// Random jitter for the retry delay, 0 to 1000.
+    /// Random jitter for the retry delay, in thousandths of the maximum jitter: 0 to 1000.
     pub jitter_permille: u16,
 }

@@ -35,7 +35,7 @@ pub struct RequestSpec {
     /// The key to change; for a change set, the first one.
     pub key: ConfigKey,
     pub operation: Operation,
-    /// The new value; required for `Put`.
+    /// The new value. A `Put` needs either this or `draft`.
     #[serde(default)]
     pub value: Option<ConfigValue>,
     /// The live version that the change is based on, 0 if the key must not exist. `None` accepts whichever is live at
@@ -45,7 +45,8 @@ pub struct RequestSpec {
     /// The requester's justification, at most 2 KiB.
     #[serde(default)]
     pub reason: Option<String>,
-    /// The Kubernetes users on whose behalf the request was made, at most 16. They may not approve it.
+    /// The users on whose behalf the request was made, at most 16: Kubernetes user names in an object, role subjects
+    /// over HTTP. They may not approve it.
     #[serde(default)]
     pub on_behalf_of: BTreeSet<String>,
     /// The version to restore; required for `Rollback`.
@@ -60,8 +61,8 @@ pub struct RequestSpec {
     /// The terms as requested, before defaults are applied.
     #[serde(default, skip_serializing_if = "Terms::is_empty")]
     pub terms: Terms,
-    /// The content revision that the namespace must still have at submission and at publication. A restore sets it, since it is
-    /// about all keys and not only those that it lists.
+    /// The content revision that the namespace must still have at submission and at publication. A namespace restore
+    /// sets it, because a restore also depends on the keys that it does not list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_revision: Option<u64>,
 }
@@ -87,15 +88,15 @@ pub enum Operation {
 )]
 pub enum RequestState {
     PendingReview,
-    /// Enough approvals; waits for a publisher, for its `publishAt` or for the end of a freeze.
+    /// The request has enough approvals, and waits for a publisher, its `publishAt` or the end of a freeze.
     Approved,
     /// Published, although later changes may have replaced the values.
     Published,
     Rejected,
     /// Closed without a decision.
     Withdrawn,
-    /// Closed without publishing, because the base version changed or this object's spec had been published before. In
-    /// the second case, [`PublishRequest::published_version`] has the earlier version.
+    /// Closed without publishing: the request's base changed, it failed its checks when its hold ended, or its object's
+    /// spec had been published before. In the last case, [`PublishRequest::published_version`] has the earlier version.
     Superseded,
 }
 
@@ -132,14 +133,14 @@ pub struct Step {
     /// The login, if it differs from `actor`. Kept because aliases may change later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<Principal>,
-    /// The reviewer's groups that granted the right to review, kept so that the right can be checked again at
-    /// publication.
+    /// The actor's groups that grant the right to review or that count as people. Kept so that both can be checked
+    /// again at publication.
     #[serde(default)]
     pub groups: BTreeSet<Principal>,
-    /// Proposal time.
+    /// Proposal time of the command that added this step.
     pub at: Timestamp,
     pub position: LogPosition,
-    /// At most 2 KiB.
+    /// The actor's comment or reason, at most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
 }
@@ -173,6 +174,7 @@ pub struct RequestObject {
     pub requested_by_username: String,
 }
 
+/// What a publish request changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[expect(clippy::large_enum_variant, reason = "most requests are for keys")]
@@ -188,7 +190,8 @@ pub enum Subject {
 pub struct PublishRequest {
     /// The UID of the request's object, or `pr-` and the log index of its submission if it has none.
     pub id: RequestId,
-    /// `None` for a request over HTTP and for a governance request.
+    /// The `PublishRequest` object that the request came from. `None` for a request over HTTP and for a governance
+    /// request.
     pub object: Option<RequestObject>,
     pub namespace: NamespacePath,
     pub subject: Subject,
@@ -196,7 +199,7 @@ pub struct PublishRequest {
     pub value: Option<ConfigValue>,
     /// Digest of the requested change. A resubmission with the same ID and another digest is rejected.
     pub spec_digest: Digest,
-    /// What reviewers approve: see [`crate::publish_request::content_digest`].
+    /// The content digest that reviewers approve; see [`crate::publish_request::content_digest`].
     pub digest: Digest,
     /// The key's last version at submission, counting deletions; 0 before the first. For a governance request, the
     /// namespace's revision.
@@ -204,13 +207,14 @@ pub struct PublishRequest {
     pub requested_by: Principal,
     /// The requester and all authors of the change. None of them may approve.
     pub contributors: BTreeSet<Principal>,
-    /// Approvals required by the policy at submission, plus one if the requester is not a person.
+    /// The approvals that the request needs, including an extra one if the requester is not a person. Set at
+    /// submission, and raised if the policy becomes stricter.
     pub required_approvals: u8,
     pub state: RequestState,
     /// The history, oldest first. Approvals are counted from these steps.
     pub steps: Vec<Step>,
-    /// The version that the request created or found live. If superseded, the version that the same spec created
-    /// earlier.
+    /// The version number of the requested value: the new version once published, or the live one if the key already
+    /// had that value. For a request superseded because its spec was already applied, the version published then.
     #[serde(default)]
     pub published_version: Option<u64>,
     /// The closed request that this one replaces.
@@ -219,7 +223,8 @@ pub struct PublishRequest {
     /// True if the schema marks the key as sensitive or encrypted. Diffs then hide the value.
     #[serde(default)]
     pub is_sensitive: bool,
-    /// True if publishing was manual at submission. That applies even if the policy changes later.
+    /// True if publishing was manual at submission. The request then needs a publisher even if the policy changes
+    /// later.
     #[serde(default)]
     pub waits_for_publisher: bool,
     /// For a change set, one state per key, replacing `value`, `base_version` and `published_version`; see
@@ -229,8 +234,8 @@ pub struct PublishRequest {
     /// The terms that reviewers approve: those of the spec, with the namespace's default undo window.
     #[serde(default, skip_serializing_if = "Terms::is_empty")]
     pub terms: Terms,
-    /// True if only a [`crate::hold::Hold`] kept the last approval from publishing. The leader publishes when it
-    /// expires.
+    /// True if the request is approved and waits only for a [`crate::hold::Hold`]. The leader publishes it when the
+    /// hold ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_held: bool,
     /// Set once the request is undone; its state stays `Published`.

@@ -17,7 +17,8 @@ use crate::publish_request::{Operation, PublishRequest, RequestState, Step, Subj
 pub struct Approvals {
     /// The people whose approvals count, in order and without duplicates.
     pub approvers: Vec<Principal>,
-    /// The same people under all their current names.
+    /// Every principal that the counted approvals resolve to under the current aliases. One approval can resolve to
+    /// two.
     pub persons: BTreeSet<Principal>,
     pub required: u8,
     /// True if all required admins have approved. Only governance changes, and final values that override a
@@ -31,6 +32,7 @@ impl Approvals {
     }
 }
 
+/// The action that a reviewer of `request` must be authorized for.
 pub fn review_action(request: &PublishRequest) -> Action {
     match request.operation() {
         Operation::Put | Operation::Delete | Operation::Rollback => Action::Review,
@@ -39,7 +41,8 @@ pub fn review_action(request: &PublishRequest) -> Action {
     }
 }
 
-/// The approvals that the current policy requires, plus one if a machine submitted, so that it never replaces a person.
+/// The approvals that the current policy requires. A request submitted by a machine needs one more, so that the same
+/// number of people is involved.
 pub(crate) fn required_approval_count(lineage: &[Arc<ConfigNamespace>], is_human: bool) -> u8 {
     effective_workflow(iter_lineage(lineage)).min_approvers + u8::from(!is_human)
 }
@@ -71,7 +74,7 @@ pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>
         };
         has_admin_of(lineage) && has_admin_of(parent_lineage(lineage).unwrap_or(lineage))
     };
-    // Publishers give only the approvals beyond those that every governance change needs.
+    // Publishers may give only the extra approvals. Admins must still give those that every governance change needs.
     let has_enough_admins = || {
         let is_admin = |actor: &Actor| {
             is_authorized(iter_lineage(lineage), actor, Action::Govern)
@@ -203,8 +206,8 @@ pub(crate) fn find_contributor_name(
         .find(|name| persons.contains(name) || contributors(request).any(|other| other == name))
 }
 
-/// Checks that `login` can be told apart from all contributors and approvers. The error is the principal that needs an
-/// alias.
+/// Checks that `login` is provably a different person from all contributors and approvers. The error is the principal
+/// that needs an alias.
 pub(crate) fn check_distinguishable(
     request: &PublishRequest,
     identity: &Identity,
@@ -216,18 +219,19 @@ pub(crate) fn check_distinguishable(
     identity.check_comparable(&everyone)
 }
 
-/// Resolves the step's recorded actor and login under the current aliases. If they now differ, both count as its
-/// author.
+/// Resolves the step's recorded actor and login under the current aliases. If the two now resolve to different people,
+/// each counts as the step's author.
 pub(crate) fn resolve_step_authors(identity: &Identity, step: &Step) -> BTreeSet<Principal> {
     step.actor_and_login()
         .map(|name| identity.resolve_person(name))
         .collect()
 }
 
-/// Returns the approvers who currently count, in order, and all their names.
+/// Returns the approvers whose approvals currently count, in order, and the set of all principals that those approvals
+/// resolve to.
 ///
 /// An approval does not count if its author has lost the role, now resolves to a contributor, or has already approved.
-/// If a login now resolves to another person than it did then, both must pass these checks.
+/// If an alias has changed since the approval, the old and the new person must each pass these checks.
 fn valid_approvers(
     request: &PublishRequest,
     identity: &Identity,
@@ -255,7 +259,7 @@ fn valid_approvers(
     (approvers, seen)
 }
 
-/// Returns whether `person` can be told apart from the contributors and from the `others` who approved.
+/// Returns whether `person` is provably distinct from the contributors and from the `others` who approved.
 fn is_distinguishable(
     request: &PublishRequest,
     identity: &Identity,

@@ -1,7 +1,7 @@
-//! The safety settings of a namespace: its rollout stages, checks and watch.
+//! The safeguards of a namespace: its rollout stages, metric checks and health watch.
 //!
-//! The operator enforces them. The nodes keep a copy, so that weakening them needs a second admin like any other loosening.
-//! The copy is JSON in a label, because released clients reject unknown fields in namespace settings.
+//! The operator enforces them. The nodes keep a copy, so that weakening them needs a second admin like any other
+//! loosening. The copy is JSON in a label, because released clients reject unknown fields in namespace settings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,23 +15,24 @@ use crate::loosening::Loosening;
 pub const SAFEGUARDS_MIN_CLUSTER_VERSION: u16 = 3;
 pub const SAFEGUARDS_LABEL: &str = "confman.io/safeguards";
 pub const MAX_SAFEGUARDS_BYTES: usize = 128 * 1024;
-/// The shortest default soak. Slow liveness probes lengthen it.
+/// The default soak time of a rollout stage. The operator lengthens it for workloads with slow liveness probes.
 pub const DEFAULT_SOAK: Period = Period::from_secs(120);
-/// The assumed upper bound of the default soak, since the nodes do not know the probes.
+/// The longest default soak time that the nodes assume, since they do not know the workloads' probes.
 const MAX_DEFAULT_SOAK: Period = Period::from_secs(600);
-/// How long a pod may stay unready by default.
+/// The default health deadline: how long a pod may stay unready before the change counts as failed.
 pub const DEFAULT_HEALTH_DEADLINE: Period = Period::from_secs(600);
-/// How long a change is watched by default once every pod has it.
+/// The default bake time: how long the operator keeps checking workload health after a change has reached every pod.
 pub const DEFAULT_BAKE: Period = Period::from_secs(600);
 
-/// Safety settings as written. Defaults stay unset, so that a release with other defaults changes no label.
+/// A namespace's rollout and health watch settings, as the user wrote them. Defaults are not filled in, so a release
+/// with other defaults does not change the label.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Safeguards {
-    /// Keyed by the projection's `configMapName`.
+    /// The staged rollouts, keyed by the projection's `configMapName`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub rollouts: BTreeMap<String, RolloutRules>,
-    /// The health watch that follows a publish and restarts nothing.
+    /// The health watch that runs after a publish, without restarting any pods.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub watch: Option<WatchRules>,
 }
@@ -39,9 +40,9 @@ pub struct Safeguards {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RolloutRules {
-    /// In rollout order.
+    /// The stages, in rollout order.
     pub stages: Vec<StageRules>,
-    /// Default: [`DEFAULT_BAKE`].
+    /// How long health is still checked after the change has reached every pod. Default: [`DEFAULT_BAKE`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bake: Option<Period>,
 }
@@ -49,10 +50,10 @@ pub struct RolloutRules {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StageRules {
-    /// Unique in its rollout.
+    /// The stage's name, unique in its rollout.
     pub name: String,
     pub config_map: String,
-    /// Default: at least [`DEFAULT_SOAK`].
+    /// How long the stage must stay healthy before the rollout continues. Default: at least [`DEFAULT_SOAK`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub soak: Option<Period>,
     pub health: HealthRules,
@@ -62,7 +63,7 @@ pub struct StageRules {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct WatchRules {
-    /// Default: [`DEFAULT_BAKE`].
+    /// How long health is still checked after the change has reached every pod. Default: [`DEFAULT_BAKE`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bake: Option<Period>,
     pub health: HealthRules,
@@ -72,12 +73,12 @@ pub struct WatchRules {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct HealthRules {
-    /// Such as `Deployment shop`.
+    /// The watched workloads, each as kind and name, such as `Deployment shop`.
     pub workloads: BTreeSet<String>,
-    /// Keyed by check name.
+    /// The metric checks, keyed by name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub checks: BTreeMap<String, CheckRule>,
-    /// Default: [`DEFAULT_HEALTH_DEADLINE`].
+    /// How long a pod may stay unready. Default: [`DEFAULT_HEALTH_DEADLINE`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deadline: Option<Period>,
 }
@@ -132,20 +133,21 @@ impl Safeguards {
         self.rollouts.is_empty() && self.watch.is_none()
     }
 
-    /// Whether there are checks or a watch, which a governance stamp binds. Plain stages are left out of its digest, so that
-    /// stamps from before cluster version 3 stay valid.
+    /// Returns whether a governance stamp must cover these safeguards, which is the case if they have checks or a
+    /// watch. Stages alone are left out of the stamp's digest, so that stamps from before cluster version 3 stay valid.
     pub fn is_bound_by_stamp(&self) -> bool {
         let mut stages = self.rollouts.values().flat_map(|rollout| &rollout.stages);
         self.watch.is_some() || stages.any(|stage| !stage.health.checks.is_empty())
     }
 
-    /// Returns whether `next` may replace these safeguards without a new stamp from an admin: it is equal, or only
-    /// records the stages of an object from before cluster version 3.
+    /// Returns whether `next` may replace these safeguards without a new stamp from an admin. It may if it is equal, or
+    /// if it only adds the stages of an object from before cluster version 3.
     pub fn allows_unstamped_change(&self, next: &Self) -> bool {
         self == next || (self.is_empty() && !next.is_bound_by_stamp())
     }
 
-    /// The longest time from a publish to the end of a bake, without restarts.
+    /// The longest time from a publish until health checking ends, over all rollouts and the watch. Counts soak and
+    /// bake times, but not the time that pods take to restart.
     pub fn longest_monitoring_period(&self) -> Period {
         let rollouts = self.rollouts.values().map(|rollout| {
             let soaks = rollout.stages.iter().map(|stage| stage.soak.unwrap_or(DEFAULT_SOAK));
@@ -156,6 +158,7 @@ impl Safeguards {
         rollouts.chain(watch).max().unwrap_or(Period::ZERO)
     }
 
+    /// Lists the loosenings in replacing these safeguards with `next`.
     pub(crate) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
         let mut found = Vec::new();
         for (name, before) in &self.rollouts {
@@ -198,7 +201,8 @@ impl RolloutRules {
                 continue;
             };
             positions.push(position);
-            // Its workloads would be left with a ConfigMap that a projection without stages could write.
+            // Moving a stage is a loosening: its workloads would keep the old `ConfigMap`, which a projection without
+            // stages could then write.
             if after.config_map != before.config_map {
                 let (from, to) = (&before.config_map, &after.config_map);
                 found.push(Loosening::new(format!("{stage} moves from ConfigMap {from} to {to}")));

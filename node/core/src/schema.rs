@@ -27,13 +27,13 @@ pub const MAX_PATTERN_BYTES: usize = 1_024;
 pub const MAX_COMPILED_PATTERN_BYTES: usize = 256 * 1024;
 /// Maximum values in one `x-confman-allowed-values`.
 pub const MAX_ALLOWED_VALUES: usize = 500;
-/// Longest description of an allowed value and longest advice of `x-confman-deprecated`, in bytes.
+/// Maximum size in bytes of an allowed value's description, and of the advice in `x-confman-deprecated`.
 pub const MAX_DESCRIPTION_BYTES: usize = 1_024;
 /// Largest `x-confman-rotation-days`: a hundred years.
 pub const MAX_ROTATION_DAYS: u32 = 36_500;
 /// Longest message and longest pointer of a violation, in bytes; longer ones are cut and end in `…`.
 pub const MAX_VIOLATION_TEXT_BYTES: usize = 512;
-/// Keyword of the violation that stands for all those over [`MAX_VIOLATIONS`].
+/// Keyword of the extra violation which reports that there are more than [`MAX_VIOLATIONS`].
 pub const TOO_MANY_VIOLATIONS_KEYWORD: &str = "too-many-violations";
 
 pub const fn max_schema_bytes(version: u16) -> usize {

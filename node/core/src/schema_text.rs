@@ -13,13 +13,14 @@ use crate::value::ValueError;
 
 pub type StoredSchemaTexts = BTreeMap<SchemaReference, String>;
 
-/// Canonical JSON of a schema. Unlike a value it may start with a byte-order mark and have any number: 64-bit integers keep
-/// their digits, and other numbers become the nearest double.
+/// Returns the canonical JSON of a schema. Unlike a value, a schema may start with a byte-order mark and contain any
+/// finite number: 64-bit integers keep their digits, and other numbers become the nearest double.
 pub fn canonical_text(text: &str) -> Result<String, ValueError> {
     Ok(canonical_json::canonicalize_schema(without_bom(text))?)
 }
 
-/// Whether release 0.1.0 reads `text` as JSON: no byte-order mark, and no number that a double would round.
+/// Returns whether release 0.1.0 can read `text` as JSON: it has no byte-order mark, and no number that a double would
+/// round.
 pub fn is_exact_json(text: &str) -> bool {
     canonical_json::has_exact_canonical_form(text)
 }

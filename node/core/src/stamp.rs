@@ -53,7 +53,7 @@ pub trait Statement: Serialize + Sized {
     /// The signature's domain separator. Must never change.
     const KIND: &'static str;
 
-    /// The bytes that are signed: kind, newline, canonical JSON.
+    /// The bytes that are signed: `KIND`, a newline, and the statement as canonical JSON.
     fn message(&self) -> Vec<u8> {
         format!("{}\n{}", Self::KIND, canonical_json(self)).into_bytes()
     }
@@ -70,7 +70,7 @@ pub struct RequesterStatement {
     /// [`crate::publish_request::spec_digest`] of the spec.
     pub spec_digest: Digest,
     pub user: StampedUser,
-    /// 32 hex digits, random.
+    /// A random single-use nonce of 32 hex digits.
     pub nonce: String,
     pub time: Timestamp,
 }
@@ -92,7 +92,7 @@ pub struct ReviewStatement {
     pub digest: Digest,
     pub user: StampedUser,
     pub decision: Decision,
-    /// At most 2 KiB.
+    /// The reviewer's comment, at most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
     pub time: Timestamp,
@@ -139,7 +139,7 @@ impl Statement for StampKeyStatement {
     const KIND: &'static str = "confman.io/stamp-key/v1";
 }
 
-/// A current key's order to stop accepting another key.
+/// Retires a stamp key. Another current key signs it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct KeyRetirementStatement {
@@ -157,7 +157,7 @@ impl Statement for KeyRetirementStatement {
 pub struct Signed<S> {
     pub statement: S,
     pub key_id: String,
-    /// 64 bytes, base64 in JSON.
+    /// The Ed25519 signature: 64 bytes, base64 in JSON.
     #[serde(with = "crate::base64_bytes")]
     pub signature: Vec<u8>,
 }

@@ -20,10 +20,10 @@ use crate::webhook::{Delivery, TargetHealth};
 pub trait StateView {
     type Error: std::error::Error + Send + Sync + 'static;
 
-    /// `None` before bootstrap.
+    /// The cluster record, or `None` before bootstrap.
     fn cluster(&self) -> Result<Option<Arc<ClusterRecord>>, Self::Error>;
     fn stamp_key(&self, key_id: &str) -> Result<Option<StampKey>, Self::Error>;
-    /// The request that used this nonce.
+    /// The ID of the request that used this stamp nonce, if any.
     fn nonce(&self, nonce: &str) -> Result<Option<RequestId>, Self::Error>;
     /// The request that published this spec of the `PublishRequest` object `kubernetes_namespace/name`.
     fn applied_spec(
@@ -43,8 +43,10 @@ pub trait StateView {
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Self::Error>;
     /// The key's live version without its value; `None` if the key is deleted or never existed.
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, Self::Error>;
-    /// The first `limit` live keys of a namespace, in order. Applying commands at cluster version 3 or later needs it; the
-    /// default lists none, so that implementations for earlier versions still compile.
+    /// The first `limit` live keys of a namespace, in order.
+    ///
+    /// Apply needs this from cluster version 3 on. The default implementation returns no keys, so that implementations
+    /// written for earlier versions still compile.
     fn list_keys(&self, _namespace: &NamespacePath, _limit: usize) -> Result<Vec<ConfigKey>, Self::Error> {
         Ok(Vec::new())
     }
@@ -60,13 +62,14 @@ pub trait StateView {
     fn content_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
     fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Draft>, Self::Error>;
     fn schema(&self, reference: &SchemaReference) -> Result<Option<StoredSchema>, Self::Error>;
-    /// 0 before the first revision.
+    /// The latest revision of the schema stored at `path`, or 0 if there is none.
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
     fn api_key(&self, name: &str) -> Result<Option<ApiKeyRecord>, Self::Error>;
     /// An unfinished webhook delivery.
     fn delivery(&self, id: &str) -> Result<Option<Delivery>, Self::Error>;
-    /// `None` before the target's first delivery.
+    /// The delivery statistics of a webhook target, or `None` before its first delivery.
     fn target_health(&self, namespace: &NamespacePath, target: &str) -> Result<Option<TargetHealth>, Self::Error>;
+    /// The idempotency record for the key with this digest, even if it has expired.
     fn idempotency(&self, key: Digest) -> Result<Option<IdempotencyRecord>, Self::Error>;
     /// Up to `limit` idempotency keys that expired before `time`, oldest first.
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, Self::Error>;
@@ -105,7 +108,7 @@ pub struct StoredSchema {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
     PutCluster(ClusterRecord),
-    /// A stamp key, by `key_id`.
+    /// Stores a stamp key under its `key_id`.
     PutStampKey(StampKey),
     PutNonce {
         nonce: String,
@@ -118,7 +121,7 @@ pub enum Change {
         spec_digest: Digest,
         request_id: RequestId,
     },
-    /// A namespace, by path.
+    /// Stores a namespace under its path.
     PutNamespace(Box<ConfigNamespace>),
     /// Records that the object `kubernetes_namespace/name` claims `path`.
     PutClaim {
@@ -130,11 +133,11 @@ pub enum Change {
         kubernetes_namespace: String,
         name: String,
     },
-    /// An entry, by (namespace, key).
+    /// Stores a key's entry under its namespace and key.
     PutEntry(ConfigEntry),
-    /// A version, by (namespace, key, number). Never overwritten with other content.
+    /// Stores a version under its namespace, key and number. A version is never overwritten with other content.
     PutVersion(Box<Version>),
-    /// A publish request, by id.
+    /// Stores a publish request under its ID.
     PutRequest(Box<PublishRequest>),
     DeleteNamespace(NamespacePath),
     /// Deletes a version that is past retention.
@@ -143,40 +146,40 @@ pub enum Change {
         key: ConfigKey,
         number: u64,
     },
-    /// Sets the log index of the last value change in a namespace.
+    /// Sets a namespace's content revision: the log index of the last change to its values.
     PutContentRevision {
         path: NamespacePath,
         revision: u64,
     },
-    /// A draft, by (namespace, key).
+    /// Stores a draft under its namespace and key.
     PutDraft(Box<Draft>),
     DeleteDraft {
         namespace: NamespacePath,
         key: ConfigKey,
     },
-    /// A revision of a schema; also becomes the last one of its path.
+    /// Stores a revision of a schema, and makes it the latest revision at its path.
     PutSchema(Box<StoredSchema>),
-    /// An API key, by name.
+    /// Stores an API key under its name.
     PutApiKey(Box<ApiKeyRecord>),
-    /// An unfinished webhook delivery, by ID.
+    /// Stores an unfinished webhook delivery under its ID.
     PutDelivery(Box<Delivery>),
     /// Removes a webhook delivery that succeeded or was abandoned.
     DeleteDelivery {
         id: String,
     },
-    /// A webhook target's delivery statistics, by (namespace, target).
+    /// Stores a webhook target's delivery statistics under its namespace and name.
     PutTargetHealth(Box<TargetHealth>),
-    /// The outcome of a write, by its idempotency key.
+    /// Stores the outcome of a write under its idempotency key.
     PutIdempotency(Box<IdempotencyRecord>),
     DeleteIdempotency {
         ends_at: Timestamp,
         key: Digest,
     },
-    /// The next audit event, by (index, seq); also moves the audit head.
+    /// Appends an audit event under its log index and sequence number, and advances the audit head.
     AppendAudit(Box<AuditEvent>),
     /// Adds an ancestor's audit event to the audit view of a namespace whose effective values it changed.
     ListInheritedEvent {
-        /// The descendant.
+        /// The descendant whose audit view lists the event.
         namespace: NamespacePath,
         /// Log index of the event.
         index: u64,

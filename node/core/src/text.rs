@@ -1,7 +1,7 @@
 //! Detects invisible Unicode characters, which keys must not contain, and truncates text.
 
-/// The general categories Cf, Zl and Zp, and `Default_Ignorable_Code_Point`, which includes every direction mark:
-/// `UnicodeData.txt` and `DerivedCoreProperties.txt` of Unicode 16.
+/// Returns whether `character` is in the general category Cf, Zl or Zp, or is a `Default_Ignorable_Code_Point`, which
+/// includes every direction mark. The table is from `UnicodeData.txt` and `DerivedCoreProperties.txt` of Unicode 16.
 ///
 /// Stored keys were validated with this table, so it must not grow.
 pub fn is_invisible(character: char) -> bool {

@@ -1,4 +1,5 @@
-//! Configuration values: typed, canonical, and never silently altered.
+//! Configuration values, which are typed and stored in canonical form. Input that has no faithful canonical form is
+//! rejected rather than altered.
 
 use std::borrow::Cow;
 
@@ -38,7 +39,7 @@ pub enum ValueError {
     DuplicateMember(String),
     #[error("nested deeper than {limit} levels")]
     TooDeep { limit: usize },
-    /// Sizes are in bytes.
+    /// The value exceeds the size limit. Both sizes are in bytes.
     #[error("the value has {actual} bytes, the limit is {limit}")]
     TooLarge { actual: usize, limit: usize },
     #[error("not valid base64: {0}")]
@@ -49,8 +50,8 @@ pub enum ValueError {
     BadReference { limit: usize },
 }
 
-/// How a sensitive or encrypted value is stored. Its digest is keyed, so that the value cannot be brute-forced, and its
-/// bytes may be encrypted.
+/// How a sensitive or encrypted value is protected in storage. Its digest is keyed, so that the value cannot be
+/// brute-forced from it, and its bytes may be encrypted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Protection {
@@ -83,7 +84,8 @@ impl ConfigValue {
     /// Parses JSON text. A JSON string becomes a string value, an object or array a `json` value, and so on.
     ///
     /// # Errors
-    /// Rejects anything that would have to be rounded, merged or guessed.
+    /// If the text is malformed, too large or too deeply nested, or has a duplicate member or a number that a double
+    /// would round.
     pub fn from_json_text(text: &str) -> Result<Self, ValueError> {
         let canonical = canonical_json_text(text)?;
         let value_type = match canonical.as_bytes().first() {
@@ -108,7 +110,7 @@ impl ConfigValue {
         Self::new_checked(ValueType::Binary, bytes)
     }
 
-    /// Expects standard base64.
+    /// Decodes a binary value from padded base64 in the standard alphabet (RFC 4648, section 4).
     pub fn from_base64(text: &str) -> Result<Self, ValueError> {
         // Up to two bytes of the last group are padding.
         check_size((text.len() / 4 * 3).saturating_sub(2))?;
@@ -173,7 +175,7 @@ impl ConfigValue {
         })
     }
 
-    /// `None` for an ordinary value.
+    /// The keyed digest and encryption details of a secret, or `None` for an unprotected value.
     pub fn protection(&self) -> Option<&Protection> {
         self.protection.as_deref()
     }
@@ -199,7 +201,7 @@ impl ConfigValue {
         plain.with_protection(stored, &protection.key_id, protection.digest, protection.is_sealed)
     }
 
-    /// Rebuilds an ordinary value from its stored parts; the bytes must be canonical for the type.
+    /// Rebuilds an unprotected value from its stored parts; the bytes must be canonical for the type.
     pub fn from_stored(value_type: ValueType, canonical: Vec<u8>) -> Result<Self, ValueError> {
         match value_type {
             ValueType::Binary => Self::from_bytes(canonical),
@@ -332,7 +334,8 @@ impl TryFrom<WireValue> for ConfigValue {
     }
 }
 
-/// Digest of a value: over its type and canonical bytes, so equal digests mean equal values.
+/// SHA-256 over a value's type and stored bytes. Unlike `ConfigValue::digest`, it ignores the keyed digest of a
+/// protected value.
 pub fn value_digest(value: &ConfigValue) -> Digest {
     let mut hasher = Sha256::new();
     hasher.update(value.value_type().to_string().as_bytes());

@@ -23,20 +23,22 @@ pub struct Verdict {
     #[serde(default)]
     pub content_revision: Option<u64>,
     /// The live version that the change was compared with, 0 for none. `None` if the new value is valid whatever it
-    /// replaces, so that concurrent writers of one key do not outdate each other's verdicts.
+    /// replaces, so that concurrent writers of one key do not invalidate each other's verdicts.
     pub live_version: Option<u64>,
+    /// The schemas' rules for the changed key.
     #[serde(default)]
     pub rules: KeyRules,
     /// Violations that the change would introduce, at most [`crate::schema::MAX_VIOLATIONS`].
     #[serde(default)]
     pub violations: Vec<Violation>,
-    /// For a change set, replaces `rules`: the rules of each key that has any.
+    /// The schemas' rules for each key of a change set that has any. Used instead of `rules`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub key_rules: BTreeMap<ConfigKey, KeyRules>,
     /// The change's warnings. The leader collects them only if `workflow.warnings` is `deny`; otherwise `None`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warnings: Option<Vec<Warning>>,
-    /// Set from cluster version 3 on, unless the result depends only on the namespace's schemas and the new values.
+    /// The validated effective views. Set from cluster version 3 on, unless the result depends only on the namespace's
+    /// schemas and the new values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub views: Option<Box<ValidatedViews>>,
 }
@@ -47,22 +49,24 @@ pub struct Verdict {
 pub struct ValidatedViews {
     /// The fingerprint of the change's effect at validation time.
     pub fingerprint: Digest,
-    /// The reads that the fingerprint covers.
+    /// What the leader read during validation, and so what the fingerprint covers.
     pub read: ReadSet,
     /// The affected descendants that can only be found by parsing values.
     #[serde(default, skip_serializing_if = "OverrideImpact::is_empty")]
     pub reach: OverrideImpact,
-    /// True if a violation concerns an immutable or encrypted key, for which an undo gets no exemption. A separate
-    /// flag, because the list of violations may be truncated or not show this.
+    /// True if a violation concerns an immutable or encrypted key. An undo that exactly restores the earlier state may
+    /// ignore other violations, but not these. This is a separate flag because the list of violations may be truncated
+    /// or may not show it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub forbids_undo: bool,
 }
 
-/// What the leader read besides the edited keys. Writes to anything else do not outdate its verdict.
+/// What the leader read besides the edited keys. Writes to anything else do not invalidate its verdict.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ReadSet {
-    /// The namespaces whose schemas relate keys to each other. The leader read all of each changed view under them.
+    /// The namespaces whose schemas relate keys to each other. The leader read every key of each changed view to which
+    /// one of these schemas applies.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub cross_key_schemas: BTreeSet<NamespacePath>,
     /// True if the leader read every descendant's keys, to find other spellings of a final key.

@@ -14,7 +14,7 @@ pub struct Warning {
 }
 
 impl Warning {
-    /// A `.json`, `.yaml`, `.yml` or `.toml` key does not parse.
+    /// The value of a `.json`, `.yaml`, `.yml` or `.toml` key does not parse in that format.
     pub const INVALID_SYNTAX: &str = "InvalidSyntax";
     /// The value has another type than the one it replaces or overrides.
     pub const TYPE_CHANGED: &str = "TypeChanged";
@@ -24,7 +24,7 @@ impl Warning {
     pub const UNPROTECTED_DESCENDANT: &str = "UnprotectedDescendant";
     /// The undo of the change would violate a schema.
     pub const UNDO_VIOLATES_SCHEMA: &str = "UndoViolatesSchema";
-    /// A schema marks a key as encrypted whose value is stored in plain text.
+    /// A value is stored in plain text, although a schema marks its key as encrypted.
     pub const PLAIN_SECRET: &str = "PlainSecret";
     /// The key is a secret only because of a descendant's schema.
     pub const SECRET_IN_DESCENDANT: &str = "SecretInDescendant";
@@ -42,7 +42,7 @@ impl Warning {
     pub const MAX_MESSAGE_BYTES: usize = 1024;
     const MAX_IN_SUMMARY: usize = 3;
 
-    /// Truncates `message` to the limit.
+    /// Creates a warning, truncating `message` to [`Self::MAX_MESSAGE_BYTES`].
     pub fn new(code: &str, key: &ConfigKey, mut message: String) -> Self {
         message.truncate(message.floor_char_boundary(Self::MAX_MESSAGE_BYTES));
         Self {
@@ -52,6 +52,7 @@ impl Warning {
         }
     }
 
+    /// Joins the first few warnings into one line.
     pub fn summarize(warnings: &[Self]) -> String {
         let first = warnings.iter().take(Self::MAX_IN_SUMMARY);
         let first: Vec<_> = first.map(|it| format!("{}: {}", it.key, it.message)).collect();

@@ -50,13 +50,13 @@ pub enum WebhookError {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WebhookTarget {
-    /// Unique in its namespace.
+    /// The target's name, unique in its namespace.
     pub name: TargetName,
-    /// `{secret}` in the path or query is replaced with the token from the secret file.
+    /// The URL to post to. `{secret}` in its path or query is replaced with the token from the secret file.
     pub url: WebhookUrl,
     #[serde(default)]
     pub format: WebhookFormat,
-    /// Empty subscribes to all events.
+    /// The events to send. An empty set subscribes to all events.
     #[serde(default)]
     pub events: BTreeSet<WebhookEvent>,
     /// The file with the secret that signs payloads.
@@ -95,7 +95,7 @@ impl WebhookTarget {
         }
     }
 
-    /// True if a message needs the token in the secret file.
+    /// Returns whether the URL or a header contains the placeholder for the token in the secret file.
     pub fn has_secret_placeholder(&self) -> bool {
         self.url.has_secret_placeholder() || self.headers.has_secret_placeholder()
     }
@@ -133,7 +133,7 @@ pub enum WebhookEvent {
 }
 
 impl WebhookEvent {
-    /// The `type` of a generic payload; stable.
+    /// The `type` field of a generic payload for this event. Receivers rely on these names, so they must not change.
     pub const fn payload_type(self) -> &'static str {
         match self {
             Self::Submitted => "confman.publish-request.submitted",
@@ -206,8 +206,8 @@ fn name_format_error(what: &'static str, given: &str, shape: &'static str) -> We
 /// Creates the deliveries for `event`, all due at `at`.
 ///
 /// `lineage` is the event's namespace and its existing ancestors, nearest first, each with its targets. An ancestor's
-/// targets count only if they are recursive. The caller must end the lineage after a namespace with `inherit: false`,
-/// so that those who lose their roles there are not notified either.
+/// targets count only if they are recursive. The caller must end the lineage at the first namespace with
+/// `inherit: false`: the ancestors' roles do not apply there, so their targets must not be notified either.
 pub fn deliveries_for<'a>(
     lineage: impl IntoIterator<Item = (&'a NamespacePath, &'a [WebhookTarget])>,
     event: WebhookEvent,

@@ -16,7 +16,7 @@ const CREDENTIAL_WORDS: [&str; 10] = [
     "secretkey",
     "token",
 ];
-/// A name that ends with one of these words and `key` suggests a credential.
+/// A name that ends with one of these words followed by `key`, such as `access_key`, suggests a credential.
 const KEY_QUALIFIERS: [&str; 11] = [
     "access",
     "account",
@@ -50,9 +50,10 @@ const TOKEN_PREFIXES: [(&str, usize); 16] = [
     ("xoxp-", 24),
 ];
 
-/// Returns the line number, starting at 1, on which the value `text` of `name` seems to contain a credential.
+/// Returns the line number, starting at 1, on which `text`, the value of the setting `name`, seems to contain a
+/// credential.
 ///
-/// Settings inside the text are checked too, as in a connection string or a whole file.
+/// Settings nested inside the text are checked too, as in a connection string or a whole file.
 pub fn find_credential(name: &str, text: &str) -> Option<usize> {
     if is_credential_by_name(name, text) {
         return Some(1);
@@ -67,14 +68,15 @@ pub fn find_credential(name: &str, text: &str) -> Option<usize> {
     text.lines().position(has_credential).map(|index| index + 1)
 }
 
+/// Returns the line number of the first likely credential in `node`, the value of the setting `name`.
 pub(crate) fn find_in_node(name: &str, node: &Node) -> Option<usize> {
     if let Value::Map(members) = &node.value {
-        // An environment variable as Kubernetes and Helm charts list it.
+        // Kubernetes manifests and Helm charts list an environment variable as `{name: …, value: …}`.
         let variable = || find_in_scalar(node.member("name")?.value.scalar_text()?, node.member("value")?);
         return variable().or_else(|| members.iter().find_map(|(name, member)| find_in_node(name, member)));
     }
     if let Value::List(items) = &node.value {
-        // Keep only the end of a long name, which is split into words again for each item.
+        // The name is split into words again for each item, so keep only its last 64 bytes to bound the cost.
         let name = &name[name.ceil_char_boundary(name.len().saturating_sub(64))..];
         return items.iter().find_map(|item| find_in_node(name, item));
     }
@@ -83,7 +85,7 @@ pub(crate) fn find_in_node(name: &str, node: &Node) -> Option<usize> {
 
 fn find_in_scalar(name: &str, node: &Node) -> Option<usize> {
     let line = if let Value::Bytes(bytes) = &node.value {
-        // Latin-1 and UTF-16 files are kept as binary, but their credentials are just as readable.
+        // Latin-1 and UTF-16 files are stored as binary, but still expose their credentials, so decode and scan them.
         find_credential(name, &decode(bytes, Some(guess_charset(bytes)?)).ok()?.text)?
     } else {
         find_credential(name, node.value.scalar_text()?)?
@@ -120,7 +122,8 @@ fn split_words(name: &str) -> Vec<String> {
     words
 }
 
-/// Returns `true` if a value is nearly empty, a keyword, a reference to a secret, or encrypted.
+/// Returns `true` if `value` is not a literal secret: it is nearly empty, a keyword, a path or URL, a reference to a
+/// variable or secret, or encrypted.
 fn is_placeholder(value: &str) -> bool {
     const PREFIXES: [&str; 14] = [
         "${",
@@ -156,6 +159,7 @@ fn is_known_token(word: &str) -> bool {
     TOKEN_PREFIXES.iter().any(matches) && word.contains(|character: char| character.is_ascii_digit())
 }
 
+/// Returns `true` if the URL whose text after `://` is `rest` has a password in its authority.
 fn url_has_password(rest: &str) -> bool {
     let authority = rest.split(['/', ' ', '"', ',']).next().unwrap_or_default();
     let password = authority.rsplit_once('@').and_then(|(user, _)| user.split_once(':'));

@@ -8,7 +8,7 @@ use crate::lines::LineIndex;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecodedText<'b> {
-    /// Without a byte-order mark.
+    /// The text, without a byte-order mark.
     pub text: Cow<'b, str>,
     pub encoding: &'static str,
 }
@@ -20,17 +20,17 @@ pub enum DecodeError {
     #[error("not valid {encoding}")]
     Malformed {
         encoding: &'static str,
-        /// The first invalid line, from 1.
+        /// Number of the first invalid line, starting at 1.
         line: usize,
     },
 }
 
-/// Decodes `bytes` by their byte-order mark, else by the `charset` label, else as UTF-8.
+/// Decodes `bytes` in the encoding that their byte-order mark indicates, else in `charset`, else as UTF-8.
 ///
-/// Labels are those of the WHATWG Encoding Standard, so `iso-8859-1` is its superset windows-1252.
+/// `charset` is a label of the WHATWG Encoding Standard, so `iso-8859-1` selects its superset windows-1252.
 pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<DecodedText<'b>, DecodeError> {
     let labelled = charset.map(|label| encoding_for_label(label, bytes)).transpose();
-    // The mark of UTF-32LE starts with that of UTF-16LE.
+    // Check for UTF-32LE first, because its byte-order mark starts with that of UTF-16LE.
     if let Some(rest) = bytes.strip_prefix(b"\xff\xfe\0\0") {
         return decode_utf32(rest, "UTF-32LE", u32::from_le_bytes);
     }
@@ -55,7 +55,7 @@ pub fn decode<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<DecodedText<
 pub fn guess_charset(bytes: &[u8]) -> Option<&'static str> {
     let zeros = |parity| bytes.iter().skip(parity).step_by(2).filter(|byte| **byte == 0).count();
     let is_mostly_zero = |parity| zeros(parity) * 4 > bytes.len();
-    // A file that also has UTF-8 sequences is damaged UTF-8.
+    // If there are also valid multi-byte UTF-8 sequences, the file is damaged UTF-8 rather than Latin-1.
     let is_latin1 = || !bytes.is_ascii() && bytes.utf8_chunks().all(|chunk| chunk.valid().is_ascii());
     let charset = match bytes {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => "UTF-32",
@@ -76,7 +76,8 @@ fn encoding_for_label(label: &str, bytes: &[u8]) -> Result<&'static Encoding, De
         // Senders that declare ASCII but send other bytes mean UTF-8.
         "ascii" | "us-ascii" => Ok(UTF_8),
         "latin-1" => Ok(encoding_rs::WINDOWS_1252),
-        // RFC 2781 says big-endian, and Windows sends little-endian.
+        // The byte order is ambiguous (RFC 2781 says big-endian, Windows sends little-endian), so guess it from the
+        // first character.
         "utf-16" => Ok(if bytes.get(1) == Some(&0) { UTF_16LE } else { UTF_16BE }),
         known => Encoding::for_label_no_replacement(known.as_bytes())
             .ok_or_else(|| DecodeError::UnknownCharset(label.to_owned())),

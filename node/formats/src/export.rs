@@ -22,7 +22,7 @@ pub type Values = BTreeMap<ConfigKey, ConfigValue>;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
 pub struct ExportError {
-    /// The key or nested member.
+    /// Name of the key or nested member that cannot be exported.
     pub key: String,
     pub reason: &'static str,
 }
@@ -34,7 +34,7 @@ impl ExportError {
     }
 }
 
-/// Binary becomes a base64 string.
+/// Converts a config value to JSON. A binary value becomes a base64 string.
 pub fn to_json(value: &ConfigValue) -> Value {
     let text = value.to_json_text();
     // Canonical JSON always parses.

@@ -37,8 +37,8 @@ impl Flattening<'_> {
         }
     }
 
-    /// Returns `true` if every member of the object `name` yields a valid key. Annotations such as `kubernetes.io/name`
-    /// do not.
+    /// Returns `true` if every member name of the object `name` can be joined into a valid key; otherwise reports a
+    /// warning. Names such as `kubernetes.io/name` cannot.
     fn can_split(self, name: &str, members: &Members, report: &mut Report) -> bool {
         let is_key = |inner: &str| ConfigKey::parse(&format!("{name}{}{inner}", self.separator)).is_ok();
         let Some((inner, node)) = members.iter().find(|(inner, _)| !is_key(inner)) else {
@@ -91,7 +91,8 @@ impl Flattening<'_> {
         }
     }
 
-    /// The inverse of flattening. The error is a key that has both a value and nested keys.
+    /// Nests flattened keys into objects and arrays again. On failure, returns the key that has both a value and nested
+    /// keys.
     pub(crate) fn nest(self, flat: &Map<String, Json>) -> Result<Map<String, Json>, String> {
         let paths = flat
             .iter()
@@ -125,6 +126,7 @@ impl Flattening<'_> {
         digits.parse().ok().filter(|index: &usize| index.to_string() == digits)
     }
 
+    /// Builds the object at nesting level `depth` from `leaves`, whose paths are equal above that level.
     fn nest_leaves(self, mut leaves: Vec<Leaf<'_>>, depth: usize) -> Result<Map<String, Json>, String> {
         leaves.sort_by(|one, other| one.1[depth..].cmp(&other.1[depth..]));
         let mut members = Map::new();
@@ -140,6 +142,7 @@ impl Flattening<'_> {
         Ok(members)
     }
 
+    /// Returns an array if the member names are exactly the indexes `0..len`, and otherwise an object.
     fn build_array_or_object(self, members: Map<String, Json>) -> Json {
         let is_item = |name: &String| self.parse_index(name).is_some_and(|index| index < members.len());
         if !members.keys().all(is_item) {

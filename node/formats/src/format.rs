@@ -19,13 +19,14 @@ pub enum Format {
     Raw,
 }
 
-/// Accepts Unix and Windows paths.
+/// Returns the last component of a Unix or Windows path.
 pub(crate) fn base_name(path: &str) -> &str {
     path.rsplit(['/', '\\']).next().unwrap_or(path)
 }
 
 impl Format {
-    /// Detects the format from a file name, also one with a suffix: `.env.local`, `APP.JSON`, `app.yml.dist`.
+    /// Detects the format from a file name. The extension may be in any case, and may be followed by another, as in
+    /// `.env.local`, `APP.JSON` and `app.yml.dist`.
     pub fn from_file_name(path: &str) -> Option<Self> {
         let name = base_name(path);
         let ends = name.rmatch_indices('.').map(|(at, _)| at);
@@ -41,6 +42,7 @@ impl Format {
         matches!(self, Self::Json | Self::Yaml | Self::Toml)
     }
 
+    /// Returns `true` if the format can express nested names.
     pub fn supports_nesting(self) -> bool {
         self.is_typed() || self == Self::Ini
     }

@@ -25,13 +25,13 @@ pub struct Entry {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ImportResult {
-    /// Empty if any message is an error.
+    /// The imported keys and their values. Empty if any message is an error.
     pub entries: BTreeMap<ConfigKey, Entry>,
     /// The keys that were left out as credentials.
     pub skipped: BTreeSet<ConfigKey>,
     /// The format of the last file that could be read.
     pub format: Option<Format>,
-    /// Notes, warnings and errors, in this order.
+    /// The diagnostics: notes first, then warnings, then errors.
     pub messages: Vec<Message>,
 }
 
@@ -41,7 +41,8 @@ impl ImportResult {
     }
 }
 
-/// Time and memory are bounded by [`limits`].
+/// Imports `sources` as the keys of one change set. Problems are reported in the result's `messages`. Time and memory
+/// are bounded by [`limits`].
 pub fn import(sources: &[SourceFile<'_>], options: &Options) -> ImportResult {
     let mut importer = Importer {
         options,

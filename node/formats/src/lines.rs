@@ -11,7 +11,7 @@ impl LineIndex {
         Self(std::iter::once(0).chain(starts).collect())
     }
 
-    /// Lines count from 1; `offset` is in bytes.
+    /// Returns the number, starting at 1, of the line that contains the byte at `offset`.
     pub(crate) fn line_at(&self, offset: usize) -> usize {
         self.0.partition_point(|start| *start <= offset)
     }

@@ -20,12 +20,12 @@ pub struct Message {
     pub severity: Severity,
     /// The file's name, as the caller gave it.
     pub file: String,
-    /// Starts at 1.
+    /// Line number, starting at 1; `None` if the message is about the whole file.
     pub line: Option<usize>,
     /// The key or nested member that the message is about.
     pub key: Option<String>,
     pub text: String,
-    /// Options, any one of which resolves the message.
+    /// Suggested options. Setting any one of them resolves the message.
     pub fixes: Vec<Fix>,
 }
 
@@ -62,7 +62,7 @@ impl Message {
         Self::new(Severity::Note, text.into())
     }
 
-    /// 0 means the whole file.
+    /// Sets the line number. 0 means that the message is about the whole file.
     pub(crate) fn at_line(self, line: usize) -> Self {
         let line = (line > 0).then_some(line);
         Self { line, ..self }
@@ -73,6 +73,7 @@ impl Message {
         Self { key, ..self }
     }
 
+    /// Suggests setting `option` to `value`; `effect` describes what that does.
     pub(crate) fn suggest(mut self, option: &'static str, value: &'static str, effect: &'static str) -> Self {
         let value = Some(value);
         self.fixes.push(Fix { option, value, effect });
@@ -108,8 +109,10 @@ pub(crate) fn excerpt(text: &str) -> String {
 /// Collects a bounded number of messages.
 #[derive(Default)]
 pub(crate) struct Report {
+    /// Name of the file being imported, which is copied into each added message.
     pub(crate) file: String,
     messages: Vec<Message>,
+    /// Number of messages added per severity, including the dropped ones.
     counts: [usize; 3],
 }
 

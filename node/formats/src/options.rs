@@ -14,9 +14,10 @@ use crate::format::Format;
 pub struct Options {
     /// Overrides the format that the file name implies.
     pub format: Option<Format>,
-    /// Label of the encoding, for a file without a byte-order mark.
+    /// Name of the character encoding, for a file without a byte-order mark.
     pub charset: Option<String>,
-    /// Numbers of the documents to read, starting at 1; later ones override earlier ones.
+    /// Which documents of a multi-document file (YAML or properties) to import, by position starting at 1. They are
+    /// merged in the given order, so later ones override earlier ones.
     pub documents: Vec<NonZeroUsize>,
     /// Makes the whole file the value of this key.
     pub key: Option<ConfigKey>,
@@ -37,15 +38,16 @@ pub struct Options {
     pub credentials: Option<CredentialPolicy>,
 }
 
+/// How arrays are named when nested values are flattened into keys.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase")]
 pub enum ArrayStyle {
     /// Keep each array as one value.
     #[default]
     Keep,
-    /// `routes[0].id`, as in Spring.
+    /// One key per item, with the index in brackets: `routes[0].id`, as in Spring.
     Brackets,
-    /// `Routes:0:Id`, as in .NET.
+    /// One key per item, with the index as a segment: `Routes:0:Id`, as in .NET.
     Index,
 }
 
@@ -123,6 +125,7 @@ fn parse_choice<T: FromStr + VariantNames>(value: &str) -> Result<T, String> {
     value.parse().map_err(to_error)
 }
 
+/// Validates the separator of the `flatten` option. The error says what the value must be.
 pub fn parse_separator(text: &str) -> Result<String, String> {
     if !(1..=8).contains(&text.len()) || text.contains('/') {
         return Err("must have 1 to 8 bytes and no /; try . or : or __".to_owned());

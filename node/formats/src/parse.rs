@@ -21,8 +21,8 @@ pub struct SourceFile<'a> {
     /// The file's name or path, used to detect the format and in messages.
     pub name: &'a str,
     pub bytes: &'a [u8],
-    /// For an entry of a directory or a `ConfigMap`: the key that gets the whole file as its value, unless a format is
-    /// given.
+    /// Set if the file is an entry of a directory or a `ConfigMap`. Unless the `format` option is set, the file is then
+    /// not parsed, and becomes the value of this key.
     pub key: Option<&'a str>,
 }
 
@@ -83,7 +83,7 @@ fn read_raw(source: &SourceFile<'_>, options: &Options, report: &mut Report) -> 
     let value = if options.charset.is_some() {
         Value::Text(decode_text(source.bytes, options.charset.as_deref())?.into_owned())
     } else {
-        // Other files, such as CSV for Excel, may need their byte-order mark.
+        // Strip the byte-order mark only from configuration files. Others, such as CSV for Excel, may need it.
         let without_bom = source.bytes.strip_prefix(b"\xef\xbb\xbf").filter(|_| is_config);
         Value::from_bytes(without_bom.unwrap_or(source.bytes).to_vec())
     };
@@ -109,7 +109,7 @@ fn decode_text<'b>(bytes: &'b [u8], charset: Option<&str>) -> Result<Cow<'b, str
     })
 }
 
-/// Decodes a file and normalizes its line endings to LF.
+/// Decodes a file and normalizes its line endings to LF, except in a dotenv file that already has LF line endings.
 fn read_text(bytes: &[u8], format: Option<Format>, options: &Options, report: &mut Report) -> Result<String, Message> {
     let guessed = guess_charset(bytes).filter(|_| options.charset.is_none());
     let text = decode_text(bytes, options.charset.as_deref().or(guessed))?;
@@ -197,7 +197,8 @@ fn select_documents(documents: Vec<Node>, options: &Options, report: &mut Report
     Ok(merged)
 }
 
-/// Recognises Consul exports and Kubernetes manifests, whose top-level members are not meant as keys.
+/// Narrows JSON or YAML to the Consul or `ConfigMap` format if `document` is such an export or manifest, because its
+/// top-level members are then not meant as keys.
 fn refine_format(format: Format, document: &Node, options: &Options) -> Format {
     if options.key.is_some() || !matches!(format, Format::Json | Format::Yaml) {
         format

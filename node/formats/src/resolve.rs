@@ -68,8 +68,8 @@ pub(crate) fn merge_documents(base: &mut Node, later: Node) {
     }
 }
 
-/// Reports that member order is lost, unless the members are already sorted. This is a warning instead of a note if
-/// names look like patterns, which are often matched in order.
+/// Returns a message that member order is lost, or `None` if the members are already sorted. The message is a warning
+/// instead of a note if names look like patterns, which are often matched in order.
 pub(crate) fn check_order(document: &Node) -> Option<Message> {
     let is_pattern = |name: &str| name.contains('*') || name.starts_with(['/', '^']);
     let text = "member order is not kept: members are sorted by name";
@@ -82,7 +82,8 @@ pub(crate) fn check_order(document: &Node) -> Option<Message> {
     Some(message.suggest_raw())
 }
 
-/// Returns the line of the first out-of-order member in an object that has a name for which `matters` is true.
+/// Returns the line of the first out-of-order member, considering only objects that have a member name for which
+/// `matters` is true.
 fn find_unsorted_line(node: &Node, matters: &dyn Fn(&str) -> bool) -> Option<usize> {
     if let Value::List(items) = &node.value {
         return items.iter().find_map(|item| find_unsorted_line(item, matters));
@@ -100,6 +101,8 @@ fn find_unsorted_line(node: &Node, matters: &dyn Fn(&str) -> bool) -> Option<usi
     })
 }
 
+/// Converts the parsed value of one key to a `ConfigValue`, resolving ambiguous scalars according to the import
+/// options.
 pub(crate) struct ValueResolver<'a> {
     pub(crate) key: &'a str,
     /// If true, messages must not quote the value.
@@ -120,7 +123,7 @@ impl ValueResolver<'_> {
 
     fn write_json(&mut self, node: &Node, out: &mut String) {
         match &node.value {
-            // Bytes are only ever a whole value.
+            // `Bytes` never occurs here: it is never nested, and `resolve` handles it at the top level.
             Value::Null | Value::Bytes(_) => out.push_str("null"),
             Value::Bool(value) => out.push_str(&value.to_string()),
             Value::Text(text) => out.push_str(&to_json_string(text)),

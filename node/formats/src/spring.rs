@@ -1,8 +1,9 @@
 //! Builds the property sources of a Spring application from the keys of its namespaces, for the node's Spring Cloud
 //! Config route.
 //!
-//! Spring merges sources by property, whereas Confman inherits by key. The difference must neither defeat `final` nor
-//! reveal a value that the caller's effective views hide.
+//! Spring merges sources property by property, whereas Confman overrides an inherited key as a whole. This module
+//! ensures that Spring's merging neither overrides a `final` key nor reveals a value that the caller's effective views
+//! hide.
 
 mod files;
 mod flatten;
@@ -28,7 +29,7 @@ pub use self::merge::ChangedProperties;
 use self::name::PropertyName;
 pub use crate::compat::spring::*;
 
-/// A namespace and its own keys.
+/// One namespace that contributes to an application's configuration, with its own (not inherited) keys.
 #[derive(Clone, Debug)]
 pub struct Layer {
     pub namespace: NamespacePath,
@@ -38,12 +39,13 @@ pub struct Layer {
     pub keys: Vec<LayerKey>,
 }
 
+/// A key of a [`Layer`] with its live value.
 #[derive(Clone, Debug)]
 pub struct LayerKey {
     pub name: ConfigKey,
-    /// Already decrypted.
+    /// The value, already decrypted.
     pub value: ConfigValue,
-    /// Descendants cannot override a final key.
+    /// Whether the key is `final`, so that descendants cannot override it.
     pub is_final: bool,
     /// Whether the caller could also read the key through an effective view.
     pub is_visible: bool,
@@ -67,7 +69,7 @@ pub enum SpringError {
     Malformed {
         /// The full path of the key that holds the file.
         path: String,
-        /// Starts at 1.
+        /// Line number in the file, starting at 1.
         line: usize,
     },
     #[error("the application has too many properties for one answer; move other keys out of its namespaces")]
@@ -96,7 +98,7 @@ impl SpringError {
 struct PropertyGroup<'l> {
     layer: &'l Layer,
     key: &'l LayerKey,
-    /// The number of the document, if the key is a file.
+    /// Position of the document in its file, starting at 1; `None` unless the key is read as a file.
     document: Option<usize>,
     is_profile_specific: bool,
     properties: Properties,
@@ -111,7 +113,8 @@ pub fn build_property_sources(
     let mut groups = Vec::<PropertyGroup<'_>>::new();
     for layer in layers {
         for group in build_layer_groups(layer, target, &mut flattener)? {
-            // As in Spring, a shared application-prod.yml beats an application's own files. It never beats a nearer key.
+            // As in Spring, a shared application-prod.yml takes precedence over an application's own files. It never
+            // takes precedence over a plain key of a nearer namespace.
             let ranks_higher = |other: &PropertyGroup<'_>| {
                 let is_nearer_key = other.document.is_none() && other.layer.namespace != layer.namespace;
                 !group.is_profile_specific || other.is_profile_specific || is_nearer_key
@@ -137,8 +140,8 @@ pub fn build_property_sources(
     Ok(sources)
 }
 
-/// Returns a layer's property groups, highest precedence first. Keys come before files, and in reverse order, so that
-/// `server.port` overrides the `port` in `server`.
+/// Returns a layer's property groups, highest precedence first. Plain keys come before files, and are in reverse name
+/// order, so that the key `server.port` overrides the member `port` of the key `server`.
 fn build_layer_groups<'l>(
     layer: &'l Layer,
     target: &SpringTarget,
@@ -186,7 +189,7 @@ fn build_layer_groups<'l>(
 /// reorders them.
 fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
     let layers: BTreeSet<_> = groups.iter().map(|group| &group.layer.namespace).collect();
-    // Ancestors sort first, so the highest final key wins.
+    // Ancestors sort first, so the final key nearest to the root wins.
     for namespace in layers {
         let mut locks = FinalLocks::default();
         let own = groups.iter().filter(|group| group.layer.namespace == *namespace);
@@ -210,7 +213,7 @@ fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
     }
 }
 
-/// Removes the keys that the caller may not read. Fails if Spring would have used a property of one.
+/// Removes the keys that the caller may not read. Fails if such a key has a property that Spring would have used.
 fn drop_hidden(groups: &mut Vec<PropertyGroup<'_>>) -> Result<(), SpringError> {
     if groups.iter().all(|group| group.key.is_visible) {
         return Ok(());
@@ -237,9 +240,11 @@ fn hidden_error(layer: &Layer, key: &LayerKey) -> SpringError {
     }
 }
 
-/// Names a property source. The name matters to the Spring client: a source with `-PROFILE` in its name outranks the
-/// application's local files. The client also requests `default` before it knows its profiles, and a source from that
-/// response replaces a later one of the same name.
+/// Returns the name of the property source for `group`.
+///
+/// The name affects the Spring client in two ways. A source with `-PROFILE` in its name takes precedence over the
+/// application's local files. And the client requests the profile `default` before it knows its profiles, and a source
+/// from that response replaces a later one of the same name, so the names must differ.
 fn source_name(group: &PropertyGroup<'_>, target: &SpringTarget) -> String {
     let namespace = &group.layer.namespace;
     let origin = match group.document {

@@ -16,7 +16,7 @@ use crate::lines::LineIndex;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
 pub struct SyntaxError {
-    /// Starts at 1.
+    /// Line number, starting at 1.
     pub line: usize,
     /// The parser's message, which may quote a few characters of the text.
     pub message: String,
@@ -29,10 +29,10 @@ impl SyntaxError {
     }
 }
 
-/// Checks that `text` parses, if `file_name` ends in `.json`, `.yaml`, `.yml` or `.toml`.
+/// Checks that `text` parses, if `file_name` ends in `.json`, `.jsonc`, `.yaml`, `.yml` or `.toml`.
 ///
-/// Several YAML documents, custom tags, JSON comments and trailing commas are fine. Aliases are not expanded, and nesting
-/// and the number of values are limited, so time and memory are bounded.
+/// Multiple YAML documents, custom tags, JSON comments and trailing commas are accepted. YAML aliases are not expanded,
+/// and the size of JSON and TOML trees is limited, so time and memory are bounded.
 pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     match Format::from_extension(file_name) {
@@ -46,7 +46,7 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
     }
 }
 
-/// Also rejects duplicate mapping keys, as YAML requires.
+/// Checks that `text` is valid YAML, which includes having no duplicate mapping keys.
 fn check_yaml(text: &str) -> Result<(), SyntaxError> {
     // One entry per open collection. For a mapping: its keys so far, and whether a key comes next.
     let mut open_collections: Vec<Option<(BTreeSet<String>, bool)>> = Vec::new();
@@ -74,7 +74,7 @@ fn check_yaml(text: &str) -> Result<(), SyntaxError> {
     Ok(())
 }
 
-/// Allows comments and trailing commas. `None` if there are only comments.
+/// Parses JSON, allowing comments and trailing commas. Returns `None` if `text` is empty or has only comments.
 pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, SyntaxError> {
     check_json_size(text)?;
     let options = ParseOptions {
@@ -102,7 +102,8 @@ pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'
     }
 }
 
-/// Counts the values before the parser builds a tree, which can take 100 times the size of the text.
+/// Enforces the limit on the number of values before the parser builds a tree, which can take 100 times as much memory
+/// as the text.
 fn check_json_size(text: &str) -> Result<(), SyntaxError> {
     let (mut scanner, mut values) = (Scanner::new(text, &ScannerOptions::default()), 0_usize);
     // Scan errors are left for the parser to report.
@@ -147,7 +148,8 @@ pub(crate) fn parse_toml(text: &str) -> Result<DeTable<'_>, SyntaxError> {
     })
 }
 
-/// Counts the tokens before the parser builds a tree, which can take 500 times the size of the text.
+/// Enforces the limits on tables and tokens before the parser builds a tree, which can take 500 times as much memory as
+/// the text.
 fn check_toml_size(text: &str) -> Result<(), SyntaxError> {
     let mut tables = 0;
     for (count, token) in toml_parser::Source::new(text).lex().enumerate() {

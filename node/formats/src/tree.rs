@@ -4,7 +4,8 @@
 use crate::limits;
 use crate::syntax::SyntaxError;
 
-/// A value and its line number: the line of its name if it has one, or 0 for a whole file.
+/// A parsed value and its line number. For an object member this is the line of its name; 0 means that the value is a
+/// whole file.
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub(crate) line: usize,
@@ -19,7 +20,7 @@ pub(crate) enum Value {
     Bool(bool),
     Number(Box<Number>),
     Text(String),
-    /// `yes`, `no`, `on` or `off`: text in YAML 1.2, but this boolean in YAML 1.1.
+    /// `yes`, `no`, `on` or `off` as written, and the boolean that it means in YAML 1.1. In YAML 1.2 it is text.
     YamlBool(String, bool),
     /// A TOML date or time.
     Date(String),
@@ -30,6 +31,7 @@ pub(crate) enum Value {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Number {
+    /// The number exactly as the file spells it.
     pub(crate) source_text: String,
     /// The number as JSON text; `None` for infinity, NaN and other numbers that cannot be converted.
     pub(crate) json: Option<String>,
@@ -45,7 +47,7 @@ pub(crate) enum NumberSpelling {
     Number,
     /// Equally likely meant as text: `1.10` and `0755` in YAML.
     Ambiguous,
-    /// Text in YAML 1.2: `1_000`.
+    /// Text in YAML 1.2, but a number in YAML 1.1: `1_000`.
     Text,
 }
 
@@ -85,7 +87,7 @@ impl Value {
         String::from_utf8(bytes).map_or_else(|error| Self::Bytes(error.into_bytes()), Self::Text)
     }
 
-    /// Returns a scalar's text as written, or `None` for bytes and collections.
+    /// Returns the text of a scalar (empty for null), or `None` for bytes and collections.
     pub(crate) fn scalar_text(&self) -> Option<&str> {
         match self {
             Self::Null => Some(""),

@@ -51,6 +51,7 @@ pub enum RenderError {
 }
 
 impl RenderError {
+    /// Returns the key that cannot be rendered.
     pub fn key(&self) -> &ConfigKey {
         match self {
             Self::SameName { second: key, .. }
@@ -84,10 +85,12 @@ impl<T> RenderOutput<T> {
     }
 }
 
-/// The formats that cannot render every key and value. JSON, YAML and properties can.
+/// The output formats that cannot render every key and value; JSON, YAML and properties can.
 ///
-/// The search for name collisions relies on two invariants. A name has exactly the ASCII letters and digits of its key,
-/// in order. If the key begins with a letter, the name has the same prefix up to the first other character.
+/// The search for name collisions relies on two invariants of the names that these formats give to keys:
+///
+/// - A name has exactly the ASCII letters and digits of its key, in order.
+/// - If a key begins with a letter, its name starts with the same leading run of letters and digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Layout {
     /// One file per key, in a `ConfigMap`.
@@ -97,6 +100,7 @@ pub enum Layout {
 }
 
 impl Layout {
+    /// Returns the file or variable name of `key`.
     pub fn name_for_key(self, key: &ConfigKey) -> Result<String, RenderError> {
         match self {
             Self::Files => files::file_name(key),

@@ -11,7 +11,7 @@ use openraft::{Node, RaftTypeConfig};
 use crate::NodeId;
 pub use crate::compat::leader::*;
 
-/// Longest delay between two lookups of the leader.
+/// Longest delay between two checks of which node is the leader.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The leader, as far as this node knows.
@@ -21,6 +21,7 @@ pub enum Leader<Member> {
     Here,
     /// Another member is the leader.
     There(NodeId, Member),
+    /// No leader is known.
     Unknown,
 }
 
@@ -44,18 +45,18 @@ impl<Member: Node> Leader<Member> {
     }
 }
 
-/// Returns the delay before a request looks for a leader again, or `None` once `waited` has reached `limit`.
+/// Returns the delay before a request checks for a leader again, or `None` once `waited` has reached `limit`.
 pub fn leader_retry_delay(waited: Duration, limit: Duration) -> Option<Duration> {
     (waited < limit).then_some(LEADER_POLL_INTERVAL)
 }
 
-/// Returns when `metrics` next change, or after `limit` on the clock of `C`.
+/// Waits until `metrics` next change, or until `limit` has passed on the clock of `C`.
 pub async fn wait_for_metrics_change<C: RaftTypeConfig>(
     mut metrics: WatchReceiverOf<C, RaftServerMetrics<C>>,
     limit: Duration,
 ) {
-    // A new receiver reports earlier changes immediately, and so does one whose Raft has stopped. Either would make the
-    // caller's retry loop spin.
+    // Without this line a new receiver would report earlier changes at once; without the sleep, so would a receiver
+    // whose Raft has stopped. Either would make the caller's retry loop spin.
     drop(metrics.borrow_and_update());
     if let Ok(Err(_)) = C::timeout(limit, metrics.changed()).await {
         C::sleep(limit).await;

@@ -1,5 +1,5 @@
 //! Raft settings and the replication decisions that a node makes on top of openraft: where to send a request, when to
-//! retry a write, when a read is safe, and how to change the membership.
+//! retry a write, when a read is linearizable, and how to change the membership.
 //!
 //! This crate does no I/O. `confman-node` executes the decisions over gRPC and `RocksDB`, and `confman-sim` executes
 //! the same ones in virtual time, so the simulation tests the production logic.

@@ -41,7 +41,7 @@ impl MemberProgress {
 /// The Raft membership and each member's progress, as the leader sees them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObservedMembership<LogId> {
-    /// This node, which is the leader.
+    /// The ID of this node, which is the leader.
     pub own: NodeId,
     /// ID of the log entry that last changed the membership.
     pub log_id: Option<LogId>,
@@ -61,6 +61,7 @@ pub struct VolumeInfo {
     pub voted_for: Option<NodeId>,
 }
 
+/// The leader's next step towards a healthy membership.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MembershipAction {
     /// Nothing to do, or a joining node is still catching up.
@@ -82,15 +83,20 @@ pub enum MembershipAction {
     },
 }
 
+/// The leader's response to a node that requests to join.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JoinDecision {
     /// Add the node as a learner.
     Add,
+    /// The node is already a voter.
     Voter,
+    /// The node is already a learner.
     Learner,
+    /// The node may not join, for the given reason.
     Refused(String),
 }
 
+/// How to remove a node from the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RemovalPlan {
     NotFound,
@@ -102,6 +108,7 @@ pub enum RemovalPlan {
     Leader(BTreeSet<NodeId>),
 }
 
+/// What the leader does after a probe finds a node at the address of an unresponsive member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplacementAction {
     /// Do nothing: the node is already a member.
@@ -156,7 +163,7 @@ impl<LogId> ObservedMembership<LogId> {
         !was_removed(volume.id) && (volume.is_empty || volume.voted_for.is_some_and(is_ours))
     }
 
-    /// Decides whether node `id` at `address` may join. `is_empty` says whether its volume counts as empty.
+    /// Decides whether node `id` at `address` may join. `is_empty` is the result of `counts_as_empty` for its volume.
     pub fn check_join(&self, id: NodeId, address: &str, is_empty: bool, max_members: usize) -> JoinDecision {
         if self.voters().contains(&id) {
             return JoinDecision::Voter;
@@ -211,7 +218,7 @@ impl<LogId> ObservedMembership<LogId> {
         }
     }
 
-    /// During joint consensus, the union of both voter sets.
+    /// Returns the IDs of the voters. During joint consensus, this is the union of both voter sets.
     pub fn voters(&self) -> BTreeSet<NodeId> {
         self.configs.iter().flatten().copied().collect()
     }
@@ -256,8 +263,8 @@ impl<LogId> ObservedMembership<LogId> {
         }
     }
 
-    /// Returns true if `learner` is unresponsive and another member responds at its address, which means that it lost
-    /// its volume before it was promoted.
+    /// Returns true if `learner` is unresponsive and another member responds at its address. The learner then lost its
+    /// volume before it was promoted, and its node rejoined with a new ID.
     fn is_superseded(&self, learner: NodeId, progress: &MemberProgress) -> bool {
         let mut others = self.members.iter().filter(|(id, _)| **id != learner);
         progress.is_unresponsive()

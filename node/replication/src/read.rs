@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use openraft::ReadPolicy;
 
-/// The leader confirms each read index with a round of heartbeats; a lease would depend on clocks.
+/// How the leader confirms a read index: with a round of heartbeats, because a lease would depend on clocks.
 pub const POLICY: ReadPolicy = ReadPolicy::ReadIndex;
 
+/// Timeout for obtaining a read index from the leader.
 pub const INDEX_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns true if a state machine that has applied the log up to `applied` may serve a read at `index`.

@@ -5,14 +5,14 @@ use std::sync::Arc;
 pub use crate::compat::settings::*;
 use openraft::{Config, ConfigError, SnapshotPolicy};
 
-/// How long a leader keeps sending a snapshot, in ms; large ones over slow links take minutes.
+/// Timeout for sending a snapshot to a follower, in milliseconds. A large snapshot takes minutes over a slow link.
 const SNAPSHOT_TIMEOUT_MS: u64 = 30 * 60 * 1000;
 
 /// Heartbeat and election timing, in milliseconds. Determines how soon an unresponsive leader is replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RaftTiming {
     pub heartbeat: u64,
-    /// Shortest election timeout, at least twice the heartbeat; the longest is 7/4 of it.
+    /// Shortest election timeout; must be at least twice `heartbeat`. The longest timeout is 7/4 of this value.
     pub election_timeout: u64,
 }
 
@@ -38,8 +38,8 @@ pub enum SettingsError {
     Config(#[from] ConfigError),
 }
 
-/// Builds the openraft configuration. `keep_entries` log entries are retained behind a snapshot, so that followers with
-/// little lag can catch up without it.
+/// Builds the openraft configuration. `keep_entries` log entries are retained behind a snapshot, so that a follower
+/// that lags only slightly can catch up from the log.
 pub fn raft_config(cluster_name: &str, keep_entries: u64, timing: RaftTiming) -> Result<Arc<Config>, SettingsError> {
     let RaftTiming {
         heartbeat,

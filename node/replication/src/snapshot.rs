@@ -6,10 +6,11 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotRespon
 use openraft::storage::RaftStateMachine;
 use openraft::{Raft, RaftTypeConfig};
 
-/// Installs `snapshot`, unless the log already has its last entry; then the entries up to it are committed instead.
+/// Installs `snapshot`. If the local log already has the snapshot's last entry, commits up to that entry instead.
 ///
-/// A leader that missed acknowledgements may send a snapshot that ends inside the follower's log. openraft 0.10.0-alpha.37 then
-/// moves its log cursor back, and applies nothing after the snapshot until another entry arrives. Version 0.10.2 does not.
+/// A leader that missed acknowledgements may send a snapshot that ends inside the follower's log. openraft
+/// 0.10.0-alpha.37 then moves its log cursor back, and applies nothing after the snapshot until another entry arrives.
+/// Version 0.10.2 does not have this bug.
 pub async fn install<C: RaftTypeConfig, SM: RaftStateMachine<C>>(
     raft: &Raft<C, SM>,
     vote: VoteOf<C>,

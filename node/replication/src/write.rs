@@ -14,21 +14,25 @@ use openraft::errors::{ClientWriteError, Fatal};
 pub use crate::compat::write::*;
 use crate::leader;
 
-/// Upper bound of the backoff before a change is validated again, in milliseconds. It starts at 1 and doubles.
+/// Upper bound of the backoff before a change is validated again, in milliseconds. The backoff starts at 1 ms and
+/// doubles.
 const MAX_BACKOFF_MS: u64 = 512;
 /// How much longer than the commit timeout a follower waits for a forwarded write. The leader enforces that timeout
 /// itself, so this matters only if the leader does not respond at all.
 const FORWARD_MARGIN: Duration = Duration::from_secs(2);
-/// How long a replaced leader is still given to respond. Also the interval of [`ForwardWait::tick`].
+/// How long a forwarded write still waits for a leader that has been replaced. Also the interval between calls of
+/// [`ForwardWait::tick`].
 pub const FORWARD_GRACE: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Copy, Debug)]
 pub struct WriteTimeouts {
+    /// How long a write waits for a leader to be elected.
     pub leader_wait: Duration,
+    /// How long a write waits to be committed.
     pub commit: Duration,
 }
 
-/// Why a write produced no verdict from the state machine.
+/// Why a write got no result from the state machine.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// Nothing was written: no leader within [`WriteTimeouts::leader_wait`].
@@ -48,9 +52,11 @@ pub enum ProposeError {
     OutcomeUnknown(String),
 }
 
+/// The log position of an applied write, and the state machine's result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WriteResult {
     pub position: LogPosition,
+    /// The state machine's result: what the write did, or why it was rejected.
     pub verdict: Result<Outcome, Rejection>,
 }
 
@@ -59,7 +65,7 @@ pub struct WriteResult {
 pub enum WriteAttempt {
     /// The entry was committed and applied.
     Answered(WriteResult),
-    /// Not written, because the node is not the leader. A retry is safe.
+    /// Not written, because the node is not the leader. The write can be retried.
     NotLeader,
     /// Not written, because too many writes are pending on the leader.
     Overloaded,
@@ -67,15 +73,16 @@ pub enum WriteAttempt {
     StorageFull,
     /// Not written, because the leader rejected the credential.
     Unauthorized(String),
-    /// Possibly written, so a retry is not safe.
+    /// Possibly written, so the write must not be retried.
     Unknown(String),
 }
 
 impl WriteAttempt {
+    /// Builds the attempt for an entry that was applied at `position`. A missing result counts as an unknown outcome.
     pub fn from_applied_entry(position: LogPosition, verdict: Option<Result<Outcome, Rejection>>) -> Self {
         match verdict {
             Some(verdict) => Self::Answered(WriteResult { position, verdict }),
-            // Entries without a proposal have no verdict, and this one had a proposal.
+            // Only entries without a proposal have no result, and this entry had a proposal.
             None => Self::Unknown("the entry has no verdict".to_owned()),
         }
     }
@@ -111,6 +118,7 @@ pub enum RetryAction {
     Backoff(Duration),
     /// Retry when leadership changes, or after this long.
     AwaitLeader(Duration),
+    /// Stop retrying, and return the result of the last attempt.
     Finish,
 }
 
@@ -131,7 +139,7 @@ impl RetryPolicy {
         }
     }
 
-    /// `elapsed` is the time since the write started.
+    /// Decides whether and when to retry after `attempt`. `elapsed` is the time since the write started.
     pub fn next_action(&mut self, attempt: &WriteAttempt, elapsed: Duration) -> RetryAction {
         if let WriteAttempt::Answered(WriteResult { position, verdict }) = attempt
             && matches!(verdict, Err(Rejection::VerdictOutdated))
@@ -173,7 +181,8 @@ impl ForwardWait {
     }
 
     /// Call after each [`FORWARD_GRACE`] without a response. Returns the final result, or `None` to keep waiting.
-    /// `cancel` withdraws the write, and returns false if it was already sent.
+    /// `is_replaced` is true if the leader has changed. `cancel` withdraws the write, and returns false if the write
+    /// was already sent.
     pub fn tick(&mut self, is_replaced: bool, cancel: impl FnOnce() -> bool) -> Option<WriteAttempt> {
         if is_replaced && cancel() {
             return Some(WriteAttempt::NotLeader);

@@ -14,7 +14,7 @@ const MAX_CHAIN_LENGTH: usize = 64;
 
 /// A topological order of the subschemas, over the edges that apply to the same value.
 pub(super) struct TopologicalOrder {
-    /// Subschema indexes, each before all subschemas that apply it.
+    /// Subschema indexes, ordered so that each subschema comes before those that apply it.
     pub(super) leaves_first: Vec<usize>,
     pub(super) longest_chain: usize,
 }
@@ -84,7 +84,7 @@ enum Scope {
     ConditionalKey,
     /// Something nested in a key's value, or a property name.
     Nested,
-    /// Nothing: the draft ignores a keyword on the path to the subschema.
+    /// No value: the subschema is under a keyword that the schema's draft ignores.
     Ignored,
 }
 
@@ -147,7 +147,8 @@ pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError
         if let Some(error) = subschema.reference_error.as_ref().filter(|_| scope != Scope::Ignored) {
             return Err(error.clone());
         }
-        // Our other keywords are not evaluated by the validator, so they apply next to `$ref` in every draft.
+        // Of the `x-confman-*` keywords, the validator evaluates only `x-confman-allowed-values`. The others therefore
+        // apply next to `$ref` in every draft.
         let beside_reference: Option<KeywordRestriction> = subschema.ref_overrides_siblings().then_some((
             |name| name == confman::ALLOWED_VALUES,
             "would be ignored next to $ref in this draft: put the $ref in allOf",
@@ -170,14 +171,14 @@ pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError
     Ok(())
 }
 
-/// Returns the subschemas that the one at `index` applies unconditionally to the same value.
+/// Returns the subschemas that the subschema at `index` applies unconditionally to the same value.
 fn unconditional_targets(graph: &SchemaGraph<'_>, index: usize) -> impl Iterator<Item = usize> {
     let edges = graph.subschemas[index].edges.iter();
     let always = edges.filter(|edge| edge.applies == AppliesTo::SameValue && !edge.is_ignored);
     always.map(|edge| edge.target)
 }
 
-/// Returns, for each subschema, its own rules combined with those of all that it applies unconditionally.
+/// Returns, for each subschema, its own rules combined with those of the subschemas that it applies unconditionally.
 pub(super) fn effective_rules(graph: &SchemaGraph<'_>, leaves_first: &[usize]) -> Vec<KeyRules> {
     let mut rules = vec![KeyRules::default(); graph.subschemas.len()];
     for &index in leaves_first {

@@ -10,9 +10,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 #[cfg(not(panic = "unwind"))]
 compile_error!("a validation that exceeds its budget is stopped by unwinding");
 
-/// Stack size for the deepest value under the longest chain of subschemas. Only touched pages use memory.
+/// Stack size that is enough to validate the deepest value against the longest chain of subschemas. Only touched pages
+/// use memory.
 const STACK_BYTES: usize = 64 * 1024 * 1024;
-/// A run stops when less stack than this is left.
+/// A validator run is aborted when less stack than this is left.
 const STACK_RESERVE_BYTES: usize = 256 * 1024;
 
 thread_local! {
@@ -29,6 +30,7 @@ pub(super) enum Budget {
     Full,
 }
 
+/// The unwind payload, and the error, of a validator run that ran out of steps or stack.
 pub(super) struct BudgetExhausted;
 
 impl Budget {
@@ -52,7 +54,7 @@ impl Budget {
     }
 }
 
-/// Runs `work` on a dedicated large stack, unless it is already on one.
+/// Runs `work` on a dedicated large stack, unless the current stack already has half of `STACK_BYTES` left.
 pub(super) fn with_large_stack<T>(work: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(STACK_BYTES / 2, STACK_BYTES, work)
 }
@@ -65,7 +67,7 @@ pub(super) fn charge(steps: u64) {
     }
 }
 
-/// Marks the rest of this run as collecting errors, so that their memory is charged too.
+/// Marks the rest of this run as collecting validation errors, so that the errors' memory is charged to the budget too.
 pub(super) fn start_collecting_errors() {
     COLLECTING_ERRORS.set(true);
 }

@@ -11,7 +11,7 @@ use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 use super::compile::CompiledSchema;
 use super::error::SchemaError;
 
-/// Each this many bytes of schema text add one unit of cache weight, because the compiled size grows with the text.
+/// Bytes of schema text per unit of cache weight. The text size stands in for the compiled size, which grows with it.
 const BYTES_PER_WEIGHT_UNIT: usize = 8 * 1024;
 
 /// Cache of compiled schemas, shared by all requests on a node.
@@ -39,13 +39,14 @@ impl Weighter<Digest, CacheEntry> for SizeWeighter {
 impl SchemaCache {
     pub const DEFAULT_CAPACITY: usize = 256;
 
-    /// Keeps up to `capacity` small schemas, or fewer large ones, preferring those in use.
+    /// Creates a cache for up to `capacity` small schemas, or fewer large ones. Eviction favours keeping the schemas
+    /// that are in use.
     pub fn new(capacity: usize) -> Self {
         let capacity = capacity.max(1);
         let weighter = SizeWeighter {
             max_weight: capacity.div_ceil(4),
         };
-        // One shard, so that a large schema has the whole capacity.
+        // Use one shard, so that a large schema is weighed against the whole capacity rather than one shard's part.
         let mut options = OptionsBuilder::new();
         options
             .shards(1)
@@ -71,8 +72,8 @@ impl SchemaCache {
         self.get_with_stored(digest, text, &StoredSchemaTexts::new())
     }
 
-    /// Like [`Self::get`], with the stored schemas that `text` references. They are immutable, so `digest` covers them
-    /// too.
+    /// Like [`Self::get`], for a schema that references the `stored` schemas. Stored schemas are immutable, so `digest`
+    /// alone still identifies the result.
     pub fn get_with_stored(
         &self,
         digest: Digest,

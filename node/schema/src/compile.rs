@@ -1,4 +1,5 @@
-//! Compiles schema text into a validator. Rejects anything that is unsafe to run or would be silently ignored.
+//! Compiles schema text into a validator. Rejects a schema that would loop or exceed the resource limits, or that has
+//! an `x-confman-*` keyword that would be silently ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,9 +26,10 @@ const MAX_DISTINCT_PATTERNS: usize = 500;
 const MAX_LARGE_PATTERNS: usize = 16;
 const MAX_LARGE_PATTERN_BYTES: usize = 4 * 1024 * 1024;
 
-/// Limits the source text, because a regex is fully parsed before its compiled size is checked, and each `\p{…}`
-/// expands to kilobytes.
+/// Maximum length of a regular expression's source text. A regex is fully parsed before its compiled size is checked,
+/// and each `\p{…}` expands to kilobytes.
 const MAX_PATTERN_BYTES_V2: usize = 64 * 1024;
+/// Maximum number of `\p{…}` and `\P{…}` classes in one regular expression.
 const MAX_UNICODE_CLASSES: usize = 512;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,6 +47,7 @@ pub struct CompiledSchema {
     parts: CompiledParts,
 }
 
+/// The result of compiling a schema: the validator, the per-key rules, and the properties found by analysis.
 struct CompiledParts {
     validator: Validator<MeteredJson>,
     rule_tables: Vec<KeyRuleTable>,
@@ -64,7 +67,8 @@ impl CompiledSchema {
     /// Checks and compiles `text`, which must not reference a stored schema.
     ///
     /// # Errors
-    /// If the schema is unsafe to run, or part of it would be silently ignored; see [`SchemaErrorKind`].
+    /// If the schema is invalid, would loop or exceed a resource limit, or has a keyword that would be silently
+    /// ignored; see [`SchemaErrorKind`].
     pub fn compile(text: &str) -> Result<Self, SchemaError> {
         Self::compile_with_stored(text, &StoredSchemaTexts::new())
     }
@@ -76,8 +80,8 @@ impl CompiledSchema {
         for (reference, text) in stored {
             with_ids.push(SchemaDocument::parse(reference.uri(), text)?.0);
         }
-        // A top-level `$id` is often an invalid URI, or the same in several revisions. Use it only if a reference needs
-        // it.
+        // A top-level `$id` is often an invalid URI, or the same in several revisions. So compile without the top-level
+        // `$id`s first, and with them only if a reference fails to resolve.
         let without_ids: Vec<_> = with_ids.iter().map(SchemaDocument::without_id).collect();
         let parts = budget::with_large_stack(|| match CompiledParts::new(text, &without_ids) {
             Err(error) if matches!(error.defect, SchemaErrorKind::Reference { .. }) => {
@@ -148,7 +152,8 @@ impl KeyRuleTable {
 }
 
 impl CompiledParts {
-    /// Compiles the first of `documents`, whose text is `text`.
+    /// Compiles the first of `documents`; the others are the stored schemas that it references. `text` is the first
+    /// document's source.
     fn new(text: &str, documents: &[SchemaDocument]) -> Result<Self, SchemaError> {
         let registry = documents::build_registry(documents)?;
         let graph = SchemaGraph::build(documents, &registry, text.len())?;
@@ -164,7 +169,8 @@ impl CompiledParts {
         }
         let is_version_one = version_one::is_v1_compatible(text, &graph, &order);
         let costs = SubschemaCosts::new(&graph, &order.leaves_first);
-        // A schema that 0.1.0 compiled may already be bound to a namespace, so it must keep compiling.
+        // A schema that 0.1.0 compiled may already be bound to a namespace and must keep compiling, so it is not
+        // charged the estimated compile cost.
         let upfront_steps = if is_version_one { 0 } else { costs.total_compile_steps() };
         let (validator, mode) = match build_validator(documents, &costs, upfront_steps, CompileMode::Strict)? {
             Ok(validator) => (validator, CompileMode::Strict),
@@ -242,7 +248,7 @@ fn validator_options<'a>(mode: CompileMode) -> ValidationOptions<'a, Arc<dyn Ret
         .should_validate_formats(true)
         .with_pattern_options(patterns)
         .with_keyword(confman::ALLOWED_VALUES, confman::compile_allowed_values)
-        // Optional assertions in drafts 6 and 7, which other validators do not make.
+        // These two keywords are optional assertions in drafts 6 and 7. Disable them, as other validators do.
         .with_keyword("contentEncoding", |_, _, _| Ok(Box::new(NoOpKeyword)))
         .with_keyword("contentMediaType", |_, _, _| Ok(Box::new(NoOpKeyword)))
 }
@@ -259,7 +265,7 @@ fn clamp_error_pointer(mut error: SchemaError, document: &Value) -> SchemaError 
 /// Converts a `jsonschema` compile error. The message quotes at most a short part of the schema.
 fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, mode: CompileMode) -> SchemaError {
     let pointer = error.instance_path().as_str();
-    // The meta-schema would only report that none of its alternatives matches.
+    // For an invalid `type`, the meta-schema reports only that no alternative matches, so give a clearer message.
     if matches!(error.kind(), ValidationErrorKind::AnyOf { .. }) && pointer.ends_with("/type") {
         let expected = "array, boolean, integer, null, number, object, string, or a list of these";
         return SchemaError::new(pointer, keyword_type_error("type", expected));

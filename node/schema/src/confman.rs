@@ -13,12 +13,12 @@ use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::metered::{MeteredJson, MeteredNode};
 use super::pointer::join;
 
-/// The only keyword that may appear at any depth of a value, not only on a key.
+/// The only `x-confman-*` keyword that may appear at any depth of a value, not only on a key.
 pub(super) const ALLOWED_VALUES: &str = "x-confman-allowed-values";
-/// Marks a key that accepts no new values.
+/// The keyword that marks a key as accepting no new values.
 pub const DEPRECATED: &str = "x-confman-deprecated";
 pub const ENCRYPTED: &str = "x-confman-encrypted";
-/// Marks a key that can be set only once.
+/// The keyword that marks a key as settable only once.
 pub const IMMUTABLE: &str = "x-confman-immutable";
 const ROTATION_DAYS: &str = "x-confman-rotation-days";
 pub(super) const SECRET_REF: &str = "x-confman-secret-ref";
@@ -86,6 +86,7 @@ fn parse_allowed_values(value: &Value) -> Option<BTreeMap<String, String>> {
     choices.collect()
 }
 
+/// Returns the first `x-confman-*` keyword in `members` that satisfies `predicate`.
 pub(super) fn find_keyword(members: &Map<String, Value>, predicate: fn(&str) -> bool) -> Option<&str> {
     let mut names = members.keys().map(String::as_str);
     names.find(|name| is_confman_keyword(name) && predicate(name))

@@ -23,7 +23,7 @@ pub(super) struct SchemaDocument {
 }
 
 impl SchemaDocument {
-    /// Parses `text`; also returns its canonical form.
+    /// Parses `text`. Returns the document and its canonical text.
     pub(super) fn parse(uri: String, text: &str) -> Result<(Self, String), SchemaError> {
         let error_at_root = |defect| SchemaError::new("", defect);
         if text.len() > MAX_SCHEMA_BYTES_V2 {
@@ -45,7 +45,7 @@ impl SchemaDocument {
         }
     }
 
-    /// 2020-12 unless `$schema` names another draft.
+    /// Returns the document's JSON Schema draft: 2020-12, unless `$schema` names another.
     pub(super) fn draft(&self) -> Draft {
         Draft::Draft202012.detect(&self.json)
     }

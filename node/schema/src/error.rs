@@ -8,6 +8,7 @@ use confman_core::value::ValueError;
 pub struct SchemaError {
     /// JSON pointer (RFC 6901) into the schema; empty for the schema as a whole.
     pub pointer: String,
+    /// What is wrong with the schema.
     pub defect: SchemaErrorKind,
 }
 
@@ -46,6 +47,7 @@ pub enum SchemaErrorKind {
     /// An `x-confman-*` keyword is at a location where it could not take effect.
     #[error("{keyword} {why}")]
     Misplaced { keyword: String, why: &'static str },
+    /// A keyword is not supported; `instead` names the alternative.
     #[error("{keyword} is not supported: {instead}")]
     Unsupported { keyword: String, instead: &'static str },
     /// A reference does not resolve, or points outside the document.
@@ -55,7 +57,7 @@ pub enum SchemaErrorKind {
         reference: String,
         why: &'static str,
     },
-    /// Subschemas apply each other to the same value in a cycle.
+    /// Subschemas reference each other in a cycle without descending into the value, so validation would never end.
     #[error("recurses infinitely on the same value: a recursive schema must go through properties or items")]
     Endless,
     /// A regular expression is invalid, too large, or unsupported by the linear-time engine.
@@ -65,6 +67,7 @@ pub enum SchemaErrorKind {
         pattern: String,
         why: String,
     },
+    /// Any other error, as a message.
     #[error("{0}")]
     Invalid(String),
 }

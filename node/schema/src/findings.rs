@@ -1,5 +1,5 @@
-//! Runs the validator and converts its errors into violations. These are bounded in size, never contain the offending
-//! value, and can be compared before and after a change.
+//! Runs the validator and converts its errors into violations. Violations are bounded in size, never contain the
+//! offending value, and can be compared before and after a change.
 
 use std::collections::BTreeMap;
 
@@ -19,17 +19,20 @@ use super::pointer::join;
 /// The keyword reported when validation exceeds its budget.
 pub(super) const TOO_LARGE_KEYWORD: &str = "too-large-for-schema";
 
+/// A violation, with a fingerprint that shows whether it already existed before a change.
 pub(super) struct Finding {
-    /// Equal for the same violation before and after a change.
+    /// A digest that is equal for the same violation before and after a change.
     pub(super) fingerprint: Digest,
     pub(super) violation: Violation,
 }
 
+/// The result of validating a namespace against one schema.
 pub(super) enum Findings {
+    /// There are no violations.
     None,
     /// The complete list of violations.
     Violations(Vec<Finding>),
-    /// Validating, or listing the violations, exceeded the budget. The single violation says which.
+    /// The budget ran out while validating, or while listing the violations. The violation's message says which.
     BudgetExceeded(Violation),
 }
 
@@ -89,8 +92,8 @@ fn too_large_violation(message: &str) -> Violation {
     }
 }
 
-/// Converts one validator error under `key`. Yields one finding per property that the error names, and none if the
-/// key's JSON is only a placeholder for a secret.
+/// Converts one validator error under `key` into findings: one per unexpected property that the error names, or else a
+/// single one. Returns none if the key's JSON is only a placeholder for a secret, unless the schema forbids the key.
 fn to_findings(
     object: &NamespaceDocument,
     key: Option<&str>,
@@ -128,7 +131,7 @@ fn to_findings(
     problems.into_iter().map(to_finding).collect()
 }
 
-/// Returns the value that `error` is about. If the schema allows no properties, that is the first property's value.
+/// Returns the value that `error` is about. If the schema allows no properties, returns the first property's value.
 fn offending_value<'o>(object: &'o NamespaceDocument, error: &ValidationError<'_>) -> Option<&'o Value> {
     let value = object.json().pointer(error.instance_path().as_str())?;
     let first = value.as_object().and_then(|members| members.values().next());
@@ -197,9 +200,9 @@ fn key_from_pointer(pointer: &str) -> Option<String> {
     Some(token.replace("~1", "/").replace("~0", "~"))
 }
 
-/// Returns true if a different value at the same location counts as a different violation. That is not so for the
-/// namespace root, which differs after every change, or for errors that name the exact fault, such as a missing or
-/// extra property.
+/// Returns true if a different value at the same location counts as a different violation. Returns false for the
+/// namespace root, whose value differs after every change, and for errors that name the exact fault, such as a missing
+/// or extra property.
 fn fingerprint_includes_value(error: &ValidationError<'_>) -> bool {
     let names_fault = matches!(
         error.kind(),
@@ -222,7 +225,7 @@ fn violated_keyword(error: &ValidationError<'_>) -> String {
     if matches!(error.kind(), ValidationErrorKind::FalseSchema) {
         return "false".to_owned();
     }
-    // Some keywords share an error kind; the schema path tells them apart.
+    // Some keywords share an error kind, so the schema path is needed to distinguish them.
     let last = error.schema_path().as_str().rsplit('/').next();
     let last = last.filter(|last| ["dependencies", "dependentRequired", "minContains", "maxContains"].contains(last));
     last.unwrap_or(error.kind().keyword()).to_owned()
@@ -235,7 +238,7 @@ fn allowed_values_from_error(error: &ValidationError<'_>) -> BTreeMap<String, St
     serde_json::from_str(message).unwrap_or_default()
 }
 
-/// Describes `error` using only the schema. The message never contains the value.
+/// Describes `error` from the schema and property names only. The message never contains the value.
 fn describe_error(error: &ValidationError<'_>) -> String {
     match error.kind() {
         ValidationErrorKind::Required { property } => format!("{property} is required"),

@@ -1,5 +1,6 @@
-//! Instruments a schema for metering. The copy carries a [`SubschemaSurcharge`] on each subschema whose work is not covered by
-//! accesses to the value, and a keyword that bounds the compiler's work.
+//! Makes a copy of a schema that charges its own cost to the validation budget. The copy has a [`SubschemaSurcharge`]
+//! on each subschema whose work is not covered by the charges for reading the value, and a keyword that bounds the
+//! compiler's work.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -14,11 +15,12 @@ use super::metered::{MeteredJson, MeteredNode, SubschemaSurcharge};
 use super::pointer::encode_fragment;
 use super::subschemas::{SchemaGraph, Subschema};
 
-/// An internal keyword that charges its value to the budget each time it is compiled.
+/// An internal keyword whose value is a number of steps, charged to the budget each time its subschema is compiled.
 pub(super) const COMPILE_COST_KEYWORD: &str = "\0x-confman-compile";
-/// Cost of compiling one subschema, or of following one edge for `unevaluatedProperties`. Mostly retained memory.
+/// Steps charged for compiling one subschema, or for following one edge for `unevaluatedProperties`. The cost is mostly
+/// retained memory.
 const COMPILE_STEPS: u64 = 200;
-/// Keywords whose value is copied into their errors.
+/// Keywords whose value the validator copies into each error that they cause.
 const QUOTED_KEYWORDS: [&str; 6] = [
     "const",
     "dependencies",
@@ -27,24 +29,25 @@ const QUOTED_KEYWORDS: [&str; 6] = [
     "pattern",
     "required",
 ];
-/// A leaf subschema gets a surcharge if its errors can copy more than this many bytes.
+/// A leaf subschema gets a surcharge if each of its errors can copy more than this many bytes of the schema.
 const MAX_UNCHARGED_QUOTED_BYTES: u64 = 512;
 
 /// The validation and compilation costs of each subschema.
 pub(super) struct SubschemaCosts {
     /// Keyed by subschema address: its surcharge, if it needs one, and the steps to compile it.
     subschemas: BTreeMap<*const Value, (Option<SubschemaSurcharge>, u64)>,
-    /// True if the schema has several resources. A subschema is then compiled once per sequence of resources that leads
-    /// to it.
+    /// True if the schema has several resources (documents or `$id`s). A subschema is then compiled once per sequence
+    /// of resources that leads to it.
     compiles_repeatedly: bool,
+    /// Worst-case memory of the `x-confman-deprecated` messages, once copied into the rules of every subschema.
     deprecation_message_bytes: u64,
 }
 
 impl SubschemaCosts {
-    /// `leaves_first` lists each subschema before all that apply it.
+    /// Computes the costs for `graph`. In `leaves_first`, each subschema comes before those that apply it.
     pub(super) fn new(graph: &SchemaGraph<'_>, leaves_first: &[usize]) -> Self {
-        // For each subschema and all that it applies to the same value, with references expanded: the number of edges,
-        // and the steps of `patternProperties`.
+        // Per subschema, summed over it and the subschemas that it applies to the same value (references expanded): the
+        // number of edges, and the steps of `patternProperties`.
         let mut expanded = vec![(0_u64, 0_u64); graph.subschemas.len()];
         let mut subschemas = BTreeMap::new();
         for &index in leaves_first {
@@ -56,8 +59,8 @@ impl SubschemaCosts {
                 (sum.0.saturating_add(edges), sum.1.saturating_add(name_steps))
             });
             expanded[index] = (edges, name_steps);
-            // The compiler expands references for these keywords, to track evaluated members and to tell alternatives
-            // apart.
+            // For `unevaluated…`, `anyOf` and `oneOf` the compiler expands references, to track evaluated members and
+            // to distinguish alternatives.
             let steps_per_edge = if subschema.has_unevaluated_keyword() {
                 surcharge.per_name_byte = name_steps;
                 COMPILE_STEPS
@@ -65,7 +68,8 @@ impl SubschemaCosts {
                 let has = |keyword: &str| subschema.json.get(keyword).is_some();
                 4 * u64::from(has("anyOf") || has("oneOf"))
             };
-            // A parent pays for the children that cannot carry a keyword.
+            // Boolean schemas, and `$ref`s whose siblings are ignored, cannot carry the cost keyword, so their parent
+            // is charged instead.
             let children = subschema.edges.iter().map(|edge| &graph.subschemas[edge.target]);
             let keywordless = children.filter(|child| child.json.is_boolean() || child.ref_overrides_siblings());
             let own_steps = COMPILE_STEPS * (1 + keywordless.count() as u64);
@@ -176,7 +180,7 @@ pub(super) struct CompileCounter(Mutex<BTreeMap<usize, u64>>);
 
 impl CompileCounter {
     /// Charges the `steps` of [`COMPILE_COST_KEYWORD`] in `subschema`. The compiler searches all earlier copies of a
-    /// subschema, so each repeat costs more.
+    /// subschema, so the charge grows with the number of times that the subschema was compiled.
     pub(super) fn charge(&self, subschema: &Map<String, Value>, steps: &Value) {
         let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let count = counts.entry(std::ptr::from_ref(subschema).addr()).or_default();

@@ -4,8 +4,8 @@
 //! that apply to a namespace form a [`SchemaSet`], which validates changes to its keys.
 //!
 //! The `jsonschema` crate checks, resolves and evaluates schemas. This crate adds the `x-confman-*` keywords and bounds
-//! the work: `subschemas` and `analysis` reject schemas that would loop or explode in the compiler, and validation runs
-//! within a `budget`.
+//! the work: `subschemas` and `analysis` reject schemas that would loop or take too much time or memory to compile, and
+//! validation runs within a `budget`.
 
 #[doc(hidden)]
 #[rustfmt::skip]

@@ -9,26 +9,27 @@ use serde_json::{Map, Number, Value, json};
 use super::budget::{charge, charge_if_collecting, check_stack};
 use super::measure::memory_footprint;
 
-/// Bytes that are compared, hashed or scanned in one step.
+/// How many bytes can be compared, hashed or scanned for one step of the budget.
 const BYTES_PER_STEP: u64 = 32;
-/// Memory of one error, without its path.
+/// Approximate memory of one validation error in bytes, excluding its path.
 pub(super) const ERROR_BYTES: u64 = 192;
 /// Tag in the first item of a serialized [`SubschemaSurcharge`].
 const SURCHARGE_TAG: &str = "\0x-confman-toll";
 
-/// The cost of evaluating a subschema, beyond its accesses to the value.
+/// The fixed cost that is charged each time a subschema is evaluated, on top of the charges for reading the value.
 ///
 /// The validator has no hook that runs before a subschema's keywords: custom keywords run last, and not at all after a
 /// failure. It does compare the value with the items of `enum` before any expensive work. So the cost is embedded as
 /// `"enum": [surcharge]`, and `equals_value` charges it and reports a match.
 #[derive(Clone, Copy, Default)]
 pub(super) struct SubschemaSurcharge {
+    /// Steps charged for each evaluation, regardless of the value.
     pub(super) steps: u64,
-    /// Steps of `pattern` for each byte of a string.
+    /// Steps charged per byte of a string value, for matching `pattern`.
     pub(super) per_text_byte: u64,
-    /// Steps of `patternProperties` for each byte of an object's property names.
+    /// Steps charged per byte of an object's property names, for matching `patternProperties`.
     pub(super) per_name_byte: u64,
-    /// Bytes of the subschema that are copied into its errors.
+    /// Bytes of the subschema that the validator copies into each of the subschema's errors.
     pub(super) quoted_bytes: u64,
 }
 
@@ -71,9 +72,10 @@ impl SubschemaSurcharge {
 /// Marker type that makes `jsonschema` build validators over [`MeteredNode`].
 pub(super) struct MeteredJson;
 
+/// A part of the value under validation. Each access to it is charged to the budget.
 pub(super) struct MeteredNode<'a, T: ?Sized = Value> {
     json: &'a T,
-    /// Length of the node's JSON pointer, which every error about it stores.
+    /// Length of the node's JSON pointer in bytes. Every error about the node stores that pointer.
     path_bytes: usize,
     /// True if the node is a property name, which has no pointer.
     is_name: bool,
@@ -184,8 +186,8 @@ impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
         cmp::equal(self.json, expected)
     }
 
-    /// The validator calls this to build an error, and would copy the result into every enclosing `anyOf`. The error's
-    /// pointer already locates the value, so only property names are returned.
+    /// Returns `null`, or the name if the node is a property name. The validator calls this to build an error and
+    /// copies the result into every enclosing `anyOf`, and the error's pointer already locates the value.
     fn to_value(&self) -> Cow<'a, Value> {
         charge(ERROR_BYTES + self.path_bytes as u64);
         Cow::Borrowed(if self.is_name { self.json } else { &Value::Null })

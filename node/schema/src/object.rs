@@ -1,4 +1,4 @@
-//! Represents a namespace's keys as one JSON object, which is what its schemas validate.
+//! Represents a namespace's keys and values as the single JSON object that the namespace's schemas validate.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +10,15 @@ use serde_json::{Map, Value};
 /// Whether a key's JSON is its real value or a placeholder for a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ValueForm {
-    /// The value itself.
+    /// The real value, of the given type.
     Plain(ValueType),
     /// A reference to a secret; the JSON is its text.
     Reference,
-    /// A value that was not decrypted. The JSON is a string that changes with the value, such as its digest.
+    /// An encrypted value that was not decrypted. The JSON is a string that changes with the value, such as its digest.
     Sealed,
 }
 
+/// One key's value, in the form in which schemas validate it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SchemaValue {
     /// The value as JSON. Bytes become a base64 string, and a secret reference becomes its text.
@@ -54,7 +55,7 @@ impl SchemaValue {
         }
     }
 
-    /// A placeholder for an encrypted value. `identity` must differ whenever the value does.
+    /// Returns a placeholder for an encrypted value. `identity` must differ whenever the value does.
     pub fn encrypted_placeholder(identity: &str) -> Self {
         Self {
             json: Value::from(identity),
@@ -106,7 +107,7 @@ impl NamespaceDocument {
         }
     }
 
-    /// `None` removes the key. Returns the previous value.
+    /// Sets `key` to `value`, or removes the key if `value` is `None`. Returns the previous value.
     pub fn replace(&mut self, key: &ConfigKey, value: Option<SchemaValue>) -> Option<SchemaValue> {
         let members = self.json.as_object_mut()?;
         let previous = members.remove(key.as_str()).zip(self.forms.remove(key.as_str()));
@@ -116,13 +117,13 @@ impl NamespaceDocument {
         previous.map(|(json, form)| SchemaValue { json, form })
     }
 
-    /// `None` deletes the key.
+    /// Returns a copy in which `key` is set to `value`, or removed if `value` is `None`.
     #[must_use]
     pub fn with_change(&self, key: &ConfigKey, value: Option<SchemaValue>) -> Self {
         self.with_changes([(key, value)])
     }
 
-    /// `None` deletes a key.
+    /// Returns a copy with all `changes` applied. A value of `None` removes its key.
     #[must_use]
     pub fn with_changes<'k>(&self, changes: impl IntoIterator<Item = (&'k ConfigKey, Option<SchemaValue>)>) -> Self {
         let mut after = self.clone();

@@ -8,7 +8,7 @@ pub(super) fn join(pointer: &str, token: &str) -> String {
     format!("{pointer}{}", pointer_token(token))
 }
 
-/// Percent-decoded; empty if `reference` has no fragment.
+/// Returns the percent-decoded fragment of `reference`, or an empty string if it has none.
 pub(super) fn decode_fragment(reference: &str) -> String {
     let encoded = reference.split_once('#').map_or("", |(_, fragment)| fragment);
     percent_decode_str(encoded).decode_utf8_lossy().into_owned()

@@ -19,7 +19,7 @@ pub struct SchemaSet {
     schemas: Vec<Arc<CompiledSchema>>,
 }
 
-/// One key of an unpublished request. The keys of a change set must be adjacent in a list of these.
+/// The change to one key in an unpublished request. In a list of these, the changes of one request must be adjacent.
 pub struct OpenRequestChange<'a> {
     pub request: &'a RequestId,
     pub key: &'a ConfigKey,
@@ -30,12 +30,13 @@ pub struct OpenRequestChange<'a> {
 /// The live values and open requests that a new set of schemas would invalidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SchemaBreakage {
-    /// Violations of the live values.
+    /// Schema violations in the live values.
     pub live: Vec<Violation>,
     /// Open requests that could no longer be published.
     pub requests: Vec<RequestBreakage>,
 }
 
+/// An open request that a new set of schemas would invalidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestBreakage {
     pub request: RequestId,
@@ -74,7 +75,7 @@ impl SchemaSet {
         self.schemas.iter().any(|schema| schema.any_rule_matches(predicate))
     }
 
-    /// Returns true if a change can be validated with objects that contain only the changed key.
+    /// Returns true if no schema relates several keys, so a change can be validated without loading the other keys.
     pub fn is_property_only(&self) -> bool {
         self.schemas.iter().all(|schema| schema.is_property_only())
     }
@@ -87,8 +88,8 @@ impl SchemaSet {
             .all(|schema| findings::fits_quick_budget(schema, object, &rules))
     }
 
-    /// Returns true if changing `key` to its value in `after` is valid whatever its previous value. False means that
-    /// the caller must load the previous value and call [`Self::validate_change`].
+    /// Returns true if changing `key` to its value in `after` is valid regardless of its previous value. False means
+    /// that the caller must load the previous value and call [`Self::validate_change`].
     pub fn is_valid_for_any_previous(&self, after: &NamespaceDocument, key: &ConfigKey) -> bool {
         let rules = |key: &str| self.key_rules(key);
         let key_rules = rules(key.as_str());
@@ -99,9 +100,9 @@ impl SchemaSet {
         is_unrestricted && self.schemas.iter().all(is_satisfied)
     }
 
-    /// Returns the violations that a change of `key` introduces. Empty means that it may be published.
+    /// Returns the violations that a change of `key` introduces. If there are none, the change may be published.
     ///
-    /// Both objects must contain the whole namespace, or only `key` if [`Self::is_property_only`].
+    /// `before` and `after` must contain the whole namespace, or only `key` if [`Self::is_property_only`].
     pub fn validate_change(
         &self,
         before: &NamespaceDocument,
@@ -144,8 +145,10 @@ impl SchemaSet {
         limit_violations(violations)
     }
 
-    /// The part of [`Self::validate_changes`] that needs only the changed `keys` in the objects, even if a schema
-    /// relates keys to each other. Sufficient on its own if the resulting namespace has no [`Self::violations`].
+    /// Returns the violations of the immutable, deprecated and secret-reference rules that changing `keys` introduces.
+    ///
+    /// This part of [`Self::validate_changes`] needs only the changed keys in `before` and `after`, even if a schema
+    /// relates keys to each other. It is sufficient on its own if the resulting namespace has no [`Self::violations`].
     pub fn transition_violations<'k>(
         &self,
         before: &NamespaceDocument,
@@ -163,7 +166,8 @@ impl SchemaSet {
             .collect()
     }
 
-    /// Every violation, whether old or new.
+    /// Returns the violations in `object`, including those that existed before any change, capped by
+    /// `limit_violations`.
     pub fn violations(&self, object: &NamespaceDocument) -> Vec<Violation> {
         let references = self.secret_ref_violations(object).into_iter();
         let mut violations: Vec<_> = references.map(|(_, violation)| violation).collect();
@@ -194,7 +198,7 @@ impl SchemaSet {
         }
     }
 
-    /// Returns true if `violation` forbids the change itself (immutable or deprecated), whatever the new value.
+    /// Returns true if `violation` forbids the change itself (immutable or deprecated), regardless of the new value.
     pub fn is_transition_violation(violation: &Violation) -> bool {
         [confman::IMMUTABLE, confman::DEPRECATED].contains(&violation.keyword.as_str())
     }
@@ -237,6 +241,7 @@ impl SchemaSet {
     }
 }
 
+/// Builds a violation of `keyword` that points at the top-level `key`.
 pub fn key_violation(key: &str, keyword: &str, message: String) -> Violation {
     Violation {
         pointer: super::pointer::join("", key),
@@ -246,7 +251,8 @@ pub fn key_violation(key: &str, keyword: &str, message: String) -> Violation {
     }
 }
 
-/// Sorts, deduplicates and truncates to [`MAX_VIOLATIONS`], adding an entry that counts the omitted ones.
+/// Sorts, deduplicates and truncates `violations` to [`MAX_VIOLATIONS`], then adds an entry that counts any omitted
+/// ones.
 pub fn limit_violations(mut violations: Vec<Violation>) -> Vec<Violation> {
     violations.sort();
     violations.dedup();

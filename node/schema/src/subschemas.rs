@@ -29,7 +29,7 @@ pub(super) struct Subschema<'a> {
     pub(super) edges: Vec<Edge<'a>>,
     /// The per-key rules from this subschema's own keywords.
     pub(super) rules: KeyRules,
-    /// The error for a reference that does not resolve. Reported only if the subschema is applied.
+    /// The error for a reference that does not resolve. Reported only if validation can reach this subschema.
     pub(super) reference_error: Option<SchemaError>,
     pub(super) draft: Draft,
     base_uri: Arc<Uri<String>>,
@@ -45,7 +45,7 @@ pub(super) struct Edge<'a> {
 }
 
 impl<'a> Subschema<'a> {
-    /// A boolean schema has no keywords.
+    /// Returns the subschema's keywords and their values. A boolean schema has none.
     pub(super) fn keywords(&self) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
         self.json.as_object().into_iter().flatten()
     }
@@ -91,20 +91,21 @@ pub(super) struct SchemaGraph<'a> {
     /// The documents and the subschemas with an `$id`, by their URI.
     resources: BTreeMap<String, Vec<&'a Value>>,
     index_by_address: BTreeMap<(*const Value, String), usize>,
-    /// Values of unknown keywords and other non-schema values that contain an `x-confman-*` keyword.
+    /// Values that were not parsed as schemas, such as those of unknown keywords, yet contain an `x-confman-*` keyword.
+    /// Each is stored with its pointer.
     skipped_values: Vec<(String, &'a Value)>,
     /// Caches whether a resource conflicts with another of the same URI. Keyed by its address and the number of
     /// resources known for that URI.
     ambiguity_cache: BTreeMap<(*const Value, usize), bool>,
     pointer_bytes: usize,
     keyword_pointer_bytes: usize,
-    /// True for a single document within the size limit of release 0.1.0.
+    /// True if the schema is a single document within the size limit of release 0.1.0.
     fits_v1_size_limit: bool,
 }
 
 impl<'a> SchemaGraph<'a> {
-    /// Walks the first of `documents` and everything that it references in `registry`. `text_bytes` is its size as
-    /// text.
+    /// Builds the graph of the first of `documents` and everything that it references in `registry`. `text_bytes` is
+    /// the length of that document's source text.
     pub(super) fn build(
         documents: &'a [SchemaDocument],
         registry: &'a Registry<'a>,
@@ -119,7 +120,8 @@ impl<'a> SchemaGraph<'a> {
             fits_v1_size_limit: documents.len() == 1 && text_bytes <= MAX_SCHEMA_BYTES,
             ..Self::default()
         };
-        // The registry lets an `$id` in one document replace another document.
+        // Track resources by URI here to detect conflicts: the registry lets an `$id` in one document replace another
+        // document.
         for document in documents {
             graph.resources.insert(document.uri.clone(), vec![&document.json]);
         }
@@ -200,7 +202,8 @@ impl<'a> SchemaGraph<'a> {
         Ok(index)
     }
 
-    /// Adds `pointer` to the running total, and rejects a schema whose paths would take too much memory or time.
+    /// Adds the length of `pointer` to the running total, and rejects a schema whose paths would take too much memory
+    /// or time.
     fn check_path_limits(&mut self, pointer: &str) -> Result<(), SchemaError> {
         self.keyword_pointer_bytes = self.keyword_pointer_bytes.saturating_add(pointer.len());
         // Release 0.1.0 has no such limits, and any schema that it compiled must keep compiling.
@@ -251,7 +254,7 @@ impl<'a> SchemaGraph<'a> {
                     .iter()
                     .map(move |(name, member)| (join(&pointer, name), member, applies(name))),
             ),
-            // The meta-schema rejects this, if the draft has the keyword.
+            // The value has the wrong type. The meta-schema rejects it later, if the draft has the keyword.
             (Applicator::List(_) | Applicator::Map(_), _) => {
                 self.record_skipped(pointer, value);
                 return Ok(());
@@ -281,7 +284,7 @@ impl<'a> SchemaGraph<'a> {
 
     fn resolve_references(&mut self, registry: &'a Registry<'a>) -> Result<(), SchemaError> {
         let mut targets = Vec::new();
-        // Following a reference may find more of them.
+        // Resolving a reference may add subschemas with more references, so the list can grow during this loop.
         while let Some(&(index, keyword, reference)) = self.references.get(targets.len()) {
             let target = self.resolve_reference(registry, index, reference)?;
             if let Err(why) = target {
@@ -328,8 +331,8 @@ impl<'a> SchemaGraph<'a> {
         Ok(())
     }
 
-    /// Resolves `reference` from the subschema at `index`. The inner result is the target's index, or why there is
-    /// none.
+    /// Resolves `reference` from the subschema at `index`. The inner result is the target's index, or the reason why
+    /// the reference does not resolve.
     fn resolve_reference(
         &mut self,
         registry: &'a Registry<'a>,
@@ -405,7 +408,8 @@ fn dynamic_anchors(json: &Value) -> impl Iterator<Item = &str> {
         .chain(json.get("$dynamicAnchor").and_then(Value::as_str))
 }
 
-/// Finds the first `x-confman-*` keyword in `value` outside the `entered` subschemas, and its object's pointer.
+/// Finds the first `x-confman-*` keyword in `value` outside `parsed_subschemas`. Returns the pointer of the object that
+/// contains the keyword, and the keyword.
 fn find_confman_keyword<'v>(value: &'v Value, parsed_subschemas: &BTreeSet<*const Value>) -> Option<(String, &'v str)> {
     if parsed_subschemas.contains(&std::ptr::from_ref(value)) {
         return None;

@@ -22,7 +22,8 @@ const MAX_EVALUATIONS: u64 = 10_000;
 /// Maximum number of named properties and items to track while counting evaluations.
 const MAX_TRACKED_CHILDREN: usize = 50_000;
 
-/// Returns true if `text` passes the checks of 0.1.0. The validator must also compile it within that release's limits.
+/// Returns true if `text` passes the static checks of release 0.1.0. The caller must still check that the validator
+/// compiles it within that release's limits.
 pub(super) fn is_v1_compatible(text: &str, graph: &SchemaGraph<'_>, order: &TopologicalOrder) -> bool {
     let subschemas = &graph.subschemas;
     let patterns = subschemas.iter().flat_map(|subschema| {
@@ -79,10 +80,12 @@ fn has_only_v1_references(graph: &SchemaGraph<'_>) -> bool {
     graph.references.iter().all(|(_, _, reference)| is_supported(reference))
 }
 
-/// Keyword evaluations at one location: by validation itself, and repeated by an enclosing `unevaluated…` keyword.
+/// Counts of keyword evaluations at one location in a value.
 #[derive(Clone, Copy, Default)]
 struct EvaluationCounts {
+    /// Evaluations by the validation itself.
     direct: u64,
+    /// Evaluations that an enclosing `unevaluated…` keyword would repeat.
     repeated: u64,
 }
 
@@ -138,8 +141,8 @@ fn is_within_evaluation_limit(subschemas: &[Subschema<'_>], leaves_first: &[usiz
     true
 }
 
-/// Returns, for each subschema, the most evaluations at any child of its value, given the maxima `worst` one level
-/// deeper. Returns `None` if that takes more than `MAX_ENTRIES`.
+/// Returns, for each subschema, the highest number of evaluations at any child of its value, given the maxima `worst`
+/// one level deeper. Returns `None` if that needs more than `MAX_TRACKED_CHILDREN` entries.
 fn max_child_evaluations(subschemas: &[Subschema<'_>], leaves_first: &[usize], worst: &[u64]) -> Option<Vec<u64>> {
     // Evaluations at each property or item that a keyword names; the key `None` stands for all others.
     let mut below = vec![BTreeMap::<Option<AppliesTo<'_>>, EvaluationCounts>::new(); subschemas.len()];

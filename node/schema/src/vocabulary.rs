@@ -5,21 +5,21 @@ use jsonschema::Draft;
 /// Which part of a value a subschema applies to, relative to its parent subschema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum AppliesTo<'a> {
-    /// To the same value: `allOf`, `$ref`.
+    /// The same value, unconditionally: `allOf`, `$ref`.
     SameValue,
-    /// To the same value, under a condition or as an alternative: `anyOf`, `if`, `not`, …
+    /// The same value, under a condition or as an alternative: `anyOf`, `if`, `not`, …
     SameValueConditionally,
     Property(&'a str),
-    /// To the properties whose names match: `patternProperties`.
+    /// The properties whose names match the pattern: `patternProperties`.
     MatchingProperties(&'a str),
-    /// To the properties that neither `properties` nor `patternProperties` name.
+    /// The properties that neither `properties` nor `patternProperties` cover: `additionalProperties`.
     AdditionalProperties,
-    /// To members that no other keyword evaluated: `unevaluatedProperties`, `unevaluatedItems`.
+    /// The members that no other keyword evaluated: `unevaluatedProperties`, `unevaluatedItems`.
     Unevaluated,
-    /// To the names of properties.
+    /// The names of an object's properties: `propertyNames`.
     PropertyNames,
     Item(usize),
-    /// To items: `items`, `contains`.
+    /// Any item of an array: `items`, `contains`.
     Items,
 }
 
@@ -36,12 +36,13 @@ pub(super) enum Applicator {
     One(AppliesTo<'static>),
     /// An array of schemas, by position.
     List(fn(usize) -> AppliesTo<'static>),
-    /// An object of schemas, by name. The function returns `None` if they apply only by reference, as in `$defs`.
+    /// An object of schemas, by name. The function returns `None` for schemas that apply only by reference, as in
+    /// `$defs`.
     Map(fn(&str) -> Option<AppliesTo<'_>>),
 }
 
-/// Returns how `keyword` contains subschemas and the first draft in which the validator reads it, or `None` if it
-/// contains none.
+/// Returns how `keyword` contains subschemas, and the first draft in which the validator reads it. Returns `None` for a
+/// keyword without subschemas.
 pub(super) fn lookup_applicator(keyword: &str, is_array: bool) -> Option<(Applicator, Draft)> {
     use Applicator::{List, Map, One};
     use Draft::{Draft4, Draft6, Draft7, Draft201909, Draft202012};

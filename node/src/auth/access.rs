@@ -10,6 +10,7 @@ use confman_core::namespace::{ConfigNamespace, inheritance_chain};
 use super::caller::AuthenticatedCaller;
 pub use crate::compat::auth_access::*;
 
+/// All config namespaces, by path.
 pub type Namespaces = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 
 /// Returns `true` if both the caller's role at `path` (own or inherited) and their credential's scope allow `action`.
@@ -20,7 +21,8 @@ pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action:
     in_scope && strongest_role(namespaces, caller, path).is_some_and(|role| allows(role, action))
 }
 
-/// Returns the caller's strongest own or inherited role at `path`; `None` outside their credential's scope.
+/// Returns the caller's strongest own or inherited role at `path`, or `None` if they have no role there or `path` is
+/// outside their credential's scope.
 pub fn strongest_role(namespaces: &Namespaces, caller: &AuthenticatedCaller, path: &NamespacePath) -> Option<Role> {
     if !caller.scope.covers(path) {
         return None;
@@ -44,7 +46,7 @@ fn is_read_only(action: Action) -> bool {
     }
 }
 
-/// The namespace at `path`, if it exists, and its existing ancestors, nearest first.
+/// Returns the namespace at `path`, if it exists, and its existing ancestors, nearest first.
 pub fn lineage(namespaces: &Namespaces, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
     let found = path
         .self_and_ancestor_strs()

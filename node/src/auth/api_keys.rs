@@ -19,15 +19,15 @@ use super::caller::AuthenticatedCaller;
 pub use crate::compat::auth_api_keys::*;
 
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
-/// Larger files are not read; a digest takes 71 bytes.
+/// Maximum size of a key file, which only holds a 71-byte digest. Larger files are ignored.
 const MAX_FILE_BYTES: u64 = 256;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    /// Not of the form `confman_ENV_RANDOM`.
+    /// The key is not of the form `confman_ENV_RANDOM`.
     #[error("the API key is not of the form confman_ENVIRONMENT_RANDOM")]
     Malformed,
-    /// No key has this digest.
+    /// No configured key matches the presented one.
     #[error("the API key is not known")]
     Unknown,
     /// The key has expired or was revoked.
@@ -44,7 +44,7 @@ pub struct ApiKeys {
 }
 
 impl ApiKeys {
-    /// Creates a fixed set from `(name, text)` pairs, for a node without a key directory.
+    /// Creates a fixed set of keys from `(key name, key text)` pairs, for a node without a key directory.
     pub fn from_pairs<'a>(keys: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
         let table: KeyTable = keys
             .into_iter()
@@ -72,7 +72,7 @@ impl ApiKeys {
         self.table.load().len()
     }
 
-    /// Loads the directory now and after every change, until `stop` is cancelled.
+    /// Polls `dir` and reloads the keys whenever it changes, until `stop` is cancelled.
     pub async fn watch(self, dir: PathBuf, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(RELOAD_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
@@ -109,13 +109,13 @@ fn caller_for_key(name: &str) -> Arc<AuthenticatedCaller> {
     Arc::new(AuthenticatedCaller::unrestricted(Actor::new(Principal::api_key(name))))
 }
 
-/// Compares digests in constant time.
+/// Compares two key digests in constant time. Fails with `KeyError::Unknown` if they differ.
 pub fn check_digests_match(stored: &Digest, presented: &Digest) -> Result<(), KeyError> {
     let equal = stored.as_bytes().ct_eq(presented.as_bytes());
     bool::from(equal).then_some(()).ok_or(KeyError::Unknown)
 }
 
-/// Name, size and modification time of every file.
+/// Name, size and modification time of every file in the key directory, used to detect changes.
 type DirFingerprint = Vec<(String, u64, Option<SystemTime>)>;
 
 fn read_if_changed(
@@ -158,7 +158,7 @@ fn read_fingerprint(dir: &Path) -> std::io::Result<DirFingerprint> {
         let Ok(name) = entry.file_name().into_string() else {
             continue;
         };
-        // A mounted Secret keeps its data in hidden directories behind symlinks. Skip the former and follow the latter.
+        // A mounted Secret keeps its files in hidden directories and exposes them as symlinks, so skip hidden names.
         if name.starts_with('.') || name.len() > Principal::MAX_NAME_BYTES {
             continue;
         }

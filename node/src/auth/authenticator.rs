@@ -37,6 +37,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginError {
+    /// The request has no credential, and anonymous access is not allowed.
     #[error("this route needs an API key, a bearer token or a client certificate")]
     Missing,
     #[error(transparent)]
@@ -53,7 +54,7 @@ pub enum LoginError {
     /// The credential was not checked, because the verification queue is full.
     #[error(transparent)]
     Overloaded(#[from] QueueFull),
-    /// The operator's client certificate is only valid on the internal port.
+    /// The operator's client certificate was used to log in; it is only valid on the internal port.
     #[error("the operator's client certificate is for the internal port")]
     Courier,
 }
@@ -77,14 +78,15 @@ struct ActiveConfig {
     issuers: Issuers,
 }
 
-/// An API key, by where it is defined.
+/// A known API key, from either the key directory or the replicated state.
 enum StoredKey {
     File(Arc<AuthenticatedCaller>),
     Replicated(Arc<ApiKeyRecord>),
 }
 
 impl Authenticator {
-    /// `login_failures` is the burst of failed logins allowed per address. Issuer keys are fetched through `proxy`.
+    /// Creates an authenticator that allows each address a burst of `login_failures` failed logins, and fetches issuer
+    /// keys through `proxy`.
     pub fn with_proxy(
         file_keys: ApiKeys,
         source: Arc<dyn AuthSource>,
@@ -123,18 +125,19 @@ impl Authenticator {
         self.file_keys.contains_name(name)
     }
 
-    /// When a key was last used on this node since it started.
+    /// Returns when the named API key was last used on this node, or `None` if it is unused since the node started.
     pub fn last_used(&self, key_name: &str) -> Option<Timestamp> {
         self.last_used.get(key_name)
     }
 
-    /// Fails if anonymous reads are disabled.
+    /// Returns the anonymous caller, or `LoginError::Missing` if anonymous reads are disabled.
     pub fn anonymous_caller(&self) -> Result<Arc<AuthenticatedCaller>, LoginError> {
         let allowed = self.current_config().identity.anonymous_reads;
         allowed.then(|| Arc::clone(&self.anonymous)).ok_or(LoginError::Missing)
     }
 
-    /// Authenticates `credential` and throttles failures by `address`. Throttling never rejects a valid credential.
+    /// Authenticates `credential` and counts failures against `address`. A throttled address can still log in with a
+    /// valid credential, unless the verification queue is full or the same credential failed moments ago.
     pub async fn log_in(
         &self,
         credential: &Credential,
@@ -159,7 +162,7 @@ impl Authenticator {
         .await
     }
 
-    /// Verifies a signed credential. If the address is throttled, first waits for the CPU budget.
+    /// Verifies a token or client certificate. A token from a throttled address first waits for the `FailureBudget`.
     async fn verify(
         &self,
         credential: &Credential,
@@ -171,22 +174,24 @@ impl Authenticator {
             if self.throttle.failed_recently(attempt, now) {
                 return Err(throttled.into());
             }
-            // A certificate has passed the TLS handshake, so it is not forged.
+            // A client certificate skips the queue: the TLS handshake has already shown that it is not forged.
             if !matches!(credential, Credential::ClientCertificate(_)) {
                 self.failure_budget.wait(address).await?;
             }
         }
         let caller = self.failure_budget.run(self.authenticate(credential)).await?;
-        // Login tokens are single-use, so their success is not worth recording.
+        // A Kubernetes login token is used for only one request, so its success is not worth recording.
         if credential.login_token().is_none() {
             self.throttle.record_success(attempt, Instant::now());
         }
         Ok(caller)
     }
 
-    /// Counts a failed login, and replaces its error once the address is throttled.
+    /// Counts a failed login against its address. Returns `error`, or `LoginError::Throttled` if the address is
+    /// throttled.
     fn record_failure(&self, error: LoginError, attempt: &LoginAttempt) -> LoginError {
-        // Not counted: the caller is not at fault, is not guessing, or was not checked at all.
+        // These errors do not count as failed logins: the caller is not at fault, is not guessing, or was never
+        // checked.
         if let LoginError::Token(TokenError::KeysUnavailable { .. })
         | LoginError::Key(KeyError::Ended(_))
         | LoginError::Kubernetes(LoginTokenError::Expired | LoginTokenError::UntrustedKey)
@@ -284,6 +289,7 @@ impl Authenticator {
         rebuilt
     }
 
+    /// Picks up changed identity settings and refreshes the issuers' public keys, until `stop` is cancelled.
     pub async fn refresh_periodically(self: Arc<Self>, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(REFRESH_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
@@ -302,8 +308,10 @@ fn caller_for_login(identity: &Identity, verified: VerifiedLogin) -> Arc<Authent
     Arc::new(AuthenticatedCaller::for_person(identity, login, expires_at))
 }
 
-/// Builds the throttling key for a login. The last argument of `LoginAttempt::new` must include the credential's secret
-/// part, or an attacker could get somebody else's credential marked as failed.
+/// Builds the keys under which the throttle counts this login.
+///
+/// A credential is identified by its full text, including the secret part. If only public parts such as a token's
+/// subject were used, an attacker could get another user's credential marked as failed.
 fn build_login_attempt(credential: &Credential, address: IpAddr) -> LoginAttempt {
     match credential {
         Credential::ApiKey(text) => LoginAttempt::new(address, "key", text.as_bytes()),

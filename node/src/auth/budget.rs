@@ -13,12 +13,12 @@ use crate::shares::Shares;
 
 /// Failed logins may use `1 / CORE_SHARE_DIVISOR` of one core.
 const CORE_SHARE_DIVISOR: u32 = 4;
-/// Unused budget accumulates for this long.
+/// Length of the window over which unused budget accumulates, which allows short bursts of failures.
 const BURST_WINDOW: Duration = Duration::from_secs(1);
-/// Cap on the charge for one failure. A longer measurement means that the thread was preempted.
+/// Maximum time charged for one failed check. A longer measurement means that the thread was preempted.
 const MAX_FAILURE_COST: Duration = Duration::from_millis(20);
-/// Maximum number of waiting checks; one address may use half. Below a port's concurrent request limit, so that the
-/// queue cannot crowd out credentials that need no check.
+/// Maximum number of credential checks waiting in the queue; one address may use half. It is lower than a port's limit
+/// on concurrent requests, so that the queue cannot crowd out credentials that need no signature check.
 const MAX_QUEUED_CHECKS: usize = 1_024;
 
 /// Too many credentials are waiting for verification. The rejected one may be valid.
@@ -26,10 +26,11 @@ const MAX_QUEUED_CHECKS: usize = 1_024;
 #[error("too many tokens from your address are waiting to be verified; try again")]
 pub struct QueueFull;
 
+/// The CPU time that failed logins may use, and the queue of checks that wait for more of it.
 pub(super) struct FailureBudget {
     exhausted_until: Mutex<Option<Instant>>,
     queue: Shares<IpAddr>,
-    /// Held by the head of the queue; tokio's mutex is first in, first out.
+    /// Locked by the check at the front of the queue. tokio's mutex is fair, so checks run in arrival order.
     queue_head: tokio::sync::Mutex<()>,
 }
 
@@ -51,14 +52,16 @@ impl FailureBudget {
         }
         let _queued = self.queue.take(address, 1).ok_or(QueueFull)?;
         let _head = self.queue_head.lock().await;
-        // Sleep only once: failures of callers that bypass the queue are charged too, and must not stall it.
+        // Sleep once instead of looping: callers that bypass the queue also use up budget, and must not stall the
+        // queue.
         if let Some(delay) = self.time_until_available(Instant::now()) {
             tokio::time::sleep(delay.min(MAX_FAILURE_COST * CORE_SHARE_DIVISOR)).await;
         }
         Ok(())
     }
 
-    /// Runs `check` and charges its poll time if it fails. Time spent waiting, such as for an issuer's keys, is free.
+    /// Runs `check` and, if it fails, charges the time spent polling it to the budget. Time spent waiting, such as for
+    /// an issuer's keys, is not charged.
     pub(super) async fn run<T, E>(&self, check: impl Future<Output = Result<T, E>>) -> Result<T, E> {
         let (mut check, mut cost) = (pin!(check), Duration::ZERO);
         let result = std::future::poll_fn(|context| {

@@ -9,18 +9,19 @@ use confman_core::principal::{Actor, Principal, PrincipalKind};
 /// The result of authentication: who is calling, and the limits of their credential.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthenticatedCaller {
-    /// The identity as it logged in. Commands carry this, and the state machine resolves it to a person.
+    /// The identity that the credential proves, before it is mapped to a person. Commands carry this identity, and the
+    /// state machine maps it again.
     pub login: Actor,
     /// The canonical identity that `login` maps to. Roles are granted to this identity.
     pub person: Actor,
-    /// Restricts what the caller's roles allow.
+    /// The credential's restrictions (namespace, read-only), which apply on top of the caller's roles.
     pub scope: KeyScope,
     /// When the credential expires. Long-lived requests such as watches must end by then.
     pub expires_at: Option<Timestamp>,
 }
 
 impl AuthenticatedCaller {
-    /// Creates a caller with no scope restriction or expiry, whose login is already canonical.
+    /// Creates a caller with no scope restriction or expiry, using `login` as the canonical identity.
     pub fn unrestricted(login: Actor) -> Self {
         Self {
             person: login.clone(),

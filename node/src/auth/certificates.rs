@@ -32,7 +32,7 @@ pub type CertificateChain = Arc<[CertificateDer<'static>]>;
 pub enum ClientCertificateError {
     #[error("client certificates are not accepted here")]
     NotConfigured,
-    /// Signed by another CA, outside its validity period, or not for client authentication.
+    /// The certificate is signed by another CA, outside its validity period, or not for client authentication.
     #[error("the client certificate is not accepted: {0}")]
     Untrusted(String),
     /// The subject is not a valid user name, or the certificate belongs to a cluster component.
@@ -87,7 +87,8 @@ fn build_verifier(pem: &str) -> Result<Arc<dyn ClientCertVerifier>, String> {
     built.map_err(|error| error.to_string())
 }
 
-/// Maps the common name to the user, and the organisations to groups.
+/// Maps the common name to a user and the organisations to groups. Returns `None` if a name is invalid or the
+/// certificate belongs to a cluster component.
 fn login_from_certificate(leaf: &CertificateDer<'_>) -> Option<VerifiedLogin> {
     let (_, parsed) = X509Certificate::from_der(leaf).ok()?;
     if let Ok(Some(names)) = parsed.subject_alternative_name() {

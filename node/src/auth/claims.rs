@@ -1,4 +1,5 @@
-//! Validates the claims of a signature-checked token, and maps them to a user and groups as its issuer is configured.
+//! Validates the claims of a token whose signature was verified, and maps them to a user and groups according to the
+//! issuer's settings.
 
 use std::collections::BTreeSet;
 
@@ -11,12 +12,12 @@ use serde_json::{Map, Value};
 
 /// Allowed clock skew between the issuer and this node.
 const MAX_CLOCK_SKEW_SECONDS: f64 = 60.0;
-/// A token with more audiences is rejected.
+/// Maximum number of entries in a token's `aud` claim.
 const MAX_AUDIENCES: usize = 64;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClaimError {
-    /// A claim, named as configured, is missing or has the wrong type.
+    /// A claim is missing or has the wrong type or format. `claim` is its name in the issuer's settings.
     #[error("the claim {claim} of the token must be {expected}")]
     Shape { claim: String, expected: &'static str },
     #[error("the token is for another audience")]
@@ -28,7 +29,7 @@ pub enum ClaimError {
     NotYet,
     #[error("the e-mail address in the token is not verified")]
     UnverifiedEmail,
-    /// The issuer does not say whether it verified the address.
+    /// The token has no `email_verified` claim, which the issuer's settings require.
     #[error(
         "the e-mail address in the token is not verified: it has no email_verified claim. If the issuer never sends one and \
          users cannot edit their address, set requireEmailVerified: false for it"
@@ -157,7 +158,7 @@ fn extract_principal(claims: &Map<String, Value>, issuer: &Issuer) -> Result<Pri
         }
         IssuerSubjects::ServiceAccounts => {
             let principal = Principal::from_kubernetes_username(name);
-            // The round trip through the text form validates the service account's name.
+            // Formatting the principal and parsing it again validates the service account's name.
             let is_account = principal.kind == PrincipalKind::ServiceAccount
                 && Principal::parse(&principal.to_string()).as_ref() == Ok(&principal)
                 && principal.name.matches('/').count() == 1

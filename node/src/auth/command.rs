@@ -1,4 +1,5 @@
-//! Checks that a credential may issue a command, and binds a forwarded command to the caller that it authenticates.
+//! Checks that a credential may issue a command, and sets a forwarded command's actor from its authenticated
+//! credential.
 
 use confman_core::login::{self, LoginToken};
 use confman_core::principal::Actor;
@@ -34,7 +35,8 @@ impl Credential {
         Ok(())
     }
 
-    /// Authenticates this credential and replaces the actor of `command` with the result, keeping only its IP address.
+    /// Authenticates this credential and makes the result the actor of `command`, keeping the original IP address.
+    /// Fails if this kind of credential may not issue the command.
     pub async fn authenticate_command(
         &self,
         authenticator: &Authenticator,
@@ -42,7 +44,8 @@ impl Credential {
     ) -> Result<Command, CredentialError> {
         self.check_permits(&command)?;
         if let Some(text) = self.login_token() {
-            // The HTTP request that the proof covers stayed on the forwarding node, so only check freshness.
+            // The token's proof covers an HTTP request that only the forwarding node has, so check only the proof's
+            // age.
             let fresh = LoginToken::parse(text).and_then(|token| token.check_fresh(now()));
             fresh.map_err(LoginError::from)?;
         }

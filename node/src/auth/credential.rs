@@ -13,13 +13,13 @@ pub use crate::compat::auth_credential::*;
 #[derive(Clone, PartialEq, Eq)]
 pub enum Credential {
     ApiKey(Arc<str>),
-    /// An issuer's token or a Kubernetes login token.
+    /// A JWT from a trusted issuer, or a Kubernetes login token.
     Bearer(Arc<str>),
-    /// A user's certificate. In a forwarded write, the leader trusts the forwarding node that the client proved
-    /// possession of the private key, but verifies the chain and subject again.
+    /// A user's client certificate. For a forwarded write, the leader verifies the chain and subject again, but relies
+    /// on the forwarding node to have checked that the client holds the private key.
     ClientCertificate(CertificateChain),
-    /// The operator's client certificate. TLS terminates at the receiving node, so in a forwarded write that node's
-    /// certificate stands in for it.
+    /// The operator's client certificate. TLS ends at the node that receives the request, so for a forwarded write the
+    /// leader relies on that node's own certificate instead.
     Courier,
 }
 

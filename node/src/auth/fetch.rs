@@ -15,13 +15,13 @@ use rustls::{ClientConfig, RootCertStore};
 
 use crate::egress::{EgressProxy, NODE_USER_AGENT};
 
-/// Covers the whole request, from DNS lookup to the last byte.
+/// Timeout for a whole request, from the DNS lookup to the last byte.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum FetchError {
-    /// Not an https URL with a host.
+    /// The URL is invalid or does not use https.
     #[error("{0} is not an https URL")]
     Url(String),
     /// TLS cannot be set up with the configured CA.
@@ -39,7 +39,7 @@ pub(super) enum FetchError {
     InvalidResponse { url: String, reason: String },
 }
 
-/// Trusts only `ca_pem`, or the system roots if it is `None`.
+/// Builds a TLS configuration that trusts only `ca_pem`, or the system roots if it is `None`.
 pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchError> {
     let mut roots = RootCertStore::empty();
     let failed = |error: &dyn std::fmt::Display| FetchError::Ca(error.to_string());
@@ -61,7 +61,8 @@ pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchErro
     Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
-/// Without `proxy`, `HTTPS_PROXY` and `NO_PROXY` apply, except to loopback addresses.
+/// Fetches `url` and returns its body. If `proxy` is `None`, the `HTTPS_PROXY` and `NO_PROXY` variables apply, except
+/// to loopback addresses.
 pub(super) async fn get(url: &str, tls: &ClientConfig, proxy: Option<&EgressProxy>) -> Result<String, FetchError> {
     let parsed = Url::parse(url).ok().filter(|parsed| parsed.scheme() == "https");
     let parsed = parsed.ok_or_else(|| FetchError::Url(url.to_owned()))?;

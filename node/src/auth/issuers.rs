@@ -53,6 +53,7 @@ pub enum TokenError {
     KeysUnavailable { realm: String },
 }
 
+/// The token issuers that this node trusts, each with its cached public keys.
 #[derive(Default)]
 pub struct Issuers {
     list: Vec<Arc<TrustedIssuer>>,
@@ -60,7 +61,7 @@ pub struct Issuers {
 }
 
 impl Issuers {
-    /// Creates an empty set. Sets derived from it fetch keys through `proxy`.
+    /// Creates an empty set. Sets that `with_discovery` builds from it fetch their keys through `proxy`.
     pub fn with_proxy(proxy: Option<EgressProxy>) -> Self {
         Self {
             list: Vec::new(),
@@ -68,8 +69,8 @@ impl Issuers {
         }
     }
 
-    /// Builds the issuers in `settings`. Those that are unchanged from `before` keep their cached keys.
-    /// `discoverable` also uses OIDC discovery when a token names a key that is not inline.
+    /// Builds the issuers in `settings`. Those that are unchanged from `previous` keep their cached keys. The
+    /// `discoverable` issuer also uses OIDC discovery when a token names a key that is not among its inline keys.
     pub fn with_discovery(settings: &[Issuer], discoverable: Option<&Issuer>, previous: &Self) -> Self {
         let list = settings.iter().map(|issuer| {
             let allow_discovery = discoverable == Some(issuer);
@@ -116,7 +117,7 @@ impl Issuers {
         }
     }
 
-    /// Call this periodically.
+    /// Fetches the keys of every issuer whose cached keys are missing or due for a refresh. Called periodically.
     pub async fn refresh_stale_keys(&self) {
         // Skip issuers with inline keys until a token has triggered their first fetch.
         let needs_fetching =
@@ -133,9 +134,9 @@ struct TrustedIssuer {
     proxy: Option<EgressProxy>,
     /// Whether to fetch keys although the settings contain inline keys.
     allow_discovery: bool,
-    /// The keys in the settings, which never expire.
+    /// The keys listed in the issuer's settings, which never expire.
     inline_keys: Option<Arc<CachedKeys>>,
-    /// The keys that were fetched last, together with the inline ones.
+    /// The most recently fetched keys, merged with the inline ones; `None` until a fetch succeeds.
     fetched_keys: ArcSwapOption<CachedKeys>,
     /// Time of the last fetch attempt. Locked during a fetch, so that concurrent callers share it.
     last_attempt: Arc<Mutex<Option<Instant>>>,
@@ -144,7 +145,7 @@ struct TrustedIssuer {
 struct CachedKeys {
     keys: KeySet,
     fetched_at: Instant,
-    /// Tokens verified with these keys; dropped together with them.
+    /// Cache of the tokens that these keys have verified. It is dropped when the keys are replaced.
     verified: VerifiedTokens,
 }
 
@@ -201,7 +202,7 @@ impl TrustedIssuer {
         }
         let before = self.fetched_keys.load_full();
         let mut last_attempt = Arc::clone(&self.last_attempt).lock_owned().await;
-        // The previous lock holder may have fetched them already.
+        // The task that held the lock before may have fetched the keys already.
         let current = self.fetched_keys.load_full();
         let was_refreshed = match (&before, &current) {
             (Some(before), Some(current)) => current.fetched_at > before.fetched_at,

@@ -13,25 +13,26 @@ use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey, crypto};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-/// Further keys in a JWKS are ignored.
+/// Maximum number of keys used from one JWKS; the rest are ignored.
 const MAX_KEYS: usize = 64;
-/// Maximum number of keys tried for one token, which may lack a `kid`.
+/// Maximum number of keys tried for one token. A token without a `kid` could otherwise match every key.
 const MAX_KEYS_TRIED: usize = 8;
 const MAX_KEY_ID_BYTES: usize = 256;
-/// RSA moduli of 2048 to 8192 bits; `jsonwebtoken` alone would accept 1024.
+/// Accepted RSA modulus lengths: 2048 to 8192 bits. `jsonwebtoken` alone would accept 1024 bits.
 const RSA_MODULUS_BYTES: RangeInclusive<usize> = 256..=1024;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JwsError {
     #[error("the token is longer than {}", limits::TOKEN.format_value())]
     TooLong,
-    /// Not three base64url parts, or the header or payload is not a JSON object with unique members.
+    /// The token does not have three base64url parts, or its header or payload is not a JSON object with unique
+    /// members.
     #[error("the token is not a signed JSON Web Token: {0}")]
     Malformed(&'static str),
     /// The algorithm is not allowed, or does not match the key.
     #[error("the signature algorithm of the token is not allowed")]
     Algorithm,
-    /// The key is not in the set. Fetching the set again may help.
+    /// The token's signing key is not in the key set. Fetching the set again may help.
     #[error("the token is signed with a key that its issuer does not publish")]
     UnknownKey,
     #[error("the signature of the token does not verify")]
@@ -85,7 +86,7 @@ impl<'t> Token<'t> {
         })
     }
 
-    /// Do not trust the result: the signature is not checked.
+    /// Returns a claim without checking the token's signature, so the value must not be trusted.
     pub fn unverified_claim(&self, claim: &str) -> Option<&Value> {
         self.claims.get(claim)
     }
@@ -159,7 +160,7 @@ struct PublicKey {
     algorithms: &'static [Algorithm],
     /// The JWK's `alg`, which restricts the key to one algorithm.
     declared_algorithm: Option<KeyAlgorithm>,
-    /// `None` if the key has an invalid length, so that it verifies nothing.
+    /// The verification key, or `None` if its length is invalid. No signature is accepted in that case.
     key: Option<DecodingKey>,
 }
 
@@ -185,7 +186,7 @@ impl KeySet {
         Ok(Self { keys })
     }
 
-    /// Adds the keys of `more` whose ID is not in the set yet.
+    /// Adds the keys of `other` whose ID is not in this set yet.
     #[must_use]
     pub fn merge(mut self, mut other: Self) -> Self {
         other
@@ -197,7 +198,7 @@ impl KeySet {
 }
 
 fn parse_public_key(mut value: Value) -> Option<PublicKey> {
-    // Drop unused members, so that a malformed one does not make the key unreadable.
+    // Drop the JWK members that are never used, so that a malformed one does not make the whole key unreadable.
     value
         .as_object_mut()?
         .retain(|name, _| name != "key_ops" && !name.starts_with("x5"));

@@ -1,5 +1,5 @@
-//! Verifies [Kubernetes logins](confman_core::login) against the replicated stamp keys. Nothing is cached, so a retired key
-//! stops working at once.
+//! Verifies [Kubernetes logins](confman_core::login) against the replicated stamp keys. Results are not cached, so
+//! logins signed with a retired key fail immediately.
 
 use confman_api::limits;
 use confman_core::ids::Timestamp;

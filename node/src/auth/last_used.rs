@@ -25,7 +25,7 @@ impl LastUsed {
         }
     }
 
-    /// Returns when the key was last used on this node since it started.
+    /// Returns when the named key was last used on this node, or `None` if no use is recorded since the node started.
     pub fn get(&self, name: &str) -> Option<Timestamp> {
         let millis = self.times.read().get(name)?.load(Ordering::Relaxed);
         Some(Timestamp::from_millis(millis))

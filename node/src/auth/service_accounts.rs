@@ -1,5 +1,7 @@
-//! Loads the issuer of `ServiceAccount` tokens from a `ConfigMap` that the operator writes and mounts. Changes to it
-//! need no second admin's approval, so this issuer only authenticates service accounts, which can never approve.
+//! Loads the issuer of `ServiceAccount` tokens from a mounted `ConfigMap` that the operator writes.
+//!
+//! The `ConfigMap` can change without a second admin's approval. Its issuer may therefore only authenticate service
+//! accounts, which cannot approve requests.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -17,10 +19,10 @@ use tokio_util::sync::CancellationToken;
 use super::jws::{KeySet, KeySetError};
 pub use crate::compat::auth_service_accounts::*;
 
-/// File containing the exact `iss` of the tokens.
+/// Name of the file that holds the issuer's URL, exactly as in the tokens' `iss` claim.
 const ISSUER_FILE: &str = "issuer";
 const JWKS_FILE: &str = "jwks";
-/// The required `aud` of a token.
+/// The audience (`aud` claim) that a `ServiceAccount` token must have.
 const AUDIENCE: &str = "confman";
 /// A mounted `ConfigMap` takes about a minute to update, so polling faster gains nothing.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
@@ -62,7 +64,7 @@ impl KeyDiscovery {
 
 fn is_cloud_provider_host(host: &str) -> bool {
     match host.split('.').collect::<Vec<_>>()[..] {
-        // With a region of `s3…`, the host would be an S3 bucket that anyone can own.
+        // If the region starts with `s3`, the host is an S3 bucket, which anyone can own.
         ["oidc", "eks", region, "amazonaws", "com"] | ["oidc", "eks", region, "amazonaws", "com", "cn"] => {
             !region.starts_with("s3")
         }
@@ -104,7 +106,8 @@ impl ServiceAccountIssuer {
         }
     }
 
-    /// Polls the directory until `stop` is cancelled. On invalid contents, logs them and keeps the previous issuer.
+    /// Reloads the issuer from `dir` until `stop` is cancelled. If the files are invalid, logs the error and keeps the
+    /// previous issuer.
     pub async fn reload_periodically(self, dir: PathBuf, stop: CancellationToken) {
         let mut last_logged = None;
         while stop.run_until_cancelled(sleep(RELOAD_INTERVAL)).await.is_some() {
@@ -146,7 +149,7 @@ fn log_load_error(error: &str) {
     );
 }
 
-/// `None` if the directory is empty or missing.
+/// Reads the issuer from the files in `dir`. Returns `None` if neither file exists.
 fn read_issuer(dir: &Path) -> Result<Option<Issuer>, LoadError> {
     let read_file = |name| match std::fs::read_to_string(dir.join(name)) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

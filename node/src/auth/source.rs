@@ -17,40 +17,43 @@ use confman_core::state::StateView as _;
 use super::service_accounts::{ServiceAccountIssuer, add_mounted_issuer};
 pub use crate::compat::auth_source::*;
 
-/// The authenticator's source of settings and keys. Called on every request, so implementations must answer from memory
-/// or with a few local reads.
+/// The authenticator's source of settings and keys. It is queried on every request, so implementations must use only
+/// memory or a few local reads.
 pub trait AuthSource: Send + Sync {
     /// Returns the current identity settings. The `Arc` stays pointer-equal until they change.
     fn identity(&self) -> Arc<Identity>;
-    /// Includes expired and revoked keys.
+    /// Returns the replicated API key with this hash, even if it has expired or was revoked.
     fn api_key(&self, hash: &Digest) -> Option<Arc<ApiKeyRecord>>;
-    /// Returns the issuer whose inline keys may be extended by OIDC discovery. Never one from the cluster's identity
-    /// settings, because admins pinned those keys.
+    /// Returns the issuer whose inline keys may be extended by OIDC discovery, if any. This must not be an issuer from
+    /// the cluster's identity settings, because admins have pinned its keys.
     fn discoverable_issuer(&self) -> Option<Arc<Issuer>> {
         None
     }
-    /// `None` before bootstrap.
+    /// Returns the cluster's ID, or `None` before bootstrap.
     fn cluster_id(&self) -> Option<ClusterId> {
         None
     }
-    /// Includes expired keys.
+    /// Returns the stamp key with this ID, even if it has expired.
     fn stamp_key(&self, _key_id: &str) -> Option<StampKey> {
         None
     }
 }
 
+/// The `AuthSource` of a running node: its replicated state and the mounted `ServiceAccount` issuer.
 pub struct StateAuthSource {
     state: StateReader,
     service_accounts: ServiceAccountIssuer,
     cached: ArcSwap<CachedIdentity>,
 }
 
-/// Identity settings merged from a cluster record and the mounted issuer, cached by the addresses of both inputs.
+/// Identity settings merged from the cluster record and the mounted issuer. They are reused while both inputs are the
+/// same `Arc`s, compared by pointer.
 #[derive(Default)]
 struct CachedIdentity {
-    /// Held so that no other record can be allocated at the same address.
+    /// The cluster record that was merged. Holding it keeps its address from being reused, which would fool the pointer
+    /// comparison.
     cluster: Option<Arc<ClusterRecord>>,
-    /// Held for the same reason as `cluster`.
+    /// The mounted issuer that was merged, held to keep its address from being reused.
     mounted: Option<Arc<Issuer>>,
     identity: Arc<Identity>,
 }

@@ -1,8 +1,8 @@
-//! Counts failed logins per address in a bounded number of token buckets.
+//! Throttles failed logins per client address, using a bounded number of token buckets.
 //!
 //! A throttled address gets 429 for invalid credentials, and its signature checks wait for the [budget](super::budget).
-//! Valid credentials are never rejected. Anyone can claim a name, so a name only gets its own bucket at an address from
-//! which it has logged in.
+//! It can still log in with a valid credential. A subject gets its own bucket only at an address from which it has
+//! logged in recently, because anyone can claim to be that subject.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -14,9 +14,9 @@ use confman_core::digest::Digest;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 
-/// A bucket regains one token per interval.
+/// Time in which a bucket regains one token.
 const REFILL_INTERVAL: Duration = Duration::from_secs(3);
-/// Limit on buckets, and separately on recorded successes. Further addresses share the overflow bucket.
+/// Maximum number of buckets, and also of recorded successes. Further addresses share the overflow bucket.
 const MAX_ENTRIES: usize = 16_384;
 /// Capacity of the bucket shared by all addresses beyond `MAX_ENTRIES`.
 const OVERFLOW_CAPACITY: u32 = 1_000;
@@ -40,10 +40,11 @@ pub struct LoginAttempt {
 }
 
 impl LoginAttempt {
-    /// `claimed` is the identity that the credential claims before verification, such as a token's subject.
+    /// Creates the keys for one attempt. `claimed` is the identity that the credential claims before it is verified,
+    /// such as a token's subject.
     pub fn new(address: IpAddr, claimed: &str, credential: &[u8]) -> Self {
         let address = address.to_canonical();
-        // One IPv6 subscriber typically has a whole /64.
+        // Group IPv6 addresses by /64 prefix, because one subscriber typically has the whole prefix.
         let network = match address {
             IpAddr::V4(address) => u128::from(address.to_bits()),
             IpAddr::V6(address) => address.to_bits() & !u128::from(u64::MAX),
@@ -82,7 +83,7 @@ struct Bucket {
 }
 
 impl Throttle {
-    /// Allows each address a burst of `failures` failed logins.
+    /// Creates a throttle that allows each address a burst of `failures` failed logins.
     pub fn new(failures: u32) -> Self {
         Self {
             state: Mutex::new(ThrottleState {
@@ -119,7 +120,8 @@ impl Throttle {
         }
     }
 
-    /// Whether this credential failed moments ago, so that a retry loop does not cost a signature check each time.
+    /// Returns `true` if this credential failed within the last `REFILL_INTERVAL`. The authenticator then skips the
+    /// signature check, so that a client's retry loop stays cheap.
     pub fn failed_recently(&self, attempt: &LoginAttempt, now: Instant) -> bool {
         let failed = self.failures.get(&attempt.credential);
         failed.is_some_and(|time| now.saturating_duration_since(time) < REFILL_INTERVAL)

@@ -9,11 +9,11 @@ use quick_cache::sync::Cache;
 
 use super::claims::VerifiedLogin;
 
-/// Sized for the watch limit, because each watching pod has its own token.
+/// Maximum number of cached tokens. It equals the watch limit, because each watching pod has its own token.
 const CACHE_CAPACITY: usize = confman_api::limits::WATCHES.value;
 
-/// Entries expire so that the throttle sees a success regularly: only a full verification records one, and it exempts
-/// the caller from throttling for a limited time.
+/// How long a token stays cached. Only a full verification records a success in the throttle, and that exemption
+/// expires, so tokens must be verified again regularly.
 const CACHE_TTL: Duration = Duration::from_mins(5);
 
 /// Maps a token's digest to its login and the time of verification.
@@ -27,7 +27,8 @@ impl Default for VerifiedTokens {
 }
 
 impl VerifiedTokens {
-    /// `None` if the token or the cache entry has expired.
+    /// Returns the cached login for the token with this digest, or `None` if it is not cached or the token or entry has
+    /// expired.
     pub(super) fn get(&self, token: &Digest, now: Timestamp) -> Option<VerifiedLogin> {
         let (verified_login, verified_at) = self.0.get(token)?;
         (now < verified_login.expires_at && verified_at.elapsed() < CACHE_TTL).then_some(verified_login)

@@ -81,7 +81,7 @@ pub struct RunArgs {
     /// client certificates.
     #[arg(long, env = "CONFMAN_HTTP_TLS_DIR")]
     pub http_tls_dir: Option<PathBuf>,
-    /// Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled.
+    /// Failed logins from one address before its invalid credentials get 429. Valid credentials still work.
     #[arg(long, env = "CONFMAN_LOGIN_FAILURES", default_value_t = default_login_failures())]
     pub login_failures: u32,
     /// Comma-separated CIDRs of the reverse proxies whose `X-Forwarded-For` header is trusted, such as `10.0.8.0/24`.
@@ -136,7 +136,7 @@ pub struct RunArgs {
         value_parser = clap::value_parser!(u64).range(50..=1000))]
     pub heartbeat_milliseconds: u64,
     /// Minimum election timeout in milliseconds: 100 to 10000, and at least twice the heartbeat interval. The maximum
-    /// is 7/4 of it. Followers replace a leader that is silent for the sum of both.
+    /// timeout is 7/4 of this value. Followers replace a leader that is silent for the minimum plus the maximum.
     #[arg(long, env = "CONFMAN_ELECTION_TIMEOUT_MILLISECONDS", default_value_t = RaftTiming::default().election_timeout,
         value_parser = clap::value_parser!(u64).range(100..=10_000))]
     pub election_timeout_milliseconds: u64,
@@ -198,7 +198,7 @@ pub struct WebhookArgs {
 }
 
 impl WebhookArgs {
-    /// Converts the flags to webhook options. Only `dev` sets `allow_loopback`.
+    /// Converts the flags to webhook options. Only the `dev` subcommand sets `allow_loopback`.
     pub fn into_options(self, allow_loopback: bool) -> webhooks::Options {
         webhooks::Options {
             secrets_folder: self.webhook_secrets_dir,
@@ -392,7 +392,8 @@ pub struct IssueArgs {
     pub server: ServerArgs,
 }
 
-/// A trusted head of the audit chain, recorded earlier and stored out of reach of anyone who can modify the export.
+/// A trusted head of the audit chain (`--head`), recorded earlier and stored out of reach of anyone who can modify the
+/// export.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Anchor {
     /// Number of events up to this head; at least one.
@@ -460,7 +461,8 @@ pub const DEFAULT_ROLLBACK_WINDOW: Duration = Duration::from_hours(1);
 /// Interval between replica consistency checks.
 pub const DEFAULT_COMPARE_INTERVAL: Duration = Duration::from_mins(1);
 
-/// On a typical volume, enough for several minutes of writes and a snapshot of a small state.
+/// The default for `--disk-reserve-bytes`: typically enough for several minutes of writes and a snapshot of a small
+/// state.
 pub const fn default_disk_reserve_bytes() -> u64 {
     256 << 20
 }

@@ -15,6 +15,7 @@ pub use super::args::Anchor;
 use super::args::{AuditArgs, AuditCommand};
 pub use crate::compat::cli_audit::*;
 
+/// Summary of an audit log export that passed verification.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedExport {
     /// Number of events, hidden ones included.
@@ -36,7 +37,7 @@ pub enum VerifyError {
     /// The line cannot be parsed, or is truncated.
     #[error("line {line} is no line of an export: {detail}")]
     Malformed { line: u64, detail: String },
-    /// A begin line that is not first, or any line after the end line.
+    /// The export has a begin line that is not first, or a line after its end line.
     #[error("line {line} is out of place: {detail}")]
     Misplaced { line: u64, detail: &'static str },
     #[error("line {line}: {error}")]
@@ -44,7 +45,7 @@ pub enum VerifyError {
     /// The end line counts `expected` hidden events, but the export has `given`.
     #[error("line {line} says that {expected} events are hidden, {given} are")]
     HiddenCount { line: u64, expected: u64, given: u64 },
-    /// The anchored event has a different hash, so everything up to it may have been rewritten.
+    /// The event at the anchor's position has a different hash, so everything up to it may have been rewritten.
     #[error("line {line}: event number {} has the hash {given}, the head given is {}", anchor.count, anchor.hash)]
     OtherHead { line: u64, anchor: Anchor, given: Digest },
     /// The export has fewer events than the anchor.
@@ -100,7 +101,7 @@ pub fn verify(mut input: impl BufRead, anchor: Option<Anchor>) -> Result<Verifie
     verifier.finish()
 }
 
-/// Strips the newline. Returns `false` at the end of the input.
+/// Reads the next line into `line`, without its newline. Returns `false` at the end of the input.
 fn read_line(input: &mut impl BufRead, line: &mut Vec<u8>, number: u64) -> Result<bool, VerifyError> {
     line.clear();
     let limit = limits::AUDIT_LINE.value;

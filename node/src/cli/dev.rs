@@ -1,5 +1,5 @@
 //! `confman-node dev`: a single node for trying the API, without Kubernetes or TLS. It comes with one API key and two
-//! sample users, and requires no approval unless a namespace is configured to.
+//! sample users. Changes need no approval unless a namespace turns it on.
 
 mod persistent_file;
 mod samples;
@@ -42,7 +42,7 @@ use crate::tasks::webhooks;
 use crate::telemetry::spans;
 
 const KEY_NAME: &str = "dev";
-/// A single node elects itself immediately; the margin is for busy machines.
+/// How long to wait for the node to become leader. It elects itself immediately; the margin is for busy machines.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Shell commands that write and read with the API key.
@@ -54,7 +54,7 @@ curl -sS -H "X-API-Key: $KEY" $url/audit"#;
 /// Shell commands that walk two users through submitting and approving a change. They use `url`, `ADA` and `BOB`.
 const REVIEW_WALKTHROUGH: &str = include_str!("dev/people.txt").trim_ascii_end();
 
-/// Runs until Ctrl-C. Without `--data-dir`, the data is deleted on exit.
+/// Runs a development node until SIGINT or SIGTERM. Without `--data-dir`, its data is deleted on exit.
 pub fn run(args: DevArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.log.log_format)?;
     let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
@@ -139,14 +139,14 @@ pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options
     Ok(node)
 }
 
-/// Generates the ID on first use.
+/// Returns the cluster ID stored in `dir`, generating it on first use.
 fn load_or_create_cluster_id(dir: &Path) -> anyhow::Result<ClusterId> {
     let text = read_or_create(dir, "cluster-id", || Ok(uuid::Uuid::new_v4().to_string().into_bytes()))?;
     let text = String::from_utf8(text).context("the file cluster-id is damaged")?;
     ClusterId::parse(text.trim()).context("the file cluster-id is damaged")
 }
 
-/// The path of the encryption key file. Generates a key on first use.
+/// Returns the path of the encryption key file in `dir`, generating a key on first use.
 fn ensure_sealing_key_file(dir: &Path) -> anyhow::Result<PathBuf> {
     let name = "sealing-keys";
     read_or_create(dir, name, || {
@@ -170,7 +170,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
         .wait(Some(LEADER_TIMEOUT))
         .current_leader(node_id, "this node leads")
         .await?;
-    // An existing cluster may be at a version that does not allow this command.
+    // Skip an initialised cluster, whose cluster version may not allow the `InitialiseCluster` command below.
     if app.reader.state().cluster().is_some() {
         return Ok(());
     }

@@ -11,7 +11,7 @@ use super::args::HealthcheckArgs;
 const TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_RESPONSE_BYTES: u64 = 16 * 1024;
 
-/// An error means that the node is unhealthy or unreachable.
+/// Queries the liveness or readiness endpoint. Fails if the node is unhealthy or unreachable.
 pub fn run(args: &HealthcheckArgs) -> anyhow::Result<()> {
     let path = if args.ready { "/health/ready" } else { "/health" };
     let mut stream = TcpStream::connect_timeout(&args.address, TIMEOUT).context("no connection")?;

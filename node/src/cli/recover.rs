@@ -109,8 +109,8 @@ pub fn restore(args: RestoreArgs) -> anyhow::Result<()> {
     })
 }
 
-/// Returns why an init container should skip the restore, if it should. The bootstrap token is deleted after bootstrap,
-/// so a volume lost later does not start the cluster a second time.
+/// Returns the reason for an init container (`--once-at`) to skip the restore, or `None` if it should restore. The
+/// bootstrap token is deleted after bootstrap, so a volume lost later does not start the cluster a second time.
 fn skip_reason(args: &RestoreArgs) -> Option<&'static str> {
     let first_node = args.once_at.as_ref()?;
     let has_token = args.bootstrap_token_file.as_ref().is_some_and(|file| file.exists());
@@ -128,7 +128,7 @@ fn report_skipped(reason: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Recovers a volume in place.
+/// Turns a volume that survived quorum loss into the first volume of a new cluster, in place.
 pub fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.new.log.log_format)?;
     block_on(async {

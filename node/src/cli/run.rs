@@ -137,7 +137,7 @@ pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
     let Err(error) = result else {
         return ExitCode::SUCCESS;
     };
-    // Logging may not be initialised yet. If it is, reporting the error twice is better than not at all.
+    // Print to stderr, because logging may not be initialised yet. At worst, the error is reported twice.
     eprintln!("confman-node: {error:#}");
     if error.is::<FatalError>() {
         return ExitCode::from(FATAL_EXIT_CODE);

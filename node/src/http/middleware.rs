@@ -1,4 +1,4 @@
-//! What the router does around every handler: authentication and instrumentation.
+//! The steps that the router runs around every handler: authentication and instrumentation.
 
 pub mod login;
 pub(super) mod observe;

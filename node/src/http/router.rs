@@ -6,7 +6,8 @@
 //! 4. Run the route's handler, with a timeout and a panic guard.
 //! 5. Add trace IDs, record metrics, and turn an error into a problem response.
 //!
-//! Paths outside the route table are rejected, except for the console's files and redirects of unversioned paths.
+//! Paths outside the route table are rejected, except for the console's files and redirects of unversioned paths, which
+//! skip steps 1 to 4.
 
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
@@ -122,7 +123,8 @@ async fn respond(
 fn timeout_problem(route: &Route) -> Problem {
     match route.method {
         Method::Get => Problem::new(ProblemType::RequestTimeout, "the request took too long"),
-        // The body timeout is shorter, so the body did arrive: the write may have been applied, or may still be.
+        // The body timeout is shorter than this one, so the body did arrive and the write may have been applied, or may
+        // still be.
         Method::Put | Method::Patch | Method::Delete | Method::Post => Problem::new(
             ProblemType::OutcomeUnknown,
             "the request timed out; it may have taken effect, or still do so",
@@ -176,7 +178,7 @@ async fn handle(
     } else {
         body
     };
-    // Take the slot first, because authentication already costs CPU time.
+    // Take the concurrency slot before authenticating, because authentication costs CPU time too.
     let slot = acquire_slot(app, route, &head)?;
     let caller = authenticate(app, route, &head).await?;
     proof::check_head(&caller, &head)?;

@@ -1,4 +1,4 @@
-//! The handlers, one module per resource.
+//! The HTTP handlers, one module per resource.
 
 pub mod admin;
 pub mod audit;

@@ -1,4 +1,4 @@
-//! Drains an unread request body before the response is sent, so that the client receives a rejection.
+//! Drains an unread request body before the response is sent, so that the client can receive an early error response.
 //!
 //! Closing an HTTP/1 connection while the client is still sending makes it see a connection reset instead of the
 //! response (RFC 9112, section 9.6). HTTP/2 resets only the stream, and needs no draining.
@@ -17,7 +17,7 @@ use hyper::body::{Body as _, Frame, SizeHint};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-/// A client that sends more than this only sees the connection close.
+/// Maximum number of bytes drained. A client that sends more only sees the connection close.
 const MAX_DRAIN_BYTES: usize = 16 << 20;
 /// Maximum wait for the next chunk of the body.
 const STALL_TIMEOUT: Duration = Duration::from_secs(3);
@@ -28,7 +28,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct UnreadBody(Option<oneshot::Receiver<Body>>);
 
 impl UnreadBody {
-    /// Discards the remainder, within size and time limits. Call it after the handler has dropped the request.
+    /// Reads and discards the rest of the body, within size and time limits. Call this after the handler has dropped
+    /// the request.
     pub async fn discard(self) {
         let Some(body) = self.0.and_then(|mut receiver| receiver.try_recv().ok()) else {
             return;
@@ -58,7 +59,7 @@ pub fn track_unread_body(request: Request<Body>) -> (Request<Body>, UnreadBody) 
     (wrapped, UnreadBody(Some(receiver)))
 }
 
-/// A body that sends its unread part back when dropped.
+/// A request body that hands its unread part to the matching `UnreadBody` when it is dropped.
 struct ReturnOnDrop {
     body: Body,
     sender: Option<oneshot::Sender<Body>>,

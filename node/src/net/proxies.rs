@@ -7,7 +7,7 @@ use confman_core::webhook::Network;
 use http::{HeaderMap, HeaderName};
 
 const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
-/// Where Istio's sidecar connects from over IPv6. Over IPv4 it uses 127.0.0.6.
+/// The IPv6 address from which Istio's sidecar connects. Over IPv4 it uses the loopback address 127.0.0.6.
 const ISTIO_SIDECAR_ADDRESS: Ipv6Addr = Ipv6Addr::from_bits(6);
 
 /// The proxies whose `X-Forwarded-For` header is trusted. Cheap to clone.
@@ -25,8 +25,8 @@ impl TrustedProxies {
         self.0.iter().any(|network| network.contains(address))
     }
 
-    /// Returns the rightmost hop that is not a trusted proxy; a client can forge anything left of it. If the header
-    /// runs out or is malformed, returns the last trusted hop.
+    /// Returns the client's address: the rightmost `X-Forwarded-For` hop that is not a trusted proxy, because a client
+    /// can forge anything left of it. If the header runs out or is malformed, returns the last trusted hop.
     pub fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         if !self.contains(peer) {
             return peer;
@@ -53,8 +53,8 @@ fn parse_hop(hop: &[u8]) -> Option<IpAddr> {
     Some(address.to_canonical())
 }
 
-/// Whether a connection to `local` comes from the same pod, and so carries many clients. This does not make it trusted: a sidecar
-/// may pass on whatever `X-Forwarded-For` a client sent.
+/// Returns `true` if `peer` is in this node's own pod, such as a sidecar that connects for many clients. A sidecar is
+/// not trusted, because it may pass on whatever `X-Forwarded-For` a client sent.
 pub(super) fn is_sidecar(peer: IpAddr, local: Option<IpAddr>) -> bool {
     peer.is_loopback() || peer == ISTIO_SIDECAR_ADDRESS || Some(peer) == local
 }

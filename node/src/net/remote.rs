@@ -1,4 +1,4 @@
-//! The remote end of a connection, as request extensions.
+//! Request extensions that describe the client: its address and its TLS certificates.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -11,7 +11,7 @@ use crate::auth::certificates::CertificateChain;
 pub struct RemoteAddress(pub IpAddr);
 
 impl RemoteAddress {
-    /// `0.0.0.0` if no address was recorded.
+    /// Returns the client address recorded in a request's extensions, or `0.0.0.0` if there is none.
     pub fn from_head(head: &Parts) -> IpAddr {
         let address = head.extensions.get::<Self>().map(|Self(address)| *address);
         address.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED))

@@ -39,15 +39,17 @@ pub use crate::compat::net_serve::*;
 use crate::telemetry::metrics::Metrics;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Keeps the loop from spinning after a failed accept, such as when out of file descriptors.
+/// Pause after a failed accept, such as when out of file descriptors, so that the accept loop does not spin.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(50);
-/// Read buffer of an HTTP/1 connection. Headers that exceed [`limits::HEADER`] but fit in it get a problem response.
+/// Size of an HTTP/1 connection's read buffer. Headers that exceed [`limits::HEADER`] but fit in the buffer get a
+/// problem response.
 const READ_BUFFER_BYTES: usize = 64 * 1024;
 /// How long a client may go without reading any of a response.
 const STALL_TIMEOUT: Duration = limits::STALL_TIMEOUT.duration();
 /// How long a connection may stay open without a request.
 const IDLE_TIMEOUT: Duration = limits::HEADER_TIMEOUT.duration();
-/// Lifetime of a connection over the limit. Short, so that the client reconnects and may get a slot.
+/// Lifetime of a connection accepted over the connection limit. It is short, so that the client reconnects and may get
+/// a slot.
 const OVERFLOW_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// HTTP/2 flow control windows: how many bytes a client may send that no handler has read yet.
@@ -58,20 +60,23 @@ pub struct FlowControlWindows {
 }
 
 impl FlowControlWindows {
-    /// For handlers that read immediately: a stream fits the largest body, and a connection two of them.
+    /// Windows for handlers that read the body immediately: a stream's window fits the largest body, and a connection's
+    /// fits two.
     pub const WIDE: Self = Self {
         stream: 2 << 20,
         connection: 4 << 20,
     };
 
-    /// For handlers that may wait for the memory budget before they read. A waiting request buffers little, and all streams
-    /// together cannot fill the connection's window, which would stall the requests that they wait for.
+    /// Windows for handlers that may wait for the memory budget before reading the body. A waiting request buffers
+    /// little. All streams together cannot fill the connection's window, which would stall the requests that hold the
+    /// budget.
     pub const NARROW: Self = Self {
         stream: 64 << 10,
         connection: 2 * limits::STREAMS_PER_CONNECTION.value * (64 << 10),
     };
 }
 
+/// A bound port and everything needed to serve it.
 pub struct Listener {
     /// The port's name in logs and metrics.
     pub name: &'static str,
@@ -93,7 +98,7 @@ struct ClientInfo {
     proxies: TrustedProxies,
     connection: Connection,
     certificates: Option<PeerCertificates>,
-    /// Does not apply to clients that presented a certificate.
+    /// How long the connection may stay idle. Does not apply to clients that presented a certificate.
     idle_timeout: Duration,
 }
 
@@ -179,7 +184,7 @@ fn connection_builder(stall_timeout: Duration, windows: FlowControlWindows) -> B
     builder
 }
 
-/// Leaf first.
+/// Returns the certificate chain that the client presented, leaf first.
 fn peer_certificates(connection: &rustls::ServerConnection) -> Option<PeerCertificates> {
     let certificates = connection.peer_certificates()?.iter().cloned();
     let chain: CertificateChain = certificates.map(CertificateDer::into_owned).collect();
@@ -264,7 +269,7 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
             })
         }
     });
-    // Boxed, so that the task does not reserve extra space for moving it.
+    // Box the connection future, so that the task does not reserve space for a second copy of it.
     let mut served =
         Box::pin(builder.serve_connection(TokioIo::new(WriteTimeout::new(stream, STALL_TIMEOUT)), service));
     let should_close = async {
@@ -281,7 +286,7 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         }
         () = should_close => {
             served.as_mut().graceful_shutdown();
-            // Give up on whatever the client has not read by then.
+            // Give the client `idle_timeout` to read its remaining responses, then close the connection.
             tokio::time::timeout(idle_timeout, served).await.unwrap_or(Ok(()))
         }
     };

@@ -41,7 +41,7 @@ pub enum TlsError {
     Empty { path: PathBuf },
     #[error("cannot use the certificates")]
     Rustls(#[from] rustls::Error),
-    /// rustls rejected the CA.
+    /// rustls cannot build a certificate verifier from the CA.
     #[error("cannot use the CA")]
     Verifier(#[from] rustls::server::VerifierBuilderError),
     /// This node's certificate lacks the URI SAN that identifies it as a node of this cluster.
@@ -49,6 +49,7 @@ pub enum TlsError {
     WrongName { expected: String },
 }
 
+/// What a certificate signed by the cluster's CA identifies its holder as.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CertificateRole {
     Node,
@@ -94,7 +95,8 @@ impl NodeTls {
         })
     }
 
-    /// Client side of the peer port: the server must be a node of this cluster, certified for the dialled host.
+    /// Builds the client configuration for peers. The server must be a node of this cluster, certified for the dialled
+    /// host.
     fn peer_client_config(&self) -> Result<Arc<ClientConfig>, TlsError> {
         let web_pki =
             WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.roots), Arc::clone(&self.provider)).build()?;
@@ -111,12 +113,12 @@ impl NodeTls {
         Ok(Arc::new(config))
     }
 
-    /// Server side of the peer port: only nodes of this cluster.
+    /// Builds the server configuration of the peer port, which accepts only nodes of this cluster.
     fn peer_server_config(&self) -> Result<Arc<ServerConfig>, TlsError> {
         self.mutual_tls_server_config(CertificateRole::Node, &[b"h2"])
     }
 
-    /// Server side of the internal port: accepts only this cluster's operator.
+    /// Builds the server configuration of the internal port, which accepts only this cluster's operator.
     fn internal_server_config(&self) -> Result<Arc<ServerConfig>, TlsError> {
         self.mutual_tls_server_config(CertificateRole::Courier, &[b"h2", b"http/1.1"])
     }
@@ -144,7 +146,7 @@ impl NodeTls {
     }
 }
 
-/// Server side of the public port, where a client certificate is optional.
+/// Builds the server configuration of the public port, where a client certificate is optional.
 fn public_server_config(material: &TlsMaterial, client_ca: Arc<ClientCa>) -> Result<Arc<ServerConfig>, TlsError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = ServerConfig::builder_with_provider(provider)
@@ -159,7 +161,7 @@ fn public_server_config(material: &TlsMaterial, client_ca: Arc<ClientCa>) -> Res
     Ok(Arc::new(config))
 }
 
-/// A metric label.
+/// Returns the metric label that describes why a TLS handshake failed.
 #[expect(clippy::wildcard_enum_match_arm, reason = "rustls adds reasons from time to time")]
 pub fn handshake_failure_reason(error: &io::Error) -> &'static str {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
@@ -176,7 +178,7 @@ pub fn handshake_failure_reason(error: &io::Error) -> &'static str {
     }
 }
 
-/// `host` is a DNS name or an IP address.
+/// Returns `true` if `certificate` is valid for `host`, which is a DNS name or an IP address.
 pub fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
     let Ok(name) = ServerName::try_from(host) else {
         return false;

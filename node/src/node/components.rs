@@ -44,6 +44,7 @@ pub(super) struct StoreHandles {
     pub(super) backup: BackupSource,
     pub(super) inbox: SnapshotInbox,
     pub(super) stats: StoreStats,
+    /// Whether this volume has ever been a Raft member or voted.
     pub(super) was_used: bool,
 }
 
@@ -64,7 +65,7 @@ pub(super) struct Components {
 }
 
 impl Components {
-    /// Also spawns the tasks that the components depend on.
+    /// Builds the components, and spawns the background tasks that they depend on.
     pub(super) fn new(
         options: &NodeOptions,
         store: StoreHandles,

@@ -34,7 +34,7 @@ pub enum StartError {
     /// Raft cannot start on this store.
     #[error("raft cannot start: {0}")]
     Raft(String),
-    /// Other members know of log entries that this volume has lost.
+    /// Other members know of log entries that this node's volume has lost.
     #[error(transparent)]
     Forgotten(#[from] LogLossError),
     /// The runtime is shutting down.

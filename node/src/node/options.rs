@@ -20,6 +20,7 @@ use crate::tasks::watch::WatchLimits;
 pub enum ApiKeySource {
     /// A directory, usually a mounted Secret.
     Folder(PathBuf),
+    /// A fixed list of `(key name, key text)` pairs.
     Fixed(Vec<(String, String)>),
 }
 
@@ -27,23 +28,23 @@ pub enum ApiKeySource {
 pub struct NodeOptions {
     pub data_dir: PathBuf,
     pub http_address: SocketAddr,
-    /// The operator's API; `None` disables it.
+    /// The address of the internal port, which serves the operator's API; `None` disables it.
     pub internal_address: Option<SocketAddr>,
     pub peer_address: SocketAddr,
     pub metrics_address: SocketAddr,
     /// The `host:port` at which peers reach this node. Defaults to the bound peer address.
     pub advertised: Option<String>,
-    /// The certificate for peers and the operator. `None` only for a single node on loopback.
+    /// The certificate files for mutual TLS with peers and the operator. `None` only for a single node on loopback.
     pub tls: Option<TlsDirectory>,
     /// Directory with the public port's certificate; `None` for plain HTTP.
     pub http_tls_dir: Option<PathBuf>,
     pub api_keys: ApiKeySource,
-    /// Directory with the `ServiceAccount` token issuer; it need not exist. With `None`, only the identity settings can
-    /// name one.
+    /// Directory with the `ServiceAccount` token issuer's files; it need not exist. With `None`, such an issuer can
+    /// only come from the cluster's identity settings.
     pub service_account_issuer_dir: Option<PathBuf>,
-    /// Whether signing keys missing from that directory are fetched from the issuer.
+    /// Whether signing keys missing from `service_account_issuer_dir` are fetched from the issuer.
     pub service_account_key_discovery: KeyDiscovery,
-    /// The proxy for issuer keys and webhooks.
+    /// The HTTP proxy for fetching issuer keys and sending webhooks.
     pub egress_proxy: Option<EgressProxy>,
     /// File with the encryption keys for secret values.
     pub sealing_keys: Option<PathBuf>,
@@ -65,17 +66,19 @@ pub struct NodeOptions {
     pub pace: RaftTiming,
     /// Free space on the volume below which writes are rejected.
     pub disk_reserve_bytes: u64,
+    /// Interval between replica consistency checks.
     pub compare_interval: Duration,
     /// How long all members must run a new release before the cluster version is raised. Until then, they can be
     /// downgraded.
     pub rollback_window: Duration,
-    /// `None` disables backups.
+    /// Where backups are stored; `None` disables them.
     pub backup_destination: Option<Destination>,
     /// Interval between backups; zero means on demand only.
     pub backup_interval: Duration,
+    /// Number of backups to retain.
     pub backup_keep: usize,
     pub webhooks: crate::tasks::webhooks::Options,
-    /// Bounds bodies and rendered views; `store` should come from it too.
+    /// The memory budget for request bodies and rendered views. `store` should be derived from the same budget.
     pub memory: MemoryBudget,
     pub store: confman_store::Options,
 }

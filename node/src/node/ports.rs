@@ -15,7 +15,7 @@ pub(super) struct Sockets {
     pub(super) metrics: TcpListener,
 }
 
-/// Port 0 picks a free one.
+/// Binds all of the node's ports and returns their addresses. Port 0 picks a free port.
 pub(super) async fn bind(options: &NodeOptions) -> Result<(Sockets, Addresses), StartError> {
     let (http, http_address) = bind_port("http", options.http_address).await?;
     let internal = match options.internal_address {

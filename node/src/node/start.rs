@@ -1,4 +1,5 @@
-//! The startup sequence: open the store, bind the ports, build Raft, serve, check the log with the peers, run Raft.
+//! The startup sequence: open the store, bind the ports, build Raft, start serving, confirm with the peers that the
+//! local log is intact, and run Raft.
 
 use std::sync::Arc;
 

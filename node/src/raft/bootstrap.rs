@@ -37,7 +37,7 @@ use super::propose::{Proposer, WriteOrigin};
 use super::wire::{Frame, HelloRequest, HelloResponse};
 pub use crate::compat::raft_bootstrap::*;
 
-/// Long enough for a new cluster's first election on a busy machine.
+/// How long to wait for a new cluster's first election; long enough for a busy machine.
 const FIRST_LEADER_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Bootstraps the cluster on the first member, and answers `Hello` RPCs on every node. Cheap to clone.
@@ -62,6 +62,7 @@ pub struct BootstrapOptions {
     pub token_file: Option<PathBuf>,
 }
 
+/// The node components that `Bootstrap` depends on.
 pub struct BootstrapParts {
     pub raft: Raft,
     pub peers: Peers,
@@ -106,8 +107,8 @@ impl Bootstrap {
         }
     }
 
-    /// Bootstraps the cluster. If it already exists, returns the same result as the first time. The outer error
-    /// means that nothing was proposed.
+    /// Bootstraps the cluster. Repeating the request once the cluster exists returns the same result. The outer error
+    /// means that the cluster record was not proposed.
     pub(crate) async fn create_cluster(
         &self,
         mut body: InitialiseRequest,
@@ -175,7 +176,8 @@ impl Bootstrap {
         Err(forbidden("the token is not the one this node was started with"))
     }
 
-    /// Hashes the token file. Read on every call, because the operator may write it after the pod has started.
+    /// Hashes the token file, or returns `None` if there is no token. The file is read on every call, because the
+    /// operator may write it after the pod has started.
     async fn token_digest(&self) -> Result<Option<[u8; 32]>, Problem> {
         let Some(path) = &self.inner.options.token_file else {
             return Ok(None);
@@ -207,7 +209,8 @@ impl Bootstrap {
         }
     }
 
-    /// If an earlier attempt started Raft but wrote no cluster record, the retry must name the same members.
+    /// Checks that `members` equals Raft's membership. If an earlier attempt started Raft but wrote no cluster record,
+    /// the retry must name the same members.
     fn check_same_members(&self, members: &[String]) -> Result<(), Problem> {
         let metrics = self.inner.parts.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -263,7 +266,7 @@ impl Bootstrap {
         }
     }
 
-    /// Proposes the cluster record. The state machine treats an identical repeat like the first.
+    /// Proposes the cluster record. Safe to retry: the state machine returns the same result for an identical command.
     async fn propose_cluster_record(
         &self,
         body: InitialiseRequest,
@@ -308,8 +311,8 @@ impl Bootstrap {
         result.map_err(|error| internal_problem(&error))
     }
 
-    /// The highest committed index that member `id` is known to have stored, from the last consistency check or from
-    /// this node's time as leader.
+    /// The highest committed index that member `id` is known to have stored, as recorded by the last consistency check
+    /// or observed while this node was the leader.
     fn acked_index(&self, id: NodeId) -> u64 {
         let BootstrapParts { state, peers, .. } = &self.inner.parts;
         state.durable_index_of(id).max(peers.acked_index(id))

@@ -14,13 +14,13 @@ pub enum PeerCallError {
     /// The peer rejected the call without acting: wrong node, cluster or protocol, or not enough disk space.
     #[error("refused: {0}")]
     Refused(String),
-    /// Anything else; the peer may have acted.
+    /// Any other failure; the peer may have processed the call.
     #[error("{0}")]
     Broken(String),
 }
 
 impl PeerCallError {
-    /// A nonzero code for the variant, which fits in an atomic.
+    /// Returns a nonzero code that identifies the variant, so that it can be stored in an atomic.
     pub const fn kind(&self) -> u8 {
         match self {
             Self::NotConnected(_) => 1,

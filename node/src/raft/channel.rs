@@ -1,5 +1,5 @@
-//! Opens gRPC connections to peers, with mutual TLS except for a single node on loopback. Each peer gets four, so that
-//! a snapshot or a flood of writes never delays a heartbeat.
+//! Opens gRPC connections to peers, with mutual TLS except for a single node on loopback. Each peer gets four separate
+//! connections, so that a snapshot or a flood of writes does not delay heartbeats.
 
 use std::io;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use tonic::transport::{Channel, Endpoint};
 use crate::net::tls::Reloadable;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// A handshake costs both sides CPU, which a busy machine may not have at once.
+/// Longer than `CONNECT_TIMEOUT`, because a TLS handshake needs CPU time on both machines, which may be busy.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -34,7 +34,7 @@ pub struct Connector {
 #[derive(Clone)]
 pub struct PeerChannels {
     pub append: Channel,
-    /// Heartbeats, votes, read indexes and leadership transfers.
+    /// Carries heartbeats, votes, read index requests and leadership transfers.
     pub control: Channel,
     pub snapshot: Channel,
     pub forward: Channel,
@@ -46,7 +46,7 @@ impl Connector {
         Self { tls }
     }
 
-    /// `address` is `host:port`.
+    /// Creates the four channels to the peer at `address`, given as `host:port`.
     pub fn channels(&self, address: &str) -> Result<PeerChannels, tonic::transport::Error> {
         Ok(PeerChannels {
             append: self.channel(address)?,

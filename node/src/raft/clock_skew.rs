@@ -1,8 +1,8 @@
 //! Guards against a leader whose clock runs ahead.
 //!
 //! The leader's clock timestamps every change, and the state's time never goes back: one write from a clock that is a
-//! year ahead would expire every stamp key. So a leader whose clock is ahead of the other voters, or has just jumped,
-//! writes nothing until it has been compared, and transfers leadership if it is wrong.
+//! year ahead would expire every stamp key. A leader whose clock has just jumped therefore accepts no writes until the
+//! clock has been compared with those of the other voters. If the clock is ahead, the leader transfers leadership.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use crate::time;
 
 /// How far a clock may be ahead of the median. Synchronised clocks differ by milliseconds.
 const MAX_SKEW: Duration = Duration::from_mins(1);
-/// A wall clock that gains more than this on the monotonic clock is assumed to have been set.
+/// If the wall clock advances by this much more than the monotonic clock, it is assumed to have jumped.
 const MAX_JUMP: Duration = Duration::from_secs(10);
 /// Interval between comparisons while the clock is trusted.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -58,8 +58,8 @@ impl CheckedClock {
     pub async fn run_skew_checks(self, raft: Raft, reporter: Reporter, stop: CancellationToken) {
         loop {
             let others = reporter.fetch_other_voter_reports().await;
-            // A node also sees no voters before Raft runs or before it has joined. If there are voters but none
-            // responds, keep the previous result.
+            // An empty list can also mean that Raft is not running or that this node has not joined yet, hence the
+            // membership check. If there are other voters but none responds, keep the previous result.
             let is_alone = others.is_empty() && leadership::is_member(&raft, *raft.node_id());
             if is_alone || others.iter().any(Option::is_some) {
                 let in_sync = self.check_skew(others.into_iter().flatten());
@@ -82,7 +82,8 @@ impl CheckedClock {
         }
     }
 
-    /// Compares the clock with the median of all reports. If it is too far ahead, returns the nodes that are not.
+    /// Compares the local clock with the median of all voters' clocks, and records whether it can be trusted. If it is
+    /// too far ahead, the error lists the nodes whose clocks are in sync.
     fn check_skew(&self, others: impl Iterator<Item = MemberReport>) -> Result<(), BTreeSet<NodeId>> {
         let now = time::now();
         let others: BTreeMap<_, _> = others
@@ -113,7 +114,8 @@ fn time_ahead(one: Timestamp, other: Timestamp) -> Duration {
     Duration::from_millis(u64::try_from(millis).unwrap_or(0))
 }
 
-/// Returns the median time. For an even count, takes the earlier of the two, which is the safe choice.
+/// Returns the median time. For an even count, takes the earlier of the two middle values, so that a clock that runs
+/// ahead cannot become the reference.
 fn median<'t>(own: Timestamp, others: impl Iterator<Item = &'t Timestamp>) -> Timestamp {
     let mut all: Vec<_> = others.copied().chain([own]).collect();
     all.sort_unstable();

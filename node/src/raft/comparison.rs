@@ -20,8 +20,9 @@ use super::wire::MemberReport;
 pub use crate::compat::raft_comparison::*;
 use crate::telemetry::metrics::Metrics;
 
+/// The dependencies of the periodic consistency check in `run`.
 pub struct ConsistencyChecker {
-    /// Holds each member's log position from the last check.
+    /// Provides the log index that each member had stored at the last consistency check.
     pub state: StateReader,
     pub reporter: Reporter,
     pub proposer: Proposer,
@@ -100,7 +101,8 @@ fn count_by_checkpoint<'r>(
     counts
 }
 
-/// Returns `true` once a majority of voters has applied the last checkpoint, so that it can be evaluated.
+/// Returns `true` once a majority of voters has reached this node's last checkpoint, so that their hashes can be
+/// compared.
 fn has_majority_at_checkpoint(own: &MemberReport, others: &[Option<MemberReport>]) -> bool {
     let voters = others.len() + 1;
     let has_reached = |other: &&MemberReport| other.checkpoint_index == own.checkpoint_index;

@@ -1,5 +1,5 @@
-//! Monitors free space on the data volume. Writes are rejected before it fills up, which leaves space for reads,
-//! elections and snapshots, and resume automatically once space is freed.
+//! Monitors free space on the data volume. Writes are rejected before the volume fills up, which leaves space for
+//! reads, elections and snapshots. They resume automatically once space is freed.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,8 @@ use tokio_util::sync::CancellationToken;
 pub use crate::compat::raft_disk_space::*;
 use crate::raft::wire::MemberReport;
 
-/// Even at full write speed, the log grows by much less than the reserve in this time.
+/// How often free space is measured. Even at full write speed, the log grows by much less than the reserve in this
+/// time.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The reserve is capped at the volume's size divided by this.
 const RESERVE_DIVISOR: u64 = 8;
@@ -33,7 +34,7 @@ struct Inner {
     free_bytes: AtomicU64,
     total_bytes: AtomicU64,
     is_low: AtomicBool,
-    /// Set on the leader while no majority of voters has enough space.
+    /// Set on the leader while voters are low on space and no majority would remain without them.
     quorum_is_low: AtomicBool,
 }
 
@@ -67,7 +68,7 @@ impl DiskSpace {
         self.inner.is_low.load(Ordering::Relaxed)
     }
 
-    /// As of the last measurement.
+    /// Free space on the volume at the last measurement.
     pub fn free_bytes(&self) -> u64 {
         self.inner.free_bytes.load(Ordering::Relaxed)
     }
@@ -76,7 +77,8 @@ impl DiskSpace {
         self.inner.total_bytes.load(Ordering::Relaxed)
     }
 
-    /// Records the other voters' free space. A node stops when its volume is full, which must not happen to a majority.
+    /// Updates `quorum_is_low` from the other voters' reports. A node stops when its volume is full, which must not
+    /// happen to a majority.
     pub(crate) fn record_voter_reports(&self, others: &[Option<MemberReport>]) {
         let was_low = self.inner.quorum_is_low.load(Ordering::Relaxed);
         let is_low = |report: &MemberReport| {
@@ -94,11 +96,13 @@ impl DiskSpace {
         }
     }
 
-    /// The voters among `others` that would accept writes as the leader while this node stays short.
+    /// Returns the voters among `others` that have enough space to take over as leader, or an empty list if they are
+    /// not a majority.
     pub(crate) fn eligible_successors(&self, others: &[Option<MemberReport>]) -> Vec<NodeId> {
         eligible_successors(others, self.inner.reserve)
     }
 
+    /// Measures the local volume periodically, until `stop` is cancelled.
     pub async fn poll_local_volume(self, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
@@ -135,7 +139,8 @@ impl DiskSpace {
         Ok(())
     }
 
-    /// Deletes the data that a recovery set aside. It is only a last resort, and keeping the node working matters more.
+    /// Deletes the `before-recovery-…` directories. That old data is kept only as a last resort, and keeping the node
+    /// running matters more.
     fn remove_pre_recovery_data(&self) {
         match confman_store::remove_set_aside_data(&self.inner.dir) {
             Ok(true) => tracing::warn!("removing pre-recovery data to free space"),
@@ -149,8 +154,8 @@ fn effective_reserve(volume_bytes: u64, configured: u64) -> u64 {
     configured.min(volume_bytes / RESERVE_DIVISOR)
 }
 
-/// Returns the voters with space, if they form a majority. Each must have enough for writes to resume, so that none
-/// would transfer leadership straight back.
+/// Returns the voters with enough space, if they form a majority. Each must be above the threshold at which writes
+/// resume, so that it would not transfer leadership straight back.
 fn eligible_successors(others: &[Option<MemberReport>], configured_reserve: u64) -> Vec<NodeId> {
     let has_space = |report: &&MemberReport| {
         let reserve = effective_reserve(report.total_bytes, configured_reserve);
@@ -168,7 +173,8 @@ fn is_quorum_at_risk(low: usize, unreachable: usize, voters: usize) -> bool {
     low > 0 && voters - low - unreachable <= voters / 2
 }
 
-/// Applies hysteresis: writes resume only a little above the reserve, so that they do not stop again at once.
+/// Returns `true` if `free` is too low for writes. Once low, it must rise an eighth above the reserve, so that writes
+/// do not stop again at once (hysteresis).
 fn is_below_reserve(was_low: bool, free: u64, reserve: u64) -> bool {
     free < if was_low { reserve + reserve / 8 } else { reserve }
 }

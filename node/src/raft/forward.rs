@@ -34,7 +34,7 @@ struct QueuedWrite {
     is_claimed: Arc<AtomicBool>,
 }
 
-/// The queue of each current or former leader's stream, by node ID and address.
+/// The write queue of the stream to each current or former leader, keyed by node ID and address.
 type LeaderQueues = HashMap<(NodeId, String), mpsc::Sender<QueuedWrite>>;
 
 /// Sends writes to the current leader. Cheap to clone.

@@ -29,15 +29,15 @@ pub(crate) struct ForwardHandler {
     pub(crate) proposer: Proposer,
     pub(crate) authenticator: Arc<Authenticator>,
     pub(crate) membership: MembershipManager,
-    /// Limits the bytes of forwarded writes in flight. A follower that has used up its share is not read from until
-    /// some complete.
+    /// Limits the bytes of forwarded writes in flight. Once a follower has used up its share, its stream is not read
+    /// until some of its writes complete.
     pub(crate) budget: Shares<NodeId>,
     /// Ends the followers' streams, which would otherwise stay open as long as the followers run.
     pub(crate) stop: CancellationToken,
 }
 
-/// Handles the writes that member `from` forwards, for as long as it stays a member. Frames are processed concurrently;
-/// within a frame, results come in log order.
+/// Handles the writes that member `from` forwards, for as long as it stays a member. Frames are processed concurrently.
+/// Within a frame, authentication failures are sent first, then the other results in request order.
 pub(crate) fn serve(
     handler: ForwardHandler,
     from: NodeId,
@@ -122,6 +122,7 @@ impl ForwardHandler {
     }
 }
 
+/// Sends `items` as one frame. Returns `false` if the follower has disconnected.
 async fn send_results(responses: &mpsc::Sender<Result<Frame, Status>>, items: Vec<ForwardAnswer>) -> bool {
     let frame = Frame::from_message(&ForwardResponse { items });
     responses.send(Ok(frame)).await.is_ok()

@@ -16,7 +16,7 @@ pub struct Freshness {
 struct State {
     /// The highest commit index in any leader's message, accepted or not.
     max_commit: u64,
-    /// Everything that was committed at this instant has been applied.
+    /// The latest instant for which all entries committed by then are known to be applied.
     fresh_at: Option<Instant>,
     /// The commit index and arrival time of the oldest accepted message that is not applied yet.
     pending: Option<(u64, Instant)>,

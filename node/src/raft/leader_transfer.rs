@@ -18,19 +18,19 @@ use super::disk_space::DiskSpace;
 use super::report::Reporter;
 pub use crate::compat::raft_leader_transfer::*;
 
-/// A requested transfer cannot be cancelled; after this long, the node stops waiting for it.
+/// How long to wait for a leadership transfer. The transfer itself cannot be cancelled, and may still complete later.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
-/// The request is repeated if no other leader has appeared by then.
+/// The transfer request is repeated if no other leader has appeared within this time.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// A voter that has been silent for this long is not a candidate. Also the polling interval of the disk checks.
 const LIVENESS_WINDOW: Duration = Duration::from_secs(1);
-/// A voter that is further behind would keep writers waiting.
+/// Maximum replication lag of a transfer target. A voter that is further behind would keep writers waiting.
 const MAX_LAG_ENTRIES: u64 = 10_000;
 
 /// Minimum time between transfers caused by an unreadable snapshot or a full volume.
 const TRANSFER_COOLDOWN: Duration = Duration::from_secs(10);
 
-/// Limit on log entries waiting to be written to disk.
+/// Maximum total size of the log entries waiting to be written to disk.
 const MAX_QUEUED_BYTES: u64 = 128 << 20;
 
 /// Transfers leadership to the best eligible voter, and returns the new leader. Returns `None` if this node does not
@@ -89,7 +89,7 @@ pub async fn transfer_on_stalled_disk(raft: Raft, stats: StoreStats, stop: Cance
 }
 
 /// Transfers leadership while this node's volume is almost full and a majority has space, until `stop` is cancelled.
-/// Without such a majority no leader would accept writes, so this one stays.
+/// Without such a majority no leader would accept writes, so this node keeps leading.
 pub(crate) async fn transfer_on_low_disk_space(
     raft: Raft,
     disk_space: DiskSpace,
@@ -109,8 +109,9 @@ pub(crate) async fn transfer_on_low_disk_space(
     }
 }
 
-/// Transfers leadership whenever this node's snapshot is `unreadable`, since no member could join under it. The node
-/// keeps running: the member that needs the snapshot is already missing, so the others need this vote.
+/// Transfers leadership whenever `unreadable` signals that this node's snapshot cannot be read, since it then cannot
+/// bring a new member up to date. The node keeps running: one member is already out of sync, so the cluster needs this
+/// node's vote.
 pub async fn transfer_on_unreadable_snapshot(raft: Raft, unreadable: Arc<Notify>, stop: CancellationToken) {
     while stop.run_until_cancelled(unreadable.notified()).await.is_some() {
         transfer_leadership(&raft, |_| true).await;
@@ -151,7 +152,8 @@ fn best_successor_in(metrics: &RaftMetrics<TypeConfig>, is_eligible: impl Fn(Nod
     if !metrics.state.is_leader() {
         return None;
     }
-    // A voter that needs a snapshot cannot win, and a leader stops leading once it has offered a transfer.
+    // Skip voters that need a snapshot: they cannot win the election, and this node stops leading as soon as it
+    // requests the transfer.
     let purged = metrics.purged.map(|purged| purged.index);
     metrics
         .membership_config

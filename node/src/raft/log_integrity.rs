@@ -24,7 +24,7 @@ pub use crate::compat::raft_log_integrity::*;
 
 /// How long a node waits for a majority before it starts without voting.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
-/// Delay between rounds of queries.
+/// Delay between rounds of `Hello` RPCs.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// This node has lost log entries that it had acknowledged.
@@ -91,12 +91,12 @@ impl PersistedRaftState {
         self.last_index > 0 || self.term > 0 || self.member_count() > 0
     }
 
-    /// Asks the other members whether they know of entries on this node that its log lacks. The leader knows from its
-    /// current term, a former leader from its time as leader, and every member from the last consistency check. The
-    /// progress of a leader from an older term is ignored.
+    /// Queries the other members for entries that this node acknowledged but that its log lacks. The leader knows them
+    /// from replication in its current term, a former leader from its time as leader, and every member from the last
+    /// consistency check. Replication progress from an older term is ignored.
     ///
     /// Nodes do not all start at once, so this retries for up to five seconds. Returns `true` if a majority of the
-    /// voters, including this node, has confirmed.
+    /// voters, including this node, has confirmed that the log is intact.
     ///
     /// # Errors
     /// Fails if a member knows of entries that this node has lost.
@@ -105,7 +105,8 @@ impl PersistedRaftState {
         loop {
             let responses = self.query_members(peers).await;
             let is_confirmed = self.is_confirmed(peers.local_node().node_id, &responses)?;
-            // A sole voter gives its learners time to object: on a newer volume, they may be voters.
+            // A sole voter still waits for a response from its learners: if its volume is an old copy, they may have
+            // become voters since.
             let has_response = !responses.is_empty() || self.member_count() <= 1;
             if is_confirmed && has_response || Instant::now() >= deadline {
                 return Ok(is_confirmed);
@@ -114,8 +115,8 @@ impl PersistedRaftState {
         }
     }
 
-    /// Keeps checking after [`Self::confirm_log_intact`] found no majority. Meanwhile the node accepts entries from a leader, but
-    /// neither votes nor campaigns. Shuts Raft down if entries turn out to be lost.
+    /// Keeps checking after [`Self::confirm_log_intact`] found no majority. Meanwhile the node accepts entries from a
+    /// leader, but neither votes nor campaigns. Shuts Raft down if entries turn out to be lost.
     pub fn check_before_voting(
         mut self,
         raft: Raft,
@@ -167,7 +168,8 @@ impl PersistedRaftState {
         self.membership.nodes().count()
     }
 
-    /// Sends `Hello` to every other member and collects the responses. Includes learners, since one may lead by now.
+    /// Sends `Hello` to every other member and collects the responses. Includes learners, since one may have become the
+    /// leader in the meantime.
     async fn query_members(&self, peers: &Peers) -> BTreeMap<NodeId, HelloResponse> {
         let own = peers.local_node().node_id;
         let others = self.membership.nodes().filter(|(id, _)| **id != own);
@@ -179,16 +181,17 @@ impl PersistedRaftState {
         responses.into_iter().flatten().collect()
     }
 
-    /// Returns `true` if the responders and this node, `own`, are a majority of the voters. In a joint configuration
-    /// either set suffices: the others may have completed the change, and need this vote.
+    /// Returns `true` if the responders and this node, `own`, are a majority of the voters. In a joint configuration, a
+    /// majority of either set suffices: the other members may have completed the change, and need this node's vote.
+    /// Fails if a response shows that entries were lost.
     fn is_confirmed(&self, own: NodeId, responses: &BTreeMap<NodeId, HelloResponse>) -> Result<bool, LogLossError> {
         for (id, member) in self.membership.nodes() {
             responses
                 .get(id)
                 .map_or(Ok(()), |response| self.check_response(member, response))?;
         }
-        // A non-empty node that has replaced a member counts for it; otherwise a member that missed the change could
-        // never vote.
+        // A response from another, non-empty node at a member's address counts as that member's. Otherwise a node that
+        // missed the replacement could never vote.
         let has_confirmed =
             |id: NodeId| id == own || responses.get(&id).is_some_and(|it| it.node_id == id || !it.empty);
         let has_majority =

@@ -1,12 +1,12 @@
 //! Changes the cluster's membership on request; `reconcile` makes the changes that the leader starts itself.
 //!
 //! A member joins as a learner, and is promoted once it has caught up. Only empty nodes may join: a former member
-//! returns with an empty volume, and so with a new ID, and replaces its old self in one change. A change is rejected if
+//! returns with an empty volume, and so with a new ID, which replaces its old ID in one change. A change is rejected if
 //! no majority of the new voters responds, since it could never complete.
 //!
-//! Removed IDs stay in the state forever and never rejoin. A vote from one, even if it has forgotten earlier votes,
-//! therefore counts only in voter sets from before its removal, and any majority of those includes another member that
-//! knows of the removal.
+//! Removed IDs are recorded in the state forever and never rejoin. A removed node's vote therefore counts only in voter
+//! sets from before its removal. That is harmless even if the node has lost its earlier votes, because any majority of
+//! such a set includes another member that knows of the removal.
 
 mod error;
 mod reconcile;
@@ -242,7 +242,8 @@ impl MembershipManager {
         })
     }
 
-    /// Queries the node at `address`. In the result, `empty` says whether its volume allows it to join.
+    /// Sends `Hello` to the node at `address`, and fails if its binary is too old for the cluster. In the result,
+    /// `empty` is `true` if the node's volume allows it to join.
     async fn probe_node(&self, view: &MembershipSnapshot, address: &str) -> Result<HelloResponse, String> {
         let hello = send_hello(&self.inner.peers, address, Bytes::new()).await?;
         let needed = self.inner.state.cluster_version();
@@ -262,7 +263,7 @@ impl MembershipManager {
         Ok(HelloResponse { empty, ..hello })
     }
 
-    /// `None` if this node does not lead.
+    /// Returns the current membership and replication progress, or `None` if this node does not lead.
     fn observe_membership(&self) -> Option<MembershipSnapshot> {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
         plan::observe(&metrics, |member| member.address.clone())
@@ -284,7 +285,8 @@ impl MembershipManager {
         }
     }
 
-    /// A change takes two steps. If leadership was lost between them, turns `NoLeader` into an unknown outcome.
+    /// Turns `NoLeader` into an unknown outcome if the membership has changed since `view`. A change takes two log
+    /// entries, and leadership may have been lost between them.
     fn classify_interrupted(&self, view: &MembershipSnapshot, error: MembershipError) -> MembershipError {
         let metrics = self.inner.raft.server_metrics();
         let current = *metrics.borrow_watched().membership_config.log_id();

@@ -24,9 +24,9 @@ use super::peers::{MemberClients, PeerHealth, Peers};
 use super::wire::{Frame, SnapshotFilesThere};
 pub use crate::compat::raft_network::*;
 
-/// An append stream is abandoned if a response is outstanding for two of these windows.
+/// An append stream is abandoned if it stays silent for two of these windows while a response is outstanding.
 const IDLE_WINDOW: Duration = Duration::from_secs(3);
-/// Opening a stream includes connecting and a TLS handshake.
+/// Timeout for opening a stream, which includes connecting and the TLS handshake.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(3);
 const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
 
@@ -186,6 +186,7 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
 /// Tracks the requests and responses of one append stream. A stream belongs to a single leader and term.
 struct AppendProgress {
     health: Arc<PeerHealth>,
+    /// Number of requests that have no response yet.
     outstanding: AtomicUsize,
     /// The highest commit index sent to the peer.
     committed: AtomicU64,
@@ -231,7 +232,7 @@ impl AppendProgress {
     }
 }
 
-/// Yields the responses in order, until the first error or rejection. Fails if outstanding appends get no response.
+/// Yields the responses in order, until the first error or rejection. Yields an error if outstanding appends time out.
 fn response_stream<'s>(
     incoming: Streaming<Frame>,
     progress: Arc<AppendProgress>,

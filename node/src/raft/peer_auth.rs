@@ -1,6 +1,6 @@
 //! Authenticates peer RPCs against the membership: the connection's certificate must be for the host of the member that
-//! the call claims to come from. A certificate is therefore useless under another member's ID, and after its member has
-//! been removed.
+//! the call claims to come from. A certificate is therefore useless under another member's ID, and under its own once
+//! that member has been removed.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ use crate::net::tls::is_for_host;
 use crate::telemetry::metrics::Metrics;
 
 /// A node that has not heard from a leader for this long may have missed a membership change. This exceeds the longest
-/// default election timeout; if that is raised, elections start correspondingly later.
+/// default election timeout; with a longer timeout configured, elections start later still.
 const MAX_MEMBERSHIP_AGE: Duration = Duration::from_secs(3);
 
 /// A gRPC interceptor that checks each sender against the membership. Cheap to clone.
@@ -44,7 +44,8 @@ impl PeerAuthInterceptor {
         }
     }
 
-    /// Returns the reason to reject a call that claims to be `from` a node and presents `leaf`, or `None` to accept it.
+    /// Returns the reason to reject a call that claims to come from node `from` and presents the certificate `leaf`, or
+    /// `None` to accept it.
     fn rejection_reason(&self, from: NodeId, leaf: &CertificateDer<'_>) -> Option<String> {
         match self.host_of(from) {
             Some(host) if is_for_host(leaf, &host) => None,
@@ -54,7 +55,8 @@ impl PeerAuthInterceptor {
             None if self.state.was_removed(from) => Some(format!(
                 "node {from} is no member: it was removed from the cluster; empty its data directory, so that it can join as a new member"
             )),
-            // A lagging node first meets new members as leaders or candidates, and must not reject them.
+            // A lagging node may first hear of a new member when that member leads or campaigns, and must not reject
+            // it.
             None if !self.has_current_membership(from) => None,
             None => Some(format!("node {from} is no member")),
         }
@@ -68,8 +70,8 @@ impl PeerAuthInterceptor {
         Some(without_brackets(host).to_owned())
     }
 
-    /// Whether this node is, or recently heard from, a leader other than `from`, and so knows every committed
-    /// membership change.
+    /// Returns `true` if this node knows every committed membership change: it leads with a recently confirmed quorum,
+    /// or it recently heard from a leader other than `from`.
     fn has_current_membership(&self, from: NodeId) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -86,9 +88,9 @@ impl PeerAuthInterceptor {
 }
 
 impl Interceptor for PeerAuthInterceptor {
-    /// Must run after the header check.
+    /// Must run after `CheckHeaders`, which validates the sender header.
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
-        // TLS is only off for a single node on loopback.
+        // A call has no certificate only if TLS is off, which is allowed only for a single node on loopback.
         let certificates = request.extensions().get::<PeerCertificates>();
         let Some(leaf) = certificates.and_then(|PeerCertificates(chain)| chain.first()) else {
             return Ok(request);

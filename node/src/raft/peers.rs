@@ -20,7 +20,7 @@ use super::service::peer_client::PeerClient;
 use super::wire::{CallHeaders, Frame, HelloRequest, HelloResponse, LocalPeer, MAX_FRAME_BYTES};
 pub use crate::compat::raft_peers::*;
 
-/// Timeout of one `Hello` RPC. The operator's next request retries it.
+/// Timeout of one `Hello` RPC. During bootstrap, the operator's next request retries the call.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub type PeerRpcClient = PeerClient<InterceptedService<Channel, CallHeaders>>;
@@ -44,7 +44,7 @@ struct PeerEntry {
 #[derive(Clone)]
 pub struct MemberClients {
     pub append: PeerRpcClient,
-    /// Heartbeats, votes, read indexes and leadership transfers.
+    /// Carries heartbeats, votes, read index requests and leadership transfers.
     pub control: PeerRpcClient,
     pub snapshot: PeerRpcClient,
     pub forward: PeerRpcClient,
@@ -70,12 +70,12 @@ impl Peers {
         &self.connector
     }
 
-    /// Notified whenever this node's snapshot cannot be read for a peer that needs it.
+    /// Returns the signal that fires whenever this node fails to read its snapshot for a peer that needs it.
     pub fn unreadable_snapshot_signal(&self) -> Arc<Notify> {
         Arc::clone(&self.unreadable_snapshot)
     }
 
-    /// `None` if the member's address is invalid.
+    /// Returns the gRPC clients for member `id`, or `None` if its address is invalid.
     pub fn clients_for(&self, id: NodeId, member: &Member) -> Option<MemberClients> {
         let PeerEntry { channels, health } = self.get_or_create_entry(id, member)?;
         let headers = CallHeaders::new(&self.local_node, id);
@@ -122,7 +122,8 @@ impl Peers {
     }
 }
 
-/// Tracks whether a peer responds, and how much of the log it has. Logs only changes, not every heartbeat.
+/// Tracks whether a peer responds, and how much of the log it has. Logs only when the peer's health changes, not on
+/// every heartbeat.
 #[derive(Debug)]
 pub struct PeerHealth {
     node_id: NodeId,

@@ -4,7 +4,7 @@
 //! 2. A follower forwards the proposal to the leader (`raft::forward`). Clients are never redirected.
 //! 3. The leader validates the command, sets its timestamp and encodes it once (`append`).
 //! 4. `group_commit` appends it to the Raft log together with concurrent writes.
-//! 5. Once it is committed, the state machine applies the rules, and its verdict returns to the caller.
+//! 5. Once it is committed, the state machine applies it, and the result is returned to the caller.
 
 mod append;
 mod group_commit;
@@ -42,7 +42,7 @@ use crate::telemetry::trace::{Trace, format_traceparent};
 use crate::time::now;
 use crate::validate::Validator;
 
-/// The request that a command came from.
+/// The credential, trace ID and idempotency key of the request that a command came from.
 #[derive(Clone, Debug)]
 pub struct WriteOrigin {
     /// The caller's credential. The leader authenticates it again if the write is forwarded.
@@ -62,7 +62,7 @@ struct Inner {
     group_commit: GroupCommit,
     forwarder: Forwarder,
     checks: LeaderChecks,
-    /// The validator of `checks` in inline mode, which gives up instead of doing expensive work.
+    /// An inline-mode copy of the validator in `checks`, which fails with `TakesLong` instead of doing expensive work.
     inline_validator: Validator,
     /// Limits how many expensive validations run on blocking threads at once.
     validation_permits: Arc<Semaphore>,
@@ -74,8 +74,10 @@ struct Inner {
 
 /// The checks that the leader runs before it appends a write.
 pub struct LeaderChecks {
+    /// The command validator; use `Self::validator`. The field keeps its released name.
     #[doc(hidden)]
     pub judge: Validator,
+    /// The disk space monitor; use `Self::disk_space`. The field keeps its released name.
     #[doc(hidden)]
     pub room: DiskSpace,
     /// Supplies the timestamp, unless this node's clock is skewed.
@@ -94,12 +96,12 @@ impl LeaderChecks {
         }
     }
 
-    /// Validates commands against schemas, and encrypts secret values.
+    /// The validator that checks commands against schemas and encrypts secret values.
     pub fn validator(&self) -> &Validator {
         &self.judge
     }
 
-    /// Rejects writes when the volumes are almost full.
+    /// The monitor that reports when writes must be rejected because volumes are almost full.
     pub fn disk_space(&self) -> &DiskSpace {
         &self.room
     }
@@ -142,7 +144,7 @@ impl Proposer {
     }
 
     /// Proposes `command`, and waits until the leader has committed and applied it. A rejected command is still `Ok`,
-    /// with the rejection in its verdict.
+    /// with the rejection inside the `WriteResult`.
     pub async fn propose(&self, command: Command, origin: WriteOrigin) -> Result<WriteResult, ProposeError> {
         let name = metrics::command_name(&command);
         let span = Trace::current_span().child("propose", SpanKind::Internal);
@@ -219,7 +221,7 @@ impl Proposer {
     }
 
     /// Appends authenticated writes that a follower forwarded; they are never forwarded again. Yields one result per
-    /// write, in order. Each span ends with its result.
+    /// write, in order. Each write's span ends when its result is ready.
     pub(crate) fn append_forwarded(&self, writes: Vec<(Proposal, Span)>) -> BoxStream<'static, WriteAttempt> {
         let count = u32::try_from(writes.len()).unwrap_or(u32::MAX);
         let Ok(permits) = Arc::clone(&self.inner.write_permits).try_acquire_many_owned(count) else {

@@ -31,7 +31,7 @@ pub enum ReadError {
     /// This node did not apply the index in time.
     #[error("index {index} was not applied here within {} ms", limits::INDEX_WAIT_TIMEOUT.value)]
     Lagging { index: u64 },
-    /// The entry was lost when the cluster was recovered.
+    /// The entry at `index` was lost when the cluster was recovered.
     #[error("log index {index} was lost when this cluster was recovered from an older one: read the current state")]
     Lost { index: u64 },
     /// The local state is older than `max_age`.
@@ -212,7 +212,7 @@ impl Reader {
     }
 }
 
-/// Gets a read index on the leader, which confirms its leadership with a round of heartbeats.
+/// Returns a read index if this node leads, after confirming its leadership with a round of heartbeats.
 async fn local_read_index(raft: &Raft) -> Option<u64> {
     let linearizer = timeout(INDEX_TIMEOUT, raft.get_read_linearizer(POLICY));
     let linearizer = linearizer.await.ok()?.ok()?;

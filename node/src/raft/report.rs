@@ -21,9 +21,9 @@ use super::wire::{Frame, MemberReport};
 use crate::secrets::{Secrets, VoterKeySource};
 use crate::time::now;
 
-/// A member that does not respond in time has no report.
+/// Timeout for fetching a member's report. A member that takes longer is treated as unreachable.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How often a leader asks the others for their free space.
+/// How often the leader polls the other voters for their free disk space.
 const FREE_SPACE_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Produces this node's report, and fetches those of other members. Cheap to clone.
@@ -73,8 +73,8 @@ impl Reporter {
         }
     }
 
-    /// Returns the highest committed index that each voter is known to have on disk, from this leader or, through
-    /// `state`, an earlier one.
+    /// Returns the highest committed index that each voter is known to have on disk, as observed by this leader or as
+    /// recorded in `state` by an earlier one.
     pub fn acked_indexes(&self, state: &StateReader) -> BTreeMap<NodeId, u64> {
         let applied = state.applied_position().map_or(0, |position| position.index);
         let metrics = self.raft.server_metrics();

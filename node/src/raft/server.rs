@@ -35,6 +35,7 @@ use crate::auth::authenticator::Authenticator;
 use crate::shares::Shares;
 use confman_store::types::NodeId;
 
+/// Implements the gRPC service that other members call.
 #[derive(Clone)]
 pub struct PeerService {
     pub raft: Raft,
@@ -47,9 +48,11 @@ pub struct PeerService {
     pub freshness: Freshness,
     pub reporter: Reporter,
     pub membership: MembershipManager,
+    /// Blocks election RPCs until the log is confirmed intact; use `Self::vote_gate`. The field keeps its released
+    /// name.
     #[doc(hidden)]
     pub ballot: VoteGate,
-    /// Bytes of forwarded writes in flight, by the member that sent them.
+    /// Limits the bytes of forwarded writes in flight, per sending member.
     pub forwarded: Shares<NodeId>,
     /// Cancelled during shutdown, after Raft has stopped.
     pub stop: CancellationToken,
@@ -64,8 +67,8 @@ impl Peer for PeerService {
 
     async fn append(&self, request: Request<Streaming<Frame>>) -> Result<Response<FrameStream>, Status> {
         let pending: Arc<Mutex<VecDeque<PendingAppend>>> = Arc::default();
-        // A leader keeps its stream open for its whole term, and sends nothing on it without writes, so shutdown must
-        // end it.
+        // A leader keeps its stream open for its whole term, even when idle, so shutdown must end the stream
+        // explicitly.
         let stopped = || self.stop.clone().cancelled_owned();
         let (reader, freshness) = (self.reader.clone(), self.freshness.clone());
         let requests =
@@ -118,7 +121,7 @@ impl Peer for PeerService {
             .filter(|(number, _)| numbers.binary_search(number).is_err());
         let needed = missing.map(|(_, file)| file.length).fold(0, u64::saturating_add);
         let free = self.reporter.local_report().free_bytes;
-        // Otherwise every attempt would fill the volume completely.
+        // Reject a snapshot that does not fit, since every attempt to receive it would fill the volume.
         if needed > free {
             return Err(Status::failed_precondition(format!(
                 "it needs {needed} bytes for the snapshot in addition to its old state, and {free} are free: give it a larger volume, or an empty one"
@@ -179,7 +182,7 @@ impl Peer for PeerService {
 }
 
 impl PeerService {
-    /// Tells whether this node may vote yet.
+    /// The gate that keeps this node from voting until its log is confirmed intact.
     pub fn vote_gate(&self) -> &VoteGate {
         &self.ballot
     }

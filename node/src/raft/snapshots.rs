@@ -13,7 +13,7 @@ use super::Raft;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Number of snapshot intervals of log retained for lagging followers.
+/// The log is retained back to this many snapshots before the latest one, for lagging followers.
 const RETAINED_INTERVALS: usize = 4;
 
 #[derive(Clone, Copy, Debug)]
@@ -22,6 +22,7 @@ pub struct SnapshotOptions {
     pub log_bytes: u64,
 }
 
+/// Triggers snapshots and purges the log as it grows, until `stop` is cancelled.
 pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: CancellationToken) {
     let mut ticks = tokio::time::interval(CHECK_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
@@ -29,8 +30,8 @@ pub async fn run(raft: Raft, stats: StoreStats, options: SnapshotOptions, stop: 
     let mut triggered_at = None;
     // The end indexes of recent snapshots, oldest first.
     let mut snapshot_ends = VecDeque::new();
-    // Snapshots from before a restart are unknown, so a node that restarts often would never purge. At startup the
-    // whole log counts as new, which reveals whether it is already too large.
+    // Snapshots from before a restart are not in `snapshot_ends`, so a node that restarts often would never purge. At
+    // startup `log_bytes_since_snapshot` covers the whole log, which shows whether the log is already too large.
     let mut is_oversized =
         stats.log_bytes_since_snapshot() > options.log_bytes.saturating_mul(2 * RETAINED_INTERVALS as u64);
     while stop.run_until_cancelled(ticks.tick()).await.is_some() {

@@ -13,16 +13,16 @@ use openraft::{RaftMetrics, ServerState};
 use super::Raft;
 pub use crate::compat::raft_status::*;
 
-/// A node with more committed but unapplied entries is not ready.
+/// A node is not ready while more than this many committed entries are unapplied.
 const MAX_READY_LAG: u64 = 1000;
 
 /// A node without a leader becomes ready this long after startup, so that stale reads survive quorum loss.
 const LEADERLESS_READY_DELAY: Duration = Duration::from_secs(15);
 
-/// A single disk write that takes longer counts as stalled.
+/// The disk counts as stalled once a single write has taken longer than this.
 const DISK_STALL_THRESHOLD: Duration = Duration::from_secs(5);
 
-/// Bounds the query, because Raft does not respond before it runs.
+/// Timeout for querying Raft's state, which gets no response until Raft is running.
 const RAFT_QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Returns this node's Raft status. The caller fills in the backup and encryption key fields.
@@ -100,8 +100,8 @@ pub fn not_ready_reason(raft: &Raft, initialised: bool, uptime: Duration) -> Opt
     }
 }
 
-/// Returns `true` if this node's disk is stalled and lacks entries that are already `committed`. A majority has those
-/// on disk, so this is never true of a majority, however slow their disks are.
+/// Returns `true` if this node's disk is stalled and lacks entries up to the index `committed`. Committed entries are
+/// on a majority's disks, so this cannot hold for a majority of nodes, however slow their disks are.
 pub fn is_lagging_on_stalled_disk(stats: &StoreStats, committed: u64) -> bool {
     stats.current_write_duration() > DISK_STALL_THRESHOLD && stats.durable_index() < committed
 }

@@ -47,6 +47,7 @@ impl HelloResponse {
 }
 
 impl MemberReport {
+    /// The member's wall clock time, or `None` if it reported none.
     pub fn time(&self) -> Option<Timestamp> {
         (self.time != 0).then(|| Timestamp::from_millis(self.time))
     }

@@ -13,7 +13,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::{EncryptionKeySet, Secrets};
 
-/// A mounted Secret takes about a minute to update, so polling more often gains nothing.
+/// How often the key file is reloaded. A mounted Secret takes about a minute to update, so polling more often gains
+/// nothing.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Queries the other voters in the cluster for their encryption keys.
@@ -57,6 +58,8 @@ impl Secrets {
         }
     }
 
+    /// Replaces the loaded keys. Keeps encrypting with the previous key, if it is still listed, until every reachable
+    /// voter has the new one.
     async fn install_keys(&self, mut keys: EncryptionKeySet, voters: &impl VoterKeySource) {
         let before = self.current_key_name();
         if let Some(before) = before.as_ref().filter(|before| keys.is_demoted(before)) {
@@ -79,7 +82,7 @@ impl EncryptionKeySet {
         self.current != previous && self.by_name.contains_key(previous)
     }
 
-    /// Whether every other node has the first key.
+    /// Whether each of `others`, the key names of another node, includes the current key.
     fn is_known_to_all<'a>(&self, others: impl IntoIterator<Item = &'a [String]>) -> bool {
         others.into_iter().all(|names| names.contains(&self.current))
     }

@@ -28,8 +28,9 @@ pub use crate::compat::tasks_backup::*;
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
+/// How often the leader checks whether a scheduled backup is due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// For scheduled backups.
+/// Delay before a failed scheduled backup is retried.
 const RETRY_DELAY: Duration = Duration::from_mins(5);
 const LOG_FILE: &str = "log";
 const SNAPSHOT_DIR: &str = "snapshot";
@@ -83,7 +84,7 @@ struct Inner {
 }
 
 impl Backups {
-    /// `source` and `state` must read the same data volume.
+    /// Creates the backup service for one data volume, which both `source` and `state` must read.
     pub fn for_volume(
         options: BackupOptions,
         source: BackupSource,
@@ -197,7 +198,7 @@ impl Backups {
         }
     }
 
-    /// Returns the time until the next backup is due.
+    /// Takes a backup if one is due, and returns the time until the next one is.
     async fn take_if_due(&self) -> Result<Duration, TakeBackupError> {
         let interval = self.inner.options.interval;
         let newest = self.list().await.inspect_err(|error| self.record_failure(error))?.pop();

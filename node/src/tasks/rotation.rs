@@ -1,7 +1,7 @@
 //! Finds live values that are overdue for rotation according to their schema's `x-confman-rotation-days`.
 //!
-//! Every node scans its own state hourly. The leader also proposes one `NoteRotation` per overdue version, which
-//! triggers the webhooks.
+//! Every node scans its own state hourly. The leader also proposes one `NoteRotation` command per overdue version,
+//! which triggers the webhooks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -56,7 +56,7 @@ struct Inner {
 }
 
 impl RotationTracker {
-    /// Reports nothing as overdue until the first scan.
+    /// Creates a tracker that reports nothing as overdue until its first scan.
     pub fn new(state: StateReader, metrics: Metrics) -> Self {
         let inner = Inner {
             state,
@@ -233,7 +233,7 @@ impl RotationTracker {
     }
 }
 
-/// `None` if the schemas of `version` set no rotation period.
+/// Returns when `version` becomes due for rotation, or `None` if its schemas set no rotation period.
 fn rotation_deadline(version: &Version, schema_set: &SchemaSet) -> Option<Timestamp> {
     let days = schema_set.key_rules(version.key.as_str()).rotation_days?;
     let period_ms = i64::from(days) * MS_PER_DAY;

@@ -36,6 +36,7 @@ struct WaitingRequest {
     namespace: NamespacePath,
     publish_at: Option<Timestamp>,
     submitted_at: Option<Timestamp>,
+    /// True if the request must be published by a person, so that the schedule skips it.
     is_manual: bool,
     /// False for governance requests, which are exempt from their own namespace's freeze.
     changes_values: bool,
@@ -55,6 +56,7 @@ impl WaitingRequest {
     }
 }
 
+/// The approved requests that are not published yet.
 #[derive(Default)]
 struct Schedule(BTreeMap<RequestId, WaitingRequest>);
 
@@ -127,8 +129,8 @@ fn changes_frozen_values(
     Ok(found.is_some_and(|(effect, cluster)| effect.longest_freeze(&cluster, time).is_some()))
 }
 
-/// Publishes `requests` in order and returns those that need a backoff. Stops early on a transient error, leaving the
-/// rest for the next check.
+/// Publishes `requests` in order, and returns those to retry after `RETRY_DELAY`. Stops early on a transient error,
+/// leaving the rest for the next check.
 async fn publish_in_order(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId> {
     let mut failed = Vec::new();
     for id in requests {

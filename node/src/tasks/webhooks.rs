@@ -49,7 +49,7 @@ const IDLE_SCAN_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Directory of the targets' secret files. Without it, every delivery fails.
+    /// Directory of the targets' secret files. If `None`, every delivery fails.
     pub secrets_folder: Option<PathBuf>,
     pub addresses: AddressRules,
     /// PEM file of the CAs trusted for receivers. `None` uses the system roots.
@@ -87,7 +87,7 @@ impl From<OutboxError> for PrepareError {
 }
 
 impl WebhookDispatcher {
-    /// Connects to public receivers through `proxy`.
+    /// Creates a dispatcher that connects to public receivers through `proxy`, if given.
     ///
     /// # Errors
     /// Fails if the CA file cannot be loaded.
@@ -125,7 +125,7 @@ impl WebhookDispatcher {
         }
     }
 
-    /// Runs until the future is dropped.
+    /// Scans the outbox and starts the due deliveries, until the future is dropped.
     async fn send_while_leading(&self) {
         self.inner.outbox.catch_up().await;
         let mut applied = self.inner.outbox.watch_applied();
@@ -244,7 +244,7 @@ impl WebhookDispatcher {
     }
 }
 
-/// A panic counts as a failure.
+/// Reports a finished attempt to the scheduler. A task that panicked counts as a failed attempt.
 fn record_finished_attempt(
     finished: Result<(Id, bool), JoinError>,
     targets: &mut HashMap<Id, TargetId>,

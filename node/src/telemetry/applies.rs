@@ -14,14 +14,15 @@ use super::metrics::{Metrics, command_name};
 use super::spans::Span;
 pub use crate::compat::telemetry_applies::*;
 
-/// Equal to the maximum number of writes waiting to commit.
+/// Number of entry timings kept; equal to the maximum number of writes waiting to commit.
 const CAPACITY: usize = 4096;
 
 #[derive(Clone, Copy, Debug)]
 struct EntryTiming {
     index: u64,
     started: Instant,
-    /// When the entry was written and became visible. Until then, when its state transition was computed.
+    /// When the entry was written and became visible. Before that write, holds the time at which its state transition
+    /// was computed.
     ended: Instant,
     /// Number of audit events that the entry produced.
     events: u32,
@@ -80,6 +81,7 @@ impl ApplyTimings {
         }
     }
 
+    /// Updates the audit event metric, and returns the number of events in `transition`.
     fn record_audit_events(&self, transition: &Transition) -> u32 {
         let mut count = 0;
         for change in &transition.changes {

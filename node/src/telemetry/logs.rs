@@ -16,8 +16,8 @@ use tracing_subscriber::registry::LookupSpan;
 use super::trace::Trace;
 
 const FILTER_ENV_VAR: &str = "CONFMAN_LOG";
-/// openraft warns about every heartbeat that a dead peer misses, whereas the network layer logs only the change. An
-/// explicit `openraft` directive in `CONFMAN_LOG` overrides this.
+/// Log filter applied before `CONFMAN_LOG`, which can override it. Silences openraft's warning about every heartbeat
+/// that a dead peer misses; the network layer logs each change of a peer's health instead.
 const BASE_DIRECTIVES: &str = "openraft=error";
 /// Keys added to lines logged within a request. They replace event fields of the same name.
 const TRACE_ID: &str = "trace_id";
@@ -64,7 +64,7 @@ fn parse_filter(directives: &str) -> anyhow::Result<EnvFilter> {
 /// Formats each event as one JSON object, with the same field names and order as the operator's logs.
 struct JsonFormatter;
 
-/// Timestamp, level and message come first so that the line is easy to read.
+/// One JSON log line. Timestamp, level and message come first so that the line is easy to read.
 #[derive(serde::Serialize)]
 struct JsonLine {
     timestamp: String,

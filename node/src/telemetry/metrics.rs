@@ -1,7 +1,7 @@
 //! The node's Prometheus metrics. Labels have bounded cardinality: never a key, path, principal or error text.
 //!
 //! Each submodule covers one area, with a struct that registers its metrics, `Metrics` methods that update them, and a
-//! `sample` method for gauges that are read at scrape time. To add an area, add a module and a field to `Inner`.
+//! `sample` method for any gauges that are read at scrape time. To add an area, add a module and a field to `Inner`.
 
 mod backup;
 mod http;

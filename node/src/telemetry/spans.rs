@@ -59,7 +59,7 @@ pub fn start(instance: &str) -> Result<Exporter, SpansError> {
     if env_var("OTEL_SERVICE_NAME").is_none() {
         resource = resource.with_service_name(SERVICE_NAME);
     }
-    // Sampler, queue and batch sizes come from the standard variables.
+    // The SDK reads the sampler and the queue and batch sizes from the `OTEL_*` environment variables.
     let provider = SdkTracerProvider::builder()
         .with_batch_exporter(exporter)
         .with_resource(resource.build())
@@ -70,7 +70,7 @@ pub fn start(instance: &str) -> Result<Exporter, SpansError> {
     Ok(Exporter(Some(provider)))
 }
 
-/// `None` if tracing is off.
+/// Returns the configured OTLP endpoint, or `None` if tracing is off.
 fn otlp_endpoint() -> Option<String> {
     let disabled = env_var("OTEL_SDK_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true"))
         || env_var("OTEL_TRACES_EXPORTER").is_some_and(|value| value == "none");
@@ -95,11 +95,11 @@ impl Exporter {
 /// The identifiers propagated in a `traceparent` header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TraceIds {
-    /// Never zero.
+    /// The trace ID; never zero.
     pub trace: u128,
-    /// Never zero.
+    /// The span ID; never zero.
     pub span: u64,
-    /// Bit 0 means sampled.
+    /// The trace flags; bit 0 means sampled.
     pub flags: u8,
 }
 
@@ -136,6 +136,7 @@ impl Span {
         }
     }
 
+    /// Records an already finished child span that ran from `from` to `to`.
     pub fn record_child(
         &self,
         name: &'static str,
@@ -164,7 +165,7 @@ impl Span {
         self.0.as_ref().is_some_and(|context| context.span().is_recording())
     }
 
-    /// Returns `None` while tracing is off.
+    /// Returns the span's identifiers, or `None` for a no-op span.
     pub fn ids(&self) -> Option<TraceIds> {
         let context = self.0.as_ref()?;
         let span = context.span();
@@ -182,7 +183,7 @@ impl Span {
         }
     }
 
-    /// `error_type` is a fixed string, so that it cannot contain a config value.
+    /// Marks the span as failed. `error_type` is a fixed string, so that it cannot contain a config value.
     pub fn set_error(&self, error_type: &'static str) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new("error.type", error_type));

@@ -18,6 +18,7 @@ tokio::task_local! {
     static CURRENT: Trace;
 }
 
+/// The trace context of one HTTP request.
 #[derive(Clone)]
 pub struct Trace {
     /// The `traceparent` header value, `00-TRACE-SPAN-FLAGS`, with this node's span ID.
@@ -57,12 +58,12 @@ impl Trace {
         }
     }
 
-    /// `None` outside a request.
+    /// Returns the current request's trace context, or `None` outside a request.
     pub fn current() -> Option<Self> {
         CURRENT.try_with(Self::clone).ok()
     }
 
-    /// A no-op span outside a request.
+    /// Returns the current request's span, or a no-op span outside a request.
     pub fn current_span() -> Span {
         CURRENT.try_with(|trace| trace.span.clone()).unwrap_or_default()
     }
@@ -71,7 +72,7 @@ impl Trace {
         CURRENT.scope(self, work).await
     }
 
-    /// 32 hex digits.
+    /// The trace ID, as 32 hex digits.
     pub fn id(&self) -> &str {
         &self.traceparent[3..35]
     }
@@ -100,7 +101,7 @@ pub fn format_traceparent(ids: TraceIds) -> String {
     format!("00-{:032x}-{:016x}-{:02x}", ids.trace, ids.span, ids.flags)
 }
 
-/// Returns `None` for a malformed `traceparent`, which the standard says to ignore.
+/// Parses a `traceparent` header. Returns `None` if it is malformed, in which case W3C Trace Context says to ignore it.
 pub fn parse_traceparent(text: &str) -> Option<TraceIds> {
     let mut parts = text.split('-');
     let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
@@ -116,7 +117,7 @@ pub fn parse_traceparent(text: &str) -> Option<TraceIds> {
     let ids = TraceIds {
         trace: u128::from_str_radix(trace, 16).ok()?,
         span: u64::from_str_radix(span, 16).ok()?,
-        // This version defines only the "sampled" flag.
+        // Keep only the "sampled" flag, the only one that Trace Context Level 1 defines.
         flags: u8::from_str_radix(flags, 16).ok()? & 1,
     };
     (ids.trace != 0 && ids.span != 0).then_some(ids)
@@ -128,8 +129,8 @@ fn is_valid_correlation_id(value: &HeaderValue) -> bool {
         && value.as_bytes().iter().all(u8::is_ascii_graphic)
 }
 
-/// Returns an ID that is unique in this process and, thanks to a random seed, very likely globally. IDs are not secret,
-/// so a PRNG avoids a system call for each.
+/// Returns an ID that is unique in this process and, thanks to a random seed, very likely unique across processes. IDs
+/// are not secret, so a PRNG is used to avoid a system call per ID.
 fn next_random_id() -> u64 {
     static STATE: AtomicU64 = AtomicU64::new(0);
     const STEP: u64 = 0x9e37_79b9_7f4a_7c15;

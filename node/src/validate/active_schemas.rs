@@ -15,6 +15,7 @@ use crate::auth::access::lineage;
 /// The cache is cleared when it reaches this size.
 const MAX_CACHED_NAMESPACES: usize = 1_024;
 
+/// The compiled schemas that apply to one namespace.
 pub(super) struct ActiveSchemas {
     pub(super) schema_set: SchemaSet,
     /// The revision of each namespace that contributes a schema.

@@ -45,7 +45,8 @@ impl Validator {
         })
     }
 
-    /// Returns the open requests that would add a violation to the namespace's own view under `lineage`.
+    /// Returns the open requests that would add a violation to the namespace's own effective view under the schemas of
+    /// `lineage`.
     fn invalidated_requests(
         &self,
         view: &SnapshotView<'_>,
@@ -105,8 +106,9 @@ impl Validator {
         Ok(plain.iter().map(PlainSecret::to_warning).collect())
     }
 
-    /// Rejects a new namespace that would reveal to new subjects a secret stored before a schema marked it as one. The
-    /// state machine requires a second admin for values stored as secrets, but cannot recognise these.
+    /// Rejects a new namespace whose roles would let new subjects read an inherited secret that was stored before a
+    /// schema marked it as secret. The state machine requires a second admin for values stored as secrets, but cannot
+    /// recognise these older values.
     pub(super) fn check_secret_exposure(
         &self,
         view: &SnapshotView<'_>,

@@ -1,5 +1,5 @@
 //! Finds values that were stored in plain text before a schema marked their key as encrypted. Stored versions are
-//! immutable, so the messages list them and explain how to replace them.
+//! immutable, so the violations and warnings list the affected versions and explain how to replace the value.
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::schema::{KeyRules, Violation};

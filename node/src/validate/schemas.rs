@@ -45,8 +45,8 @@ impl Validator {
         };
         let compiled = self.compile_supported(view, text);
         if matches!(compiled, Err(ValidationError::Refused(_))) && !find_references(text).is_empty() {
-            // The compiler's error describes stored schemas. Dry-run first, so that a caller who may not read them gets
-            // the state machine's rejection instead.
+            // The compiler's error can reveal the contents of stored schemas. Dry-run first, so that a caller who may
+            // not read those schemas gets the state machine's rejection instead.
             self.dry_run(view, command.clone())??;
             // At cluster version 1, the state machine does not check read access to referenced schemas.
             let version = self.state.cluster_version();
@@ -79,7 +79,8 @@ pub fn compile_with_references(
     if let Some(ready) = cache.get_cached(digest) {
         return Ok(ready.map_err(|error| invalid_schema_rejection(&error)));
     }
-    // Release 0.1.0 accepts such a `$ref` where it is only data, as in `examples`; that schema needs no stored one.
+    // Release 0.1.0 accepts a `$ref` to a stored schema where it is only data, as in `examples`. Such a schema compiles
+    // without loading any stored schema.
     if !find_references(text).is_empty()
         && CompiledSchema::compile(text).is_ok_and(|schema| schema.cluster_version() == 1)
     {

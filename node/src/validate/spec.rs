@@ -69,8 +69,8 @@ impl Validator {
         let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
         let mut verdict = self.build_verdict(view, &request.namespace, &edit, ValidationPurpose::Undo, &may_read)?;
         if let Some(verdict) = verdict.as_mut().filter(|verdict| verdict.views.is_none()) {
-            // No version check is needed, because an undo is void once one of its keys has changed. Before cluster
-            // version 3, it may change immutable keys.
+            // The live version need not be checked, because an undo is void once one of its keys has changed. Before
+            // cluster version 3, an undo may also change immutable keys.
             verdict.live_version = None;
             verdict.violations.retain(|it| !SchemaSet::is_transition_violation(it));
         }
@@ -78,7 +78,7 @@ impl Validator {
     }
 }
 
-/// `None` for a stamped review.
+/// Returns the reviewer of a review sent over HTTP, or `None` for a stamped review from a Kubernetes object.
 pub(super) const fn http_reviewer(review: &Review) -> Option<&Actor> {
     match review {
         Review::Authenticated(review) => Some(&review.actor),
@@ -86,7 +86,8 @@ pub(super) const fn http_reviewer(review: &Review) -> Option<&Actor> {
     }
 }
 
-/// Loads the draft or earlier version that a change would publish. Returns `None` if it names none that exists.
+/// Loads the draft or earlier version that a change would publish. Returns `None` if the change refers to neither, or
+/// if that draft or version no longer exists.
 fn load_stored_value(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,

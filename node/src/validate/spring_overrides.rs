@@ -1,8 +1,8 @@
-//! Finds the descendants that a change affects only as Spring clients read them. The core cannot detect this, because
-//! it neither parses nor decrypts values.
+//! Finds the descendants whose values change only for Spring clients. `confman_core` cannot detect this, because it
+//! neither parses nor decrypts values.
 //!
 //! Spring treats `DB.URL`, `db.url`, and `url` inside the object `db` or an `application.yml` as one property, so a
-//! final key overrides the other spellings. It also merges objects and files with their overrides.
+//! final key overrides the other spellings. Spring also merges objects and files with their overrides.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,8 +18,8 @@ use super::violations::check_deadline;
 use super::{ValidationError, Validator};
 
 impl Validator {
-    /// Returns the descendants in which `edit` starts or stops overriding a value. Returns `None`, without reading any
-    /// descendant, if the final keys lock the same properties as before.
+    /// Returns the descendants in which a final key of `edit` starts or stops overriding a Spring property. Returns
+    /// `None`, without reading any descendant, if the final keys lock the same properties as before.
     pub(super) fn overridden_descendants(
         &self,
         state: &SnapshotView<'_>,
@@ -118,6 +118,7 @@ impl Validator {
         Ok(locks)
     }
 
+    /// Returns `true` if `namespace` sets a Spring property that `wider` locks and `narrower` does not.
     fn has_locked_property(
         &self,
         state: &SnapshotView<'_>,
@@ -134,7 +135,8 @@ impl Validator {
             };
             let next = state.visit_live_versions(range, &mut PageBudget::for_items(super::MAX_KEYS), |version| {
                 if let Some(value) = version.value.as_ref().filter(|_| !overrides) {
-                    // Any other value is a single property regardless of its contents, so it need not be decrypted.
+                    // Only mergeable values need decrypting: any other value is a single property regardless of its
+                    // contents.
                     let value = if spring_may_merge(&version.key, value) {
                         self.secrets.decrypt_or_original(namespace, &version.key, value)
                     } else {

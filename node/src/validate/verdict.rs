@@ -74,8 +74,8 @@ impl Validator {
             None => None,
         };
         let Some(effect) = effect else {
-            // The namespace does not exist here. If it does at apply time, a verdict without its schemas counts as
-            // outdated.
+            // The namespace does not exist in this node's state yet. If it exists at apply time, the state machine
+            // treats a verdict without its schemas as outdated.
             return Ok(None);
         };
         let schemas = ViewSchemas::new(self, state, &effect)?;
@@ -102,7 +102,8 @@ impl Validator {
                 forbids_undo: report.forbids_undo,
             }));
         } else {
-            // A change set records no versions: if its keys have changed, it is superseded before its verdict is used.
+            // Only a single-key edit records the live version. A change set whose keys have changed is superseded
+            // before its verdict is used.
             let keys: Vec<_> = effect.own_view().keys().collect();
             if let [only] = keys.as_slice() {
                 verdict.live_version = Some(only.before().map_or(0, |origin| origin.version));
@@ -114,8 +115,8 @@ impl Validator {
         Ok(Some(verdict))
     }
 
-    /// Returns `true` if a descendant binds a schema, or if its values may be overridden by a final key or merged with
-    /// a changed one.
+    /// Returns `true` if a descendant binds a schema, or if a descendant's values may be overridden by a final key or
+    /// merged with a changed value.
     fn depends_on_descendants(
         &self,
         state: &SnapshotView<'_>,
@@ -152,7 +153,8 @@ impl Validator {
         namespace: &NamespacePath,
         edit: &Edit<'_>,
     ) -> Result<bool, ValidationError> {
-        // A missing value may also be a rollback to a version that this node has not applied yet.
+        // Edits without a value do not qualify: besides a deletion, that may be a rollback to a version that this node
+        // has not applied yet.
         let Edit::Values(values) = edit else { return Ok(false) };
         let ([(key, Some(value))], true) = (values.as_slice(), schema_set.is_property_only()) else {
             return Ok(false);

@@ -17,15 +17,16 @@ struct Layer {
     namespace: NamespacePath,
     /// The value that each key had before this layer was added.
     replaced: Vec<(ConfigKey, Option<SchemaValue>)>,
-    /// Loaded only when another layer is added on top.
+    /// The namespace's final keys, loaded only when another layer is added on top.
     final_keys: Option<BTreeSet<ConfigKey>>,
 }
 
+/// An effective view as a JSON object, which can be switched from one namespace's view to another's.
 pub(super) struct ViewObject<'a, 'v> {
     validator: &'a Validator,
     state: &'a SnapshotView<'v>,
     object: NamespaceDocument,
-    /// Ordered from the root down.
+    /// The layers currently in `object`, from the root down.
     layers: Vec<Layer>,
 }
 
@@ -39,8 +40,8 @@ impl<'a, 'v> ViewObject<'a, 'v> {
         }
     }
 
-    /// Switches the object to the stored view over `layers`, given nearest first. A caller that modifies it must
-    /// restore it before the next call.
+    /// Switches the object to the stored view over `layers`, given nearest first. A caller that modifies the returned
+    /// object must undo its changes before the next call.
     pub(super) fn load<'p>(
         &mut self,
         layers: impl DoubleEndedIterator<Item = &'p NamespacePath>,

@@ -1,5 +1,5 @@
-//! Resolves the compiled schemas for each view of an effect. Many namespaces usually share few schemas, so each
-//! distinct set is built once.
+//! Resolves the compiled schemas for each effective view that an edit affects. Many namespaces usually share few
+//! schemas, so each distinct set is built once.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -21,10 +21,11 @@ enum Binding<'e> {
     Stored(&'e SchemaReference),
 }
 
+/// The schema set of each effective view that an edit affects.
 pub(super) struct ViewSchemas<'e> {
     /// The distinct schema sets. The first belongs to the edited namespace.
     sets: Vec<SchemaSet>,
-    /// For each of [`Effect::views`], its index in `sets`.
+    /// Each view that the edit affects, paired with the index of its schema set in `sets`.
     set_by_view: Vec<(&'e ViewEffect, usize)>,
     /// The namespaces that bind a schema with constraints across keys.
     pub(super) cross_key_owners: Vec<&'e NamespacePath>,
@@ -76,12 +77,13 @@ impl<'e> ViewSchemas<'e> {
         Ok(schemas)
     }
 
-    /// Yields each view with its schema set and that set's index, which is equal for views with the same schemas.
+    /// Yields each view with its schema set and that set's index. Views with the same schemas get the same index.
     pub(super) fn views(&self) -> impl Iterator<Item = (&'e ViewEffect, &SchemaSet, usize)> {
         let views = self.set_by_view.iter();
         views.filter_map(|(view, set)| Some((*view, self.sets.get(*set)?, *set)))
     }
 
+    /// Returns the rules for `key` under the edited namespace's own schemas, ignoring those of descendants.
     pub(super) fn own_rules(&self, key: &ConfigKey) -> KeyRules {
         let own = self.sets.first().map(|own| own.key_rules(key.as_str()));
         own.unwrap_or_default()

@@ -18,15 +18,15 @@ use super::view_object::ViewObject;
 use super::view_schemas::ViewSchemas;
 use super::{MayRead, ValidationError, Validator};
 
-/// Keyword of the single violation that replaces those in descendants that the caller may not read.
+/// Keyword of the placeholder violation that stands in for all violations in descendants that the caller may not read.
 const DESCENDANT_SCHEMA: &str = "descendant-schema";
 
-/// Which transition is being validated.
+/// The kind of transition that is being validated.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ValidationPurpose {
-    /// The edit, which writes new values.
+    /// An edit that writes new values.
     Write,
-    /// The edit, which restores earlier values. Deprecated keys allow this.
+    /// An edit that restores earlier values, which is allowed even for deprecated keys.
     Undo,
     /// The reverse of the edit, to check whether it could be undone later.
     LaterUndo,
@@ -35,7 +35,7 @@ pub(super) enum ValidationPurpose {
 #[derive(Default)]
 pub(super) struct ViolationReport {
     pub(super) violations: Vec<Violation>,
-    /// Whether any violation concerns an immutable or encrypted key.
+    /// Whether any violation concerns an immutable or encrypted key, which rules out an undo.
     pub(super) forbids_undo: bool,
 }
 
@@ -75,7 +75,8 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         }
     }
 
-    /// Returns the new violations in every view. Those in a descendant are only detailed if the caller `may_read` it.
+    /// Returns the new violations in every view. A descendant's violations are listed only if `may_read` allows that
+    /// namespace; the others are replaced by one placeholder.
     pub(super) fn run(
         mut self,
         schemas: &ViewSchemas<'a>,
@@ -99,7 +100,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
                 without_overrides.entry(set).or_insert_with(|| violations.clone());
             }
             report.forbids_undo |= violations.iter().any(forbids_undo);
-            // Deprecation applies to writing a key under that schema, not to inheriting it.
+            // Deprecation forbids only writing a key in the edited namespace, not inheriting it.
             violations.retain(|it| it.keyword != DEPRECATED || (own.is_none() && self.is_written(view, it)));
             let Some(own) = &own else {
                 own = Some(violations);
@@ -183,7 +184,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             .map(|(key, parsed)| (key, object.replace(key, parsed)));
         let stored: Vec<_> = stored.collect();
         self.validator.defer_if_slow(schema_set, object)?;
-        // Most changes are valid, which saves validating the previous view.
+        // Most changes leave the view valid, and then the previous view need not be validated.
         violations.extend(if schema_set.violations(object).is_empty() {
             limit_violations(schema_set.transition_violations(&only_before, &only_after, keys))
         } else {

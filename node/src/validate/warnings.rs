@@ -1,5 +1,5 @@
-//! Computes the warnings about a change. They are shown with its request, and added to the verdict if the workflow
-//! denies warnings.
+//! Computes the warnings about a change. They are shown with its request, and added to the verdict if
+//! `workflow.warnings` is `deny`.
 
 mod advisory;
 mod rendering;
@@ -36,7 +36,7 @@ struct WrittenValue<'a> {
 }
 
 impl Validator {
-    /// Returns the warnings about `request` in the state `view`. A decided request has none.
+    /// Returns the warnings about `request`, computed from the state in `view`. A request in a final state has none.
     pub fn request_warnings(
         &self,
         view: &SnapshotView<'_>,
@@ -78,13 +78,14 @@ impl Validator {
         match advisory {
             Ok(advisory) => warnings.extend(advisory),
             Err(ValidationError::State(error)) => return Err(error),
-            // Too expensive to validate; the attempt to approve or publish will report that.
+            // Validation could not be completed, so omit the advisory warnings. Approving or publishing will report the
+            // error.
             Err(ValidationError::Refused(_) | ValidationError::Secret(_) | ValidationError::TakesLong) => {}
         }
         Ok(truncate_warnings(warnings))
     }
 
-    /// Adds the warnings about `edit` to `verdict`, if the workflow denies warnings.
+    /// Adds the warnings about `edit` to `verdict`, if `workflow.warnings` is `deny`.
     pub(super) fn add_warnings(
         &self,
         view: &SnapshotView<'_>,
@@ -105,7 +106,7 @@ impl Validator {
         let verdict = verdict.get_or_insert_default();
         let mut warnings = self.blocking_warnings(view, edit, &effect, may_read)?;
         if !validates_effective_views(view)? {
-            // Before effective views are validated, a deletion is not compared with the value that it reveals.
+            // Before cluster version 3, a deletion is not compared with the inherited value that it reveals.
             let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
             warnings.retain(|warning| written.contains(&warning.key));
         }
@@ -122,7 +123,7 @@ impl Validator {
         Ok(())
     }
 
-    /// Returns the warnings that `workflow.warnings: deny` rejects.
+    /// Returns the warnings that block a change under `workflow.warnings: deny`.
     fn blocking_warnings(
         &self,
         view: &SnapshotView<'_>,
@@ -220,6 +221,7 @@ fn invalid_syntax_warning(put: &WrittenValue<'_>) -> Option<Warning> {
     Some(Warning::new(Warning::INVALID_SYNTAX, put.key, message))
 }
 
+/// The old or new value of a key, when checking for a change of type.
 #[derive(Clone, Copy)]
 struct ComparedValue<'a> {
     value: &'a ConfigValue,

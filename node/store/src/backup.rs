@@ -15,7 +15,7 @@ use crate::model::{Entry, LogId};
 use crate::snapshot::{SnapshotDir, SnapshotError, build};
 use crate::state::SharedState;
 
-/// Larger than any valid proposal.
+/// Maximum size of one entry in a backup's entry file. Larger than any valid proposal.
 const MAX_ENTRY_BYTES: u32 = 64 << 20;
 
 /// Produces backups from an open store. Cheap to clone.
@@ -73,7 +73,8 @@ impl BackupSource {
         let last = last_log_id_of(snapshot.as_ref()).map_or(last, |covered| covered.max(last));
         match self.write_entries(log, snapshot.as_ref(), last) {
             Ok(()) => return Ok(BackupContents { snapshot, last }),
-            // A newer snapshot was built in the meantime and the entries before it were purged. Start over.
+            // The entries were probably purged because a newer snapshot was built in the meantime. Retry once with an
+            // up-to-date snapshot.
             Err(BackupError::Log(_)) => {}
             Err(error) => return Err(error),
         }

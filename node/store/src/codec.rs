@@ -73,7 +73,7 @@ pub enum Kind {
     /// The config namespace path that a `ConfigNamespace` object claims.
     ClaimedPath = 20,
     ConfigEntry = 21,
-    /// The live version of a key, or its number.
+    /// A key's live version, or only its number if the value is large.
     LiveRow = 22,
     Version = 23,
     PublishRequest = 24,
@@ -106,7 +106,7 @@ pub enum Kind {
     AppendResponse = 71,
 }
 
-/// Fatal to the node if the record came from its own disk or log.
+/// Why a record could not be decoded. Fatal to the node if the record came from its own disk or log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
     #[error("a record of {actual} bytes is shorter than its envelope of {HEADER_BYTES} bytes; it is damaged")]
@@ -116,7 +116,7 @@ pub enum CodecError {
          wrote it, or a newer one"
     )]
     UnknownFormat { found: u8 },
-    /// Checksum mismatch.
+    /// The record's checksum does not match its bytes.
     #[error("the checksum of the {expected:?} record does not match; its bytes are damaged")]
     Damaged { expected: Kind },
     /// The record is not of the expected kind: a newer binary wrote it, or it is stored under the wrong key.
@@ -172,14 +172,14 @@ pub fn encode<R: Record>(record: &R) -> Vec<u8> {
     bytes
 }
 
-/// Byte fields share the buffer of `bytes` instead of copying it.
+/// Decodes a record without copying: its byte fields share the buffer of `bytes`.
 pub fn decode<R: Record>(mut bytes: Bytes) -> Result<R, CodecError> {
     check_envelope(R::KIND, &bytes)?;
     bytes.advance(HEADER_BYTES);
     decode_body(bytes)
 }
 
-/// Copies the byte fields.
+/// Decodes a record from a borrowed slice, copying its byte fields.
 pub fn decode_slice<R: Record>(bytes: &[u8]) -> Result<R, CodecError> {
     check_envelope(R::KIND, bytes)?;
     decode_body(&bytes[HEADER_BYTES..])

@@ -1,4 +1,4 @@
-//! Counters that the log and the state update, and that [`crate::StoreStats`] exposes.
+//! Counters that the log store and the snapshot code update, and that [`crate::StoreStats`] exposes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
@@ -17,7 +17,7 @@ pub(crate) struct Counters {
     pub(crate) log_bytes_at_snapshot: AtomicU64,
     /// Highest log index that is synced to disk.
     pub(crate) durable_index: AtomicU64,
-    /// `None` if no log write is in progress.
+    /// When the current disk write of the log started, or `None` if none is in progress.
     pub(crate) write_started_at: Mutex<Option<Instant>>,
 }
 
@@ -30,7 +30,7 @@ impl Counters {
         counter.fetch_sub(amount as u64, Ordering::Relaxed);
     }
 
-    /// Runs the log I/O `write` and records its start time, so that a hung disk can be detected.
+    /// Runs `write`, a disk write of the log, and records its start time so that a hung disk can be detected.
     pub(crate) fn track_write<T>(&self, write: impl FnOnce() -> T) -> T {
         *self.write_started_at.lock() = Some(Instant::now());
         let written = write();

@@ -20,7 +20,8 @@ impl From<StorageFault> for io::Error {
     }
 }
 
-/// A shared handle to the storage fault. Writers raise it; the node waits for it and then exits. Cheap to clone.
+/// A shared handle to the store's fatal error, if any. Writers raise a fault; the node waits for one and then exits.
+/// Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct FaultHandle {
     sender: Arc<watch::Sender<Option<StorageFault>>>,
@@ -49,7 +50,7 @@ impl FaultHandle {
         }
     }
 
-    /// Records a fault unless one is already set, and returns the first one.
+    /// Records a fault unless one is already set, and returns the first fault that was recorded.
     pub(crate) fn raise(&self, step: &'static str, detail: &impl ToString) -> StorageFault {
         let fault = StorageFault {
             step,
@@ -64,7 +65,7 @@ impl FaultHandle {
         first
     }
 
-    /// Called before every write.
+    /// Returns the recorded fault as an error, if there is one. Writers call this before they write.
     pub(crate) fn check(&self) -> Result<(), StorageFault> {
         self.current().map_or(Ok(()), Err)
     }

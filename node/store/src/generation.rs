@@ -56,7 +56,7 @@ pub enum ReadError {
 
 impl From<rocksdb::Error> for ReadError {
     fn from(error: rocksdb::Error) -> Self {
-        // RocksDB exposes OS errors only as text.
+        // RocksDB exposes OS errors only as text, so match on the message.
         if error.as_ref().contains("Too many open files") {
             Self::TooManyFiles(error)
         } else {
@@ -124,7 +124,7 @@ pub(crate) struct Generation {
     dir: GenerationDir,
     /// Row cache for the state machine, which is the only writer.
     row_cache: Mutex<RowCache>,
-    /// Where the state machine starts its search for expired idempotency keys.
+    /// Cached start of the expiry index, where the state machine starts its search for expired idempotency keys.
     idempotency_expiry_head: Mutex<QueueHead>,
     /// Cache of decoded live values, for readers.
     live_values: LiveValueCache,
@@ -133,11 +133,12 @@ pub(crate) struct Generation {
 /// Upper bound on the overhead of one row in a write batch, beyond its key and value.
 const BATCH_ROW_OVERHEAD_BYTES: usize = 16;
 
-/// Values of at least this size are stored only in the history's blob files; smaller ones also in the live row.
+/// Values of at least this size are stored only in the history's blob files. Smaller values are also copied into the
+/// key's live row.
 pub(crate) const LARGE_VALUE_BYTES: usize = 4 << 10;
 
 impl Generation {
-    /// Creates an empty state if `dir` has none.
+    /// Opens the state database in `dir`, creating an empty one if there is none.
     pub(crate) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<Self, GenerationError> {
         record_headers::check_record_headers(dir)?;
         let database = DB::open_cf_descriptors(&db_options(settings), dir, column_family_descriptors(settings, cache));
@@ -153,7 +154,7 @@ impl Generation {
         Ok(opened)
     }
 
-    /// Opens the state in `dir` read-only and returns its applied position.
+    /// Opens the state in `dir` read-only and returns its `AppliedRow`.
     pub(crate) fn peek_applied_row(dir: &Path) -> Result<AppliedRow, GenerationError> {
         record_headers::check_record_headers(dir)?;
         let names = Family::ALL.map(Family::name);
@@ -215,7 +216,7 @@ impl Generation {
         row.map(|bytes| decode_row(key, &bytes)).transpose()
     }
 
-    /// Like `record`, but through the row cache. For the state machine, which reads the same few rows repeatedly.
+    /// Like `get_record`, but through the row cache. For the state machine, which reads the same few rows repeatedly.
     pub(crate) fn get_cached_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         if !is_cached_family(family) {
             return self.get_record(family, key);
@@ -257,6 +258,7 @@ impl Generation {
         Ok(())
     }
 
+    /// Returns the first `limit` row keys that start with `prefix`.
     pub(crate) fn list_row_keys(
         &self,
         family: Family,
@@ -280,7 +282,8 @@ impl Generation {
         Ok(found)
     }
 
-    /// Like `keys`, for the state machine: skips the tombstones of expired idempotency keys.
+    /// Like `list_row_keys`, for the state machine. A scan of the idempotency expiry index skips its leading
+    /// tombstones.
     pub(crate) fn list_row_keys_for_apply(
         &self,
         family: Family,
@@ -300,7 +303,8 @@ impl Generation {
     }
 }
 
-/// History and audit rows are rarely read back, and would only evict others.
+/// Returns true if rows of `family` go into the row cache. History and audit rows are rarely read back, and would only
+/// displace useful ones.
 fn is_cached_family(family: Family) -> bool {
     match family {
         Family::State => true,

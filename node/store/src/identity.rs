@@ -1,4 +1,4 @@
-//! The node's identity file, whose random ID is tied to the volume, and the lock on the data directory.
+//! The node's identity file, which ties a random node ID to the volume, and the lock on the data directory.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
@@ -13,6 +13,7 @@ use crate::durable;
 use crate::model::NodeIdentity;
 
 const IDENTITY_FILE_NAME: &str = "identity";
+/// Name of the lock file in the data directory.
 pub(crate) const LOCK: &str = "LOCK";
 
 #[derive(Debug, thiserror::Error)]
@@ -48,7 +49,7 @@ pub enum IdentityError {
     OtherCluster { own: ClusterId, other: ClusterId },
 }
 
-/// Exclusive; held until dropped.
+/// An exclusive lock on the data directory, held until this value is dropped.
 #[derive(Debug)]
 pub(crate) struct DataDirLock {
     file: File,
@@ -65,7 +66,8 @@ impl Drop for DataDirLock {
 }
 
 impl DataDirLock {
-    /// Does not wait. The kernel releases the lock when the process exits, even after a crash.
+    /// Locks `dir`, or fails at once if another process holds the lock. The kernel releases the lock when the process
+    /// exits, even after a crash.
     pub(crate) fn acquire(dir: &Path) -> Result<Self, IdentityError> {
         let path = dir.join(LOCK);
         let access = |source| IdentityError::Access {
@@ -108,7 +110,8 @@ impl IdentityFile {
         })
     }
 
-    /// Loads the identity and increments its incarnation, or creates one with a random node ID, and syncs it.
+    /// Loads the identity and increments its incarnation, or creates one with a random node ID. Then durably writes it
+    /// back.
     pub(crate) fn open(dir: &Path) -> Result<Self, IdentityError> {
         let path = dir.join(IDENTITY_FILE_NAME);
         let access = |source| IdentityError::Access {

@@ -83,7 +83,7 @@ pub const COMMITTED_KEY: &[u8] = b"committed";
 pub const LOG_FORMAT_KEY: &[u8] = b"format";
 
 pub const STATE_FORMAT_KEY: &[u8] = &[0x01];
-/// Key of the last applied log id and the membership.
+/// Key of the row that holds the last applied log ID and the membership.
 pub const APPLIED_ROW_KEY: &[u8] = &[0x02];
 pub const CLUSTER_RECORD_KEY: &[u8] = &[0x03];
 pub const AUDIT_HEAD_KEY: &[u8] = &[0x04];
@@ -118,6 +118,7 @@ pub const VERSIONS_PREFIX: u8 = 0x20;
 pub const AUDIT_EVENTS_PREFIX: u8 = 0x30;
 pub const AUDIT_BY_SUBTREE_PREFIX: u8 = 0x31;
 
+/// A column family of the state database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Family {
     /// Small rows that are read by key.
@@ -131,7 +132,7 @@ pub enum Family {
 impl Family {
     pub const ALL: [Self; 3] = [Self::State, Self::History, Self::Audit];
 
-    /// No two families share a prefix.
+    /// Returns the column family that stores `key`. The first byte decides, because no two families share a prefix.
     pub fn for_key(key: &[u8]) -> Self {
         match key.first() {
             Some(&VERSIONS_PREFIX) => Self::History,
@@ -364,7 +365,8 @@ pub fn parse_audit_position(key: &[u8]) -> Option<(u64, u32)> {
     Some((u64::from_be_bytes(*index), u32::from_be_bytes(*seq)))
 }
 
-/// Returns the exclusive upper bound of the keys that start with `prefix`, or `None` if it is all `0xff`.
+/// Returns the exclusive upper bound of the keys that start with `prefix`, or `None` if every byte of `prefix` is
+/// `0xff`.
 pub fn prefix_upper_bound(prefix: &[u8]) -> Option<Vec<u8>> {
     let mut end = prefix.to_vec();
     while let Some(last) = end.pop() {

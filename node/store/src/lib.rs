@@ -2,14 +2,15 @@
 //! peers.
 //!
 //! [`open()`] opens a data directory. It returns the two halves that openraft drives, [`LogStore`] and
-//! [`StateMachine`], and a [`StateReader`] for everything else. A write passes through them in this order:
+//! [`StateMachine`], and a [`StateReader`] for all other reads. A write passes through them in this order:
 //!
 //! 1. [`LogStore`] appends the entry, and acknowledges it after an fsync shared with concurrent appends.
-//! 2. Once the entry is committed, [`StateMachine`] runs the rules and writes the changes in one batch.
+//! 2. Once the entry is committed, [`StateMachine`] evaluates its command and writes the changes in one batch.
 //! 3. The new state becomes visible to [`StateReader`], and the proposer receives an [`EntryResult`].
 //!
-//! [`keys`] documents the on-disk layout, and [`codec`] the record format. Imports point down: `open`, `state_machine`,
-//! then `snapshot` and `view`, `state`, `snapshot_dir`, `generation`, `codec`, `model`.
+//! [`keys`] documents the on-disk layout, and [`codec`] the record format. The modules are layered, and each imports
+//! only from later ones in this list: `open`, `state_machine`, then `snapshot` and `view`, `state`, `snapshot_dir`,
+//! `generation`, `codec`, `model`.
 
 #[doc(hidden)]
 #[rustfmt::skip]

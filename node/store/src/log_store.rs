@@ -60,7 +60,7 @@ struct Inner {
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        // If the thread has already exited, it has nothing left to write.
+        // Ignore a send error: if the flusher thread has already exited, it has nothing left to write.
         drop(self.queue.send(LogWrite::Stop));
         if let Some(flusher) = self.flusher.lock().take()
             && flusher.join().is_err()
@@ -97,6 +97,7 @@ pub enum OpenLogError {
         "{complaint}: part of the Raft log is missing, so this node must not vote. Restore the missing files, or \
          empty the data directory, so that this node joins as a new member"
     )]
+    /// `complaint` describes what is missing.
     BehindFloor { complaint: String },
     #[error("failed to start the thread that writes the log")]
     Thread(#[source] io::Error),
@@ -210,8 +211,8 @@ impl LogStore {
         self.enqueue(LogWrite::TruncateAfter(last_log_id))
     }
 
-    /// The state must already contain the entries up to `upto`, which may be past the end of the log. Removes them from
-    /// the cache and queues their removal from disk.
+    /// Removes the entries up to `upto` from the cache, and queues their removal from disk. The state machine must
+    /// already have applied them. `upto` may be past the end of the log.
     pub(crate) fn enqueue_purge(&self, upto: LogId) -> io::Result<()> {
         let _order = self.inner.append_sequence.lock();
         self.inner.tail.write().purge(upto);
@@ -351,7 +352,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
-        // Persisted with the next append, or when the log is idle.
+        // Only update memory here. The flusher persists the commit index with the next append, or when the log is idle.
         if committed.is_some() {
             *self.inner.committed.write() = committed;
         }

@@ -16,7 +16,7 @@ openraft::declare_raft_types!(
         Node = Member,
 );
 
-/// Random, stored on the member's volume, and never reused.
+/// A member's ID: a random number that is stored on the member's volume and never reused.
 pub type NodeId = u64;
 /// Identifies a leadership by its term and node ID.
 pub type LeaderId = LeaderIdOf<TypeConfig>;
@@ -63,7 +63,7 @@ impl EncodedProposal {
         Self(bytes)
     }
 
-    /// Returns the envelope and the body.
+    /// Returns the encoded bytes, including the envelope.
     pub fn as_bytes(&self) -> &Bytes {
         &self.0
     }
@@ -86,13 +86,14 @@ impl fmt::Debug for EncodedProposal {
     }
 }
 
-/// The state machine's decision on a command: accepted with an outcome, or rejected with a reason.
+/// The result of applying a proposal's command: an outcome if it was accepted, or the reason why it was rejected.
 pub type ProposalResult = Result<Outcome, Rejection>;
 
+/// The state machine's response to one applied log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EntryResult {
     pub position: LogPosition,
-    /// `None` for a blank or membership entry, which has no proposal.
+    /// The command's result, or `None` for a blank or membership entry, which has no proposal.
     pub verdict: Option<ProposalResult>,
 }
 
@@ -106,17 +107,17 @@ pub fn to_log_position(log_id: &LogId) -> LogPosition {
 /// A node's identity, stored on its volume. A pod name cannot serve as one, because it outlives the loss of the volume.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeIdentity {
-    /// Random, from 1 to 2^53 − 1, so that a JSON number represents it exactly.
+    /// A random ID from 1 to 2^53 − 1, so that a JSON number represents it exactly.
     pub node_id: u64,
     /// The number of times that the data directory has been opened.
     pub incarnation: u64,
-    /// `None` until the cluster is known.
+    /// The cluster that this node belongs to, or `None` until that is known.
     pub cluster_id: Option<ClusterId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotFile {
-    /// Without a directory.
+    /// The file name, without a directory.
     pub name: String,
     pub length: u64,
     pub crc32c: u32,
@@ -125,7 +126,7 @@ pub struct SnapshotFile {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotManifest {
     pub meta: SnapshotMeta,
-    /// In the order in which they are sent.
+    /// The snapshot's files, in the order in which they are sent.
     pub files: Vec<SnapshotFile>,
 }
 

@@ -29,7 +29,7 @@ use crate::view::StateReader;
 /// The subdirectory in which a recovery or restore builds the new data.
 pub(crate) const STAGING_DIR: &str = "recovered";
 
-/// Each message says how to fix the error.
+/// Why a data directory could not be opened. Where the administrator can fix the cause, the message says how.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     #[error("failed to create {}", folder.display())]
@@ -78,8 +78,8 @@ pub enum OpenError {
     },
 }
 
-/// The handles to an open data directory. All but the log and the state machine are cheap to clone. The directory is
-/// unlocked once all of them are dropped.
+/// The handles to an open data directory. All but the state machine are cheap to clone. The directory is unlocked once
+/// all of them are dropped.
 pub struct Store {
     pub log: LogStore,
     pub state_machine: StateMachine,
@@ -175,7 +175,8 @@ fn create_dir(dir: &Path) -> Result<(), OpenError> {
     })
 }
 
-/// The floor file is created before the identity, so it must exist if the identity does.
+/// Opens the floor file, or creates it for a new node. It is created before the identity file, so it must exist if the
+/// identity file does.
 fn open_floor(dir: &Path) -> Result<FloorFile, OpenError> {
     let floor = if IdentityFile::exists(dir) {
         FloorFile::open(dir)
@@ -194,8 +195,8 @@ fn align_state_and_log(state: &SharedState, log: &OpenedLog) -> Result<(), OpenE
     let in_snapshot = snapshot
         .as_ref()
         .and_then(|snapshot| snapshot.manifest().meta.last_log_id);
-    // A crash interrupted the installation of this snapshot. openraft would finish it, but only after comparing the log
-    // with the old state.
+    // A snapshot that is newer than the state means that a crash interrupted its installation. Finish it now: openraft
+    // would too, but only after comparing the log with the old state.
     if let Some(snapshot) = snapshot.filter(|_| in_snapshot > state.visible_state().applied.last_applied) {
         install_snapshot(state, &snapshot.manifest().meta, &snapshot).map_err(OpenError::State)?;
     }

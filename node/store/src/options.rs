@@ -34,18 +34,19 @@
 /// The store's memory limits and batch sizes. The defaults keep an idle node under 100 MiB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
-    /// Entries not yet on disk may exceed it. Default 32 MiB.
+    /// Size limit of the in-memory cache of the newest log entries, in bytes. Entries that are not yet on disk may
+    /// exceed the limit. Default 32 MiB.
     pub tail_cache_bytes: usize,
-    /// Shared by both databases. Default 32 MiB.
+    /// Size of the RocksDB block cache that both databases share, in bytes. Default 32 MiB.
     pub block_cache_bytes: usize,
     /// Size of one of the log's two write buffers, in bytes. Default 16 MiB.
     pub log_write_buffer_bytes: usize,
     /// Total size of the state's write buffers, in bytes. A restart after a crash replays at most about this much.
     /// Default 32 MiB.
     pub state_write_buffer_bytes: usize,
-    /// Largest batch that the log writes at once, in bytes. Default 4 MiB.
+    /// Size at which the flusher stops adding writes to one batch, in bytes. Default 4 MiB.
     pub flush_batch_bytes: usize,
-    /// Maximum bytes of entries returned by one `limited_get_log_entries` call. Default 1 MiB.
+    /// Approximate limit on the bytes of entries that one `limited_get_log_entries` call returns. Default 1 MiB.
     pub read_batch_bytes: usize,
     /// How far the durability floor may lag behind the last acknowledged entry, in milliseconds. Default 100.
     pub floor_lag_ms: u64,
@@ -65,7 +66,8 @@ impl Default for Options {
     }
 }
 
-/// Syncs files incrementally, so that an fsync never waits behind a whole file, and keeps RocksDB's info log small.
+/// Returns the RocksDB options that both databases share. They sync files incrementally, so that an fsync never waits
+/// behind a whole file, and keep RocksDB's info log small.
 pub(crate) fn common_db_options() -> rocksdb::Options {
     let mut options = rocksdb::Options::default();
     options.create_if_missing(true);

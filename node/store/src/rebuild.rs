@@ -1,5 +1,5 @@
 //! Builds the data directory of a new cluster's first member from a lost cluster's snapshot and the log entries after
-//! it. Runs offline, and only reads the source. Both recovery and restore use it.
+//! that snapshot. Runs offline, and does not modify its inputs. Used by both recovery and restore.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,9 +20,10 @@ use crate::options::Options;
 use crate::snapshot::{SnapshotDir, SnapshotError, build, install_snapshot};
 use crate::state_machine::{LogReplayer, ReplayError};
 
+/// Describes the cluster that a recovery or restore creates.
 #[derive(Clone, Debug)]
 pub struct NewClusterSpec {
-    /// Must differ from the lost cluster's.
+    /// The new cluster's ID, which must differ from the lost cluster's.
     pub cluster_id: ClusterId,
     /// The `host:port` at which peers reach the first member.
     pub address: String,
@@ -42,6 +43,7 @@ pub struct RebuildSummary {
     pub kept_index: u64,
     /// The log index at which the new cluster continues.
     pub at_index: u64,
+    /// The ID of the lost cluster.
     pub lost: ClusterId,
 }
 
@@ -81,12 +83,12 @@ pub enum RebuildError {
     /// The source was never initialised, or the state machine rejected the recovery.
     #[error("the cluster cannot be recovered: {0}")]
     Refused(String),
-    /// An interrupted run with different arguments has left a finished result.
+    /// The staging directory holds the complete result of an interrupted run that had different arguments.
     #[error("an interrupted run has made {made} in {}; remove nothing, and run it again with the same arguments", folder.display())]
     OtherRun {
         /// A description of that run's result.
         made: String,
-        /// The staging directory that holds it.
+        /// The staging directory that holds that result.
         folder: PathBuf,
     },
     #[error("the volume belongs to cluster {found}, not to {expected}")]
@@ -110,7 +112,8 @@ impl RebuildError {
 /// Builds a new data directory in `dir`, which must be empty or absent, from `snapshot` and the `entries` after it.
 ///
 /// # Errors
-/// If `dir` is not empty, on an I/O error, or if the requested index is unavailable. The partial result is unusable.
+/// If `dir` is not empty, on an I/O error, or if the requested index is unavailable. Any data that a failed call leaves
+/// in `dir` is unusable.
 pub async fn rebuild(
     dir: &Path,
     options: &Options,
@@ -169,7 +172,7 @@ pub(crate) fn check_dir_is_empty(dir: &Path) -> Result<(), RebuildError> {
     };
     for entry in entries {
         let name = entry.map_err(RebuildError::file_error("read", dir))?.file_name();
-        // Ignore the directory of a fresh file system, and the lock file of an earlier open.
+        // Ignore a fresh file system's `lost+found`, and the lock file left by an earlier open.
         if name != "lost+found" && name != LOCK {
             return Err(RebuildError::NotEmpty { folder: dir.to_owned() });
         }

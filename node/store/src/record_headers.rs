@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 const BLOCK_BYTES: u64 = 32 << 10;
 const RECYCLABLE_RECORD_TYPES: [u8; 6] = [5, 6, 7, 8, 11, 131];
 
-/// The file has a record type that Confman never writes.
+/// A RocksDB manifest or write-ahead log has a record type that Confman never writes.
 #[derive(Debug, thiserror::Error)]
 #[error("{} is damaged; empty the data directory, so that this node joins as a new member", .0.display())]
 pub struct DamagedHeader(PathBuf);

@@ -24,12 +24,12 @@ use crate::rebuild::{NewClusterSpec, RebuildError, RebuildSummary, check_dir_is_
 use crate::snapshot::{SnapshotDir, build};
 use crate::{crash_point, durable};
 
-/// Written once the staged data is complete.
+/// Name of the marker file that is written once the staged data is complete.
 const COMPLETE_MARKER: &str = "complete";
 const STAGED_DATA_DIR: &str = "data";
 const DOWNLOAD_DIR: &str = "backup";
 const OLD_DATA_PREFIX: &str = "before-recovery-";
-/// Everything in a data directory except the lock file, which is never moved. The identity must be moved last.
+/// Names of everything in a data directory except the lock file, which is never moved. The identity must be moved last.
 const DATA_DIR_ENTRIES: [&str; 5] = ["log", "state", "snapshots", "floor", "identity"];
 
 /// Recovers the volume in `dir`, which must belong to the cluster `lost`. Returns `None` if an interrupted run had
@@ -78,7 +78,7 @@ pub async fn recover(
 }
 
 /// Moves the data of cluster `lost` aside, so that the node starts empty and can join another cluster. Returns false if
-/// `dir` has no data of that cluster. Safe to repeat after an interruption.
+/// `dir` has no data of that cluster. After an interruption, calling it again finishes the move.
 ///
 /// # Errors
 /// If the directory is in use, or on an I/O error.
@@ -100,7 +100,7 @@ pub fn set_aside_cluster_data(dir: &Path, lost: &ClusterId) -> Result<bool, Rebu
 /// Deletes the `before-recovery-…` directories in `dir`. Returns false if there are none.
 ///
 /// # Errors
-/// If one cannot be removed.
+/// If `dir` cannot be listed, or one of those directories cannot be removed.
 pub fn remove_set_aside_data(dir: &Path) -> io::Result<bool> {
     let mut found = false;
     for entry in fs::read_dir(dir)? {
@@ -143,7 +143,7 @@ pub async fn read_last_log_position(
         .map_or(last, |applied| applied.max(last)))
 }
 
-/// A restore from a backup in progress. Holds the lock on the target directory.
+/// An in-progress restore from a backup. Holds the lock on the target directory.
 #[derive(Debug)]
 pub struct Restore {
     dir: PathBuf,
@@ -191,7 +191,7 @@ impl Restore {
     }
 }
 
-/// A resumed run compares the completion marker's content with its own arguments.
+/// Returns the content of the completion marker, which a resumed run compares with its own arguments.
 fn marker_text(lost: &ClusterId, new_cluster: &NewClusterSpec) -> String {
     format!(
         "cluster {} at {} from cluster {lost}",
@@ -204,7 +204,8 @@ fn mark_complete(staging: &Path, lost: &ClusterId, new_cluster: &NewClusterSpec)
         .map_err(RebuildError::file_error("write", staging))
 }
 
-/// Swaps in the data of an interrupted run and returns true if it was complete; otherwise deletes it.
+/// Handles the staging directory of an interrupted run. If the staged data is complete, swaps it in and returns true;
+/// otherwise deletes it and returns false.
 fn resume_interrupted_run(
     dir: &Path,
     lost: Option<&ClusterId>,

@@ -1,7 +1,7 @@
 //! Detects divergence between replicas with a rolling hash of the rows that each entry writes.
 //!
-//! Replicas that applied the same entries have the same hash. One whose hash differs from the majority's is corrupt or
-//! has applied an entry differently, and stops.
+//! Replicas that applied the same entries have the same hash. A replica whose hash differs from the majority's is
+//! corrupt or has applied an entry differently, and stops.
 //!
 //! Another binary version may encode the same content differently. Each hash therefore records the version that
 //! produced it, only hashes of the same version are compared, and each comparison starts a new hash.
@@ -10,7 +10,8 @@ use confman_core::digest::Digest;
 use confman_core::proposal::{Checkpoint, CompareReplicas};
 use sha2::{Digest as _, Sha256};
 
-/// This binary's version. A build that changes the golden bytes of any row must have a different one.
+/// This binary's version. A build that changes the encoding of any row, as pinned by the golden files, must have a
+/// different version.
 const BINARY_VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The rolling hash since the last replica comparison, and the checkpoint taken at that comparison.

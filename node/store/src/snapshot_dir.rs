@@ -122,7 +122,7 @@ pub(crate) fn is_state_file(name: &str) -> bool {
 
 pub type Snapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotDir>;
 
-/// The files received by an interrupted transfer. Dropping it deletes its directory.
+/// The files received by an interrupted transfer. Dropping this value deletes their directory.
 pub(crate) struct PartialSnapshot {
     pub(crate) snapshot: SnapshotDir,
     /// Indexes of the complete files.
@@ -182,7 +182,8 @@ impl SnapshotDir {
         &self.0.manifest
     }
 
-    /// Iterates over the files in chunks of at most `chunk_bytes`, skipping the file indexes in `skip`. Reads block.
+    /// Iterates over the files in chunks of at most `chunk_bytes`, skipping the file indexes in `skip`. The iterator
+    /// does blocking I/O.
     pub fn chunks(&self, chunk_bytes: usize, skip: &[u32]) -> SnapshotChunks {
         SnapshotChunks {
             snapshot: self.clone(),
@@ -216,7 +217,7 @@ impl SnapshotDir {
     }
 }
 
-/// `INDEX-TERM-NODE`.
+/// Returns the name of a snapshot's directory, `INDEX-TERM-NODE`, from its last log ID.
 pub(crate) fn snapshot_dir_name(last: Option<&LogId>) -> String {
     let (index, term, node) = last.map_or((0, 0, 0), |last| {
         (last.index, last.leader_id.term, last.leader_id.node_id)

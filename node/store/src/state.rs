@@ -28,7 +28,7 @@ use crate::model::to_log_position;
 use crate::options::Options;
 use crate::snapshot_dir::{PartialSnapshot, SnapshotDir};
 
-/// Kept in memory, because every request needs some of them.
+/// All config namespaces by path. Kept in memory, because every request needs some of them.
 pub type NamespaceMap = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 
 /// The state that readers see: the database, with the in-memory data and applied position that belong to it.
@@ -36,7 +36,7 @@ pub(crate) struct VisibleState {
     pub(crate) generation: Arc<Generation>,
     pub(crate) namespaces: Arc<NamespaceMap>,
     pub(crate) cluster: Option<Arc<ClusterRecord>>,
-    /// The API keys that callers have presented, by token digest. Cached until an entry changes an API key.
+    /// The API keys that callers have presented, by token digest. Cached until a log entry changes an API key.
     pub(crate) api_keys: Arc<RwLock<BTreeMap<Digest, Arc<ApiKeyRecord>>>>,
     pub(crate) applied: AppliedRow,
 }
@@ -109,7 +109,7 @@ pub(crate) struct StateOpenArgs {
 
 impl SharedState {
     /// Returns `read` unchanged, and raises a storage fault if it failed because of corruption. A node with a corrupt
-    /// state must not keep serving next to healthy ones.
+    /// state must not keep serving alongside healthy nodes.
     pub(crate) fn raise_fault_if_corrupt<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
         read.inspect_err(|error| {
             if error.is_corruption() {

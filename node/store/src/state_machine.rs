@@ -2,12 +2,13 @@
 //!
 //! Entries are applied in batches:
 //!
-//! 1. Each proposal is decoded and passed to the rules in `confman_core::apply`.
+//! 1. Each proposal is decoded and evaluated by `confman_core::apply`.
 //! 2. Its changes go into an in-memory overlay, where later entries of the batch can read them.
 //! 3. The overlay and the applied position are written in one atomic RocksDB batch.
 //! 4. The new state becomes visible to readers, and each proposer receives its result.
 //!
-//! Any error raises a storage fault, which stops the node.
+//! A failure to apply an entry or to install a snapshot raises a storage fault, which stops the node. Errors from the
+//! entry stream, and from joining a blocking task, are only returned to openraft.
 
 mod overlay;
 mod replay;
@@ -40,12 +41,13 @@ use crate::snapshot_dir::{Snapshot, SnapshotDir};
 use crate::state::{SharedState, VisibleState};
 use crate::view::rows::View;
 
-/// Bounds how long the first entry waits for its result, and how long apply blocks its thread.
+/// Maximum number of entries in one batch. Bounds how long the first entry waits for its result, and how long applying
+/// the batch blocks its thread.
 const MAX_BATCH_ENTRIES: usize = 256;
 /// A batch is written once its changes reach this size.
 const MAX_BATCH_BYTES: usize = 4 << 20;
 
-/// Always fatal, because skipping a committed entry would make this replica diverge.
+/// Why an entry could not be applied. Always fatal, because skipping a committed entry would make this replica diverge.
 #[derive(Debug, thiserror::Error)]
 enum ApplyError {
     #[error("failed to decode the proposal at index {index}")]
@@ -83,7 +85,7 @@ impl ApplyBatch {
         }
     }
 
-    /// Skips the divergence check.
+    /// Starts a batch for an offline recovery, which skips the divergence check.
     fn for_recovery(base: Arc<VisibleState>) -> Self {
         Self {
             is_recovery: true,
@@ -95,7 +97,7 @@ impl ApplyBatch {
         self.results.len() >= MAX_BATCH_ENTRIES || self.view.batch_bytes() >= MAX_BATCH_BYTES
     }
 
-    /// Runs the rules on `entry`, and stages its changes and its result.
+    /// Evaluates the command in `entry`, if any, and stages the entry's changes and result.
     fn stage_entry(
         &mut self,
         entry: Entry,

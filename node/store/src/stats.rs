@@ -26,7 +26,8 @@ pub struct StoreStats {
 }
 
 impl StoreStats {
-    /// Only the first registration takes effect.
+    /// Registers `observer`, which the state machine calls as it applies entries. Only the first registration takes
+    /// effect.
     pub fn set_apply_observer(&self, observer: ApplyObserver) {
         self.state.observer.set(observer);
     }
@@ -51,12 +52,12 @@ impl StoreStats {
         self.log_options.get_ticker_count(Ticker::WalFileSynced)
     }
 
-    /// Includes entries that are not durable yet.
+    /// Number of entries appended to the log since startup, including those that are not durable yet.
     pub fn appended_entries(&self) -> u64 {
         self.counters.appended_entries.load(Ordering::Relaxed)
     }
 
-    /// Number of entries that the log has synced.
+    /// Number of log entries synced to disk since startup.
     pub fn flushed_entries(&self) -> u64 {
         self.counters.flushed_entries.load(Ordering::Relaxed)
     }
@@ -70,7 +71,7 @@ impl StoreStats {
         self.counters.durable_index.load(Ordering::Relaxed)
     }
 
-    /// How long the log's current disk write has been running, or zero if none is.
+    /// How long the log's current disk write has been running, or zero if no write is in progress.
     pub fn current_write_duration(&self) -> Duration {
         let since = *self.counters.write_started_at.lock();
         since.map_or(Duration::ZERO, |since| since.elapsed())
@@ -83,7 +84,8 @@ impl StoreStats {
     /// RocksDB's memory: the write buffers and table readers of both databases, and the shared block cache.
     pub fn rocksdb_memory_bytes(&self) -> u64 {
         let generation = self.state.visible_state().generation.clone();
-        // Ask the cache itself, because every column family reports all of it as its own.
+        // Read the block cache's usage from the cache itself, because every column family reports the whole cache as
+        // its own.
         memory_excluding_block_cache(&self.log)
             + memory_excluding_block_cache(generation.database())
             + self.state.cache.get_usage() as u64
@@ -107,7 +109,7 @@ fn memory_excluding_block_cache(database: &DB) -> u64 {
         + sum_property(database, properties::ESTIMATE_TABLE_READERS_MEM)
 }
 
-/// Sums over all column families. An unavailable property counts as 0.
+/// Sums the integer RocksDB property `name` over all column families. An unavailable property counts as 0.
 pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
     let families = [keys::LOG_FAMILY, keys::META_FAMILY]
         .into_iter()

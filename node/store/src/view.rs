@@ -51,7 +51,7 @@ pub struct SnapshotRows<'r> {
     snapshot: OnceCell<SnapshotWithThreadMode<'r, DB>>,
 }
 
-/// A consistent view of the whole state, which supports the rules' lookups and paged lists.
+/// A consistent view of the whole state. Implements `StateView`, and also lists rows in pages.
 pub type SnapshotView<'r> = View<SnapshotRows<'r>>;
 
 /// Reads the latest rows without a snapshot, so two lookups may see different states.
@@ -158,7 +158,7 @@ impl StateReader {
         self.shared.watch_position()
     }
 
-    /// Runs `read` on a consistent view of the state. Blocks only for as long as `read` takes.
+    /// Runs `read` on a consistent view of the state. Does not wait for writers.
     pub fn read<T>(&self, read: impl FnOnce(&SnapshotView<'_>) -> T) -> T {
         let state = self.shared.visible_state();
         let rows = SnapshotRows {
@@ -176,7 +176,8 @@ impl StateReader {
         })
     }
 
-    /// Returns a key's live version from the cache. A miss costs one lookup, or two for a large value.
+    /// Returns a key's live version, from the cache if possible. A miss costs one database lookup, or two for a large
+    /// value.
     pub fn get_live_version(
         &self,
         namespace: &NamespacePath,
@@ -227,17 +228,17 @@ impl StateReader {
         Ok(found)
     }
 
-    /// `None` before bootstrap. The `Arc` stays the same until the record changes.
+    /// Returns the cluster record, or `None` before bootstrap. The `Arc` stays the same until the record changes.
     pub fn cluster(&self) -> Option<Arc<ClusterRecord>> {
         self.shared.visible_state().cluster.clone()
     }
 
-    /// Commands and formats of later versions may not be written yet.
+    /// Returns the current cluster version. Commands and formats of later versions must not be written yet.
     pub fn cluster_version(&self) -> u16 {
         self.cluster().map_or(FIRST_VERSION, |cluster| cluster.version)
     }
 
-    /// A removed node may never rejoin.
+    /// Returns true if node `id` was removed from the cluster. A removed node may never rejoin.
     pub fn was_removed(&self, id: NodeId) -> bool {
         self.shared.visible_state().applied.removed.contains(&id)
     }
@@ -247,12 +248,12 @@ impl StateReader {
         self.shared.visible_state().applied.kept.get(&id).copied().unwrap_or(0)
     }
 
-    /// Does not read the disk.
+    /// Returns all config namespaces, from memory.
     pub fn namespaces(&self) -> Arc<NamespaceMap> {
         Arc::clone(&self.shared.visible_state().namespaces)
     }
 
-    /// Does not read the disk.
+    /// Returns the config namespace at `path`, from memory.
     pub fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
         self.shared.visible_state().namespaces.get(path).cloned()
     }

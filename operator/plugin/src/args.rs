@@ -1,4 +1,4 @@
-//! Top-level command-line arguments. Each subcommand defines its own under `command`.
+//! Top-level command-line arguments. Each subcommand defines its own arguments in its module under `command`.
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 

@@ -1,4 +1,5 @@
-//! Chooses a command's backend: Kubernetes objects, or in direct mode only the HTTP API of the nodes at `--url`.
+//! Chooses a command's backend: either Kubernetes objects, or *direct mode*, which uses only the HTTP API of the nodes
+//! at `--url`.
 
 pub(crate) mod http_api;
 
@@ -14,10 +15,10 @@ use crate::failure::{Failure, FailureKind};
 use crate::location::ConfigLocation;
 use crate::output::print_notice;
 
-/// Time limit for asking Kubernetes whether it has an object for the target.
+/// Timeout of the check whether Kubernetes has an object for the target.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The subject of a command, which determines whether direct mode is used.
+/// The namespace, key or request that a command acts on, which determines whether direct mode is used.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Target<'a> {
     /// A namespace to import or export.
@@ -26,7 +27,7 @@ pub(crate) enum Target<'a> {
     Location(&'a str),
     /// A publish request, by name or ID.
     Request(&'a str),
-    /// The command names no subject.
+    /// The command names no target.
     Any,
 }
 

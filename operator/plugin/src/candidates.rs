@@ -17,7 +17,7 @@ use crate::request::{format_target, is_final, is_undoable, requester};
 use crate::suggestion::shell_quote;
 use crate::text::sanitize;
 
-/// Kept short because the user is waiting at the prompt.
+/// Timeout of a lookup in Kubernetes. Short, because the user is waiting at the prompt.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Global options on the command line being completed, such as `--context bob`.
@@ -67,7 +67,7 @@ fn requests_matching(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCand
     })
 }
 
-/// Open requests, plus objects with a governance loosening that awaits review.
+/// Returns candidates for the open requests, and for the objects with a governance loosening that awaits review.
 pub(crate) fn review_targets() -> Vec<CompletionCandidate> {
     let governed = query_api_server(async |connection| {
         let namespaces = connection.list::<ConfigNamespace>().await.unwrap_or_default();
@@ -97,7 +97,8 @@ pub(crate) fn namespaces() -> Vec<CompletionCandidate> {
     })
 }
 
-/// Keys that appear in publish requests, plus a `NAMESPACE/` prefix for each `ConfigNamespace`.
+/// Returns candidates for the keys that appear in publish requests, plus a `NAMESPACE/` prefix for each
+/// `ConfigNamespace`.
 pub(crate) fn keys() -> Vec<CompletionCandidate> {
     query_api_server(async |connection| {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
@@ -109,7 +110,8 @@ pub(crate) fn keys() -> Vec<CompletionCandidate> {
     })
 }
 
-/// Completion scripts expand candidates (`compgen -W`, `eval`), so a key such as `$(command)` must not be offered.
+/// Converts `words` to candidates, dropping those that need shell quoting. Completion scripts expand candidates
+/// (`compgen -W`, `eval`), so a key such as `$(command)` must not be offered.
 fn shell_safe_candidates(words: impl Iterator<Item = String>) -> Vec<CompletionCandidate> {
     let safe: BTreeSet<_> = words.filter(|word| shell_quote(word) == *word).collect();
     safe.into_iter().map(CompletionCandidate::new).collect()
@@ -120,7 +122,8 @@ fn contexts() -> Vec<CompletionCandidate> {
     contexts.map(|context| CompletionCandidate::new(context.name)).collect()
 }
 
-/// Kubernetes namespaces that a kubeconfig context uses, or that contain a `ConfigNamespace` visible to the caller.
+/// Returns candidates for the Kubernetes namespaces that a kubeconfig context uses, or that contain a `ConfigNamespace`
+/// visible to the caller.
 fn kubernetes_namespaces() -> Vec<CompletionCandidate> {
     let contexts = load_kubeconfig().contexts.into_iter();
     let from_contexts = contexts.filter_map(|named| named.context?.namespace);
@@ -129,7 +132,7 @@ fn kubernetes_namespaces() -> Vec<CompletionCandidate> {
     all.into_iter().map(CompletionCandidate::new).collect()
 }
 
-/// Clusters as `NAMESPACE/NAME`.
+/// Returns a `NAMESPACE/NAME` candidate for each `ConfmanCluster` that the caller can list.
 fn clusters() -> Vec<CompletionCandidate> {
     query_api_server(async |connection| {
         let mut clusters = connection.list_all_clusters().await;

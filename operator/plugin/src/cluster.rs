@@ -10,8 +10,8 @@ use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind, kube_failure};
 
 impl Connection {
-    /// Returns the cluster named by `--confman`, else by `reference`. Without either, it must be the only cluster in
-    /// this Kubernetes namespace, the only one its config namespaces refer to, or the only one visible anywhere.
+    /// Returns the cluster named by `--confman`, else by `reference`. Without either, picks the only cluster in this
+    /// Kubernetes namespace, else the only one that its config namespaces refer to, else the only one visible anywhere.
     pub(crate) async fn select_cluster(&self, reference: Option<&ClusterRef>) -> Result<ConfmanCluster, Failure> {
         let named = self.options.confman.as_deref().map(parse_cluster_ref);
         if let Some(ClusterRef { name, namespace }) = named.as_ref().or(reference) {
@@ -23,7 +23,7 @@ impl Connection {
         if !local.is_empty() {
             return exactly_one(local, &self.namespace);
         }
-        // A team's members may see no cluster but the one that their config namespaces refer to.
+        // Team members may be allowed to read only the cluster that their config namespaces refer to.
         let namespaces = self.list::<ConfigNamespace>().await.unwrap_or_default();
         match Vec::from_iter(self.external_cluster_refs(&namespaces)).as_slice() {
             [(namespace, name)] => self.get_cluster(namespace, name).await,
@@ -64,7 +64,8 @@ impl Connection {
         }
     }
 
-    /// Empty if the caller may not list cluster-wide.
+    /// Lists the clusters in all Kubernetes namespaces. Empty on any error, as when the caller may not list
+    /// cluster-wide.
     pub(crate) async fn list_all_clusters(&self) -> Vec<ConfmanCluster> {
         let all = Api::<ConfmanCluster>::all(self.client.clone());
         all.list(&ListParams::default())

@@ -1,4 +1,5 @@
-//! The subcommands and their dispatch. Those that can work without Kubernetes ask `backend` which mode to use.
+//! Defines the subcommands and dispatches to them. Those that can work without Kubernetes choose their mode with
+//! `backend`.
 
 mod audit;
 mod compare;
@@ -69,7 +70,7 @@ pub(crate) enum Command {
     Publish(DecisionArgs),
     /// Withdraw your own request.
     Withdraw(withdraw::Withdraw),
-    /// Undo a published request alone, within its undo window.
+    /// Undo a published request without a new review, within its undo window.
     Undo(undo::Undo),
     /// List the versions of a key.
     History(history::History),

@@ -32,8 +32,8 @@ pub(crate) fn complete(words: Vec<OsString>) -> Result<(), Failure> {
 fn render_candidates(words: Vec<OsString>) -> Result<String, Failure> {
     let last = words.len().saturating_sub(1);
     let current_dir = std::env::current_dir().ok();
-    // Like kubectl, offer options only after a `-`. Otherwise twenty options would keep a sole name from being
-    // completed.
+    // Like kubectl, offer options only after a `-`. Otherwise the many global options would always be candidates, and
+    // the shell could not complete a unique name.
     let wants_options = words.last().is_some_and(|word| word.to_string_lossy().starts_with('-'));
     let candidates = clap_complete::engine::complete(&mut Args::command(), words, last, current_dir.as_deref())
         .map_err(|error| FailureKind::Runtime.with_message(format!("cannot complete: {error}")))?;

@@ -46,7 +46,7 @@ pub(crate) struct Options {
         help_heading = "Kubernetes"
     )]
     pub(crate) impersonate_groups: Vec<String>,
-    /// The `ConfmanCluster`. Default: that of the config namespace, or the only one.
+    /// The `ConfmanCluster` to use. Default: that of the config namespace, or the only one.
     #[arg(long, global = true, value_name = "[NAMESPACE/]NAME", help_heading = "Nodes")]
     pub(crate) confman: Option<String>,
     /// URL of the nodes. Default: port-forward to a pod.
@@ -100,7 +100,7 @@ impl Options {
     }
 }
 
-/// A namespaced kind that can be read and watched.
+/// A namespaced Kubernetes resource type that the plugin can read and watch.
 pub(crate) trait NamespacedObject:
     Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned + Send + 'static
 {
@@ -120,7 +120,7 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// Reads the kubeconfig; nothing is sent yet.
+    /// Creates a client from the kubeconfig and the global options, without sending any request.
     pub(crate) fn open(options: &Options) -> Result<Self, Failure> {
         if options.no_kubernetes {
             return Err(FailureKind::Usage.with_message("this needs Kubernetes, and --no-kubernetes is set"));

@@ -1,4 +1,5 @@
-//! Credentials other than the [Kubernetes login](crate::login).
+//! Credentials for the nodes other than the [Kubernetes login](crate::login): an explicit API key or token, the
+//! kubeconfig's token, or anonymous access.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -19,7 +20,8 @@ pub(crate) fn from_options(options: &Options) -> Option<Credential> {
     key.or_else(|| options.token.clone().map(Credential::Token))
 }
 
-/// Returns another credential that the cluster accepts: the kubeconfig's own token, or anonymous access.
+/// Returns an alternative to the Kubernetes login that the cluster accepts: the kubeconfig's own token, or anonymous
+/// access.
 pub(crate) async fn find_fallback(connection: &Connection, cluster: &ConfmanCluster) -> Option<Credential> {
     let identity = cluster.spec.identity.as_ref()?;
     // Never send the caller's own token while impersonating another user.

@@ -1,4 +1,4 @@
-//! `--wait=delivered`: follows a published request until the workloads of its namespace run it.
+//! `--wait=delivered`: follows a published request until the workloads of its namespace run with the new values.
 
 use std::ops::ControlFlow;
 
@@ -28,7 +28,7 @@ pub(crate) fn delivered_condition(status: &PublishRequestStatus) -> Option<&Cond
     status.conditions.iter().find(|condition| condition.type_ == DELIVERED)
 }
 
-/// Breaks once the workloads run the request or delivery has failed; otherwise continues with a progress message.
+/// Returns `Break` once the request is delivered or can no longer be; otherwise `Continue` with a progress message.
 pub(crate) fn delivery_outcome(object: &PublishRequest) -> WaitStep {
     let (published, status) = match (outcome::final_outcome(object), &object.status) {
         // Values that were already live, as in a retry, may still be rolling out.

@@ -25,7 +25,7 @@ use crate::text::sanitize;
 pub(crate) struct RequestDiff {
     /// Lines that begin with `-`, `+` or a space. Secrets are masked by the cluster.
     pub(crate) text: String,
-    /// A line for each key whose old or new value is inherited.
+    /// One line for each key whose old or new effective value is inherited.
     pub(crate) effective: Vec<String>,
     /// If the diff is incomplete, the reason why the rest is unavailable.
     pub(crate) truncation_reason: Option<String>,
@@ -133,7 +133,7 @@ async fn fetch_request(
     found.map_err(|error| nodes.to_failure("read the request", &error))
 }
 
-/// Fetches the diff of a change set, or of a change to an inherited value. Only the nodes can compute these.
+/// Fetches the full diff of a change set, or of a change to an inherited value. Only the nodes can compute those diffs.
 async fn full_diff_from_nodes(
     connection: &Connection,
     object: &PublishRequest,

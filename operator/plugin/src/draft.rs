@@ -44,7 +44,8 @@ pub(crate) async fn upload(
     Ok(written.digest)
 }
 
-/// Warns if others have written to the existing draft. They remain contributors even if it is fully replaced.
+/// Warns if other users have written to the existing draft: they remain contributors, who cannot approve, even after
+/// the draft is fully replaced.
 async fn warn_about_contributors(nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let failed = |error| nodes.to_failure(&format!("read the draft of {}", location.path()), &error);
     let found = nodes

@@ -7,10 +7,10 @@ use confman_api::causes::with_causes;
 
 use crate::text::sanitize;
 
-/// Each kind has its own exit code, for scripts.
+/// The category of a failure. Each has its own exit code, so that scripts can distinguish them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FailureKind {
-    /// The reader of standard output has gone. Exits silently with success.
+    /// Standard output was closed by its reader, such as `head`. The plugin exits silently with success.
     BrokenPipe,
     /// An operational error; the same command may succeed later.
     Runtime,
@@ -21,7 +21,7 @@ pub(crate) enum FailureKind {
     NotFound,
     /// The awaited result did not arrive in time.
     Timeout,
-    /// A digest or hash does not match its content. The cluster's administrators should be told.
+    /// A digest or hash does not match its content, which should be reported to the cluster's administrators.
     Integrity,
     /// There are differences, and `--exit-code` was given.
     DiffFound,
@@ -34,7 +34,7 @@ pub(crate) struct Failure {
 }
 
 impl FailureKind {
-    /// Must match the table in `docs/reference/kubectl-confman.md`.
+    /// Returns the process exit code. Keep in sync with the table in `docs/reference/kubectl-confman.md`.
     const fn exit_code(self) -> u8 {
         match self {
             Self::BrokenPipe => 0,

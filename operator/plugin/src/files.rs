@@ -1,4 +1,4 @@
-//! The files, directories and `ConfigMaps` that `import` and `render` read.
+//! Reads the files, directories and `ConfigMap`s that `import` and `render` take their values from.
 
 use std::io::Read as _;
 use std::num::NonZeroUsize;
@@ -21,19 +21,20 @@ use crate::output::print_notice;
 use crate::text::sanitize;
 
 const PARSING_HELP_HEADING: &str = "Reading files";
-/// Limits recursion, which also stops symlink loops.
+/// Maximum depth of nested directories to import. The limit also stops symlink loops.
 const MAX_DIRECTORY_DEPTH: usize = 16;
 
 /// The sources to read, and the options for parsing them.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Files {
-    /// A file whose top-level members become keys, - for standard input, or a directory whose files do. May be given again.
+    /// A file whose top-level members become keys, a directory whose files become keys, or - for standard input; can be
+    /// repeated.
     #[arg(long, value_name = "PATH")]
     from_file: Vec<PathBuf>,
     /// A `ConfigMap` in the Kubernetes namespace, whose entries become keys.
     #[arg(long, value_name = "NAME")]
     from_configmap: Option<String>,
-    /// The format, if the file name does not tell it; raw keeps the whole file as one key.
+    /// The file format, if it cannot be inferred from the file name; raw keeps the whole file as one key.
     #[arg(long, value_parser = enum_parser::<Format>(), help_heading = PARSING_HELP_HEADING)]
     format: Option<Format>,
     /// Make the whole file the value of this key.
@@ -45,7 +46,7 @@ pub(crate) struct Files {
     /// Keep arrays whole (default), or flatten them as `routes[0].id` or as `Routes:0:Id`.
     #[arg(long, value_parser = enum_parser::<ArrayStyle>(), requires = "flatten", help_heading = PARSING_HELP_HEADING)]
     arrays: Option<ArrayStyle>,
-    /// The documents to read, from 1. Later ones override earlier ones.
+    /// The documents to read from a multi-document file, numbered from 1. Later ones override earlier ones.
     #[arg(long, value_name = "N,…", value_delimiter = ',', help_heading = PARSING_HELP_HEADING)]
     document: Vec<NonZeroUsize>,
     /// The Consul folder to read. Default: the one that holds all keys.
@@ -54,19 +55,19 @@ pub(crate) struct Files {
     /// The encoding of a file without a byte-order mark.
     #[arg(long, help_heading = PARSING_HELP_HEADING)]
     charset: Option<String>,
-    /// Which value of a repeated name counts.
+    /// Which value to keep when a name occurs more than once.
     #[arg(long, value_parser = enum_parser::<DuplicatePolicy>(), help_heading = PARSING_HELP_HEADING)]
     duplicates: Option<DuplicatePolicy>,
-    /// What 1.10, 1.0 and 0755 are.
+    /// Whether to read values such as 1.10, 1.0 and 0755 as text or as numbers.
     #[arg(long, value_parser = enum_parser::<NumberMode>(), help_heading = PARSING_HELP_HEADING)]
     numbers: Option<NumberMode>,
-    /// What yes, no, on and off are in YAML.
+    /// Whether to read yes, no, on and off in YAML as text or as booleans.
     #[arg(long, value_parser = enum_parser::<BooleanMode>(), help_heading = PARSING_HELP_HEADING)]
     booleans: Option<BooleanMode>,
     /// Whether quotes and trailing comments are part of an INI, dotenv or properties value.
     #[arg(long, value_parser = enum_parser::<QuoteMode>(), help_heading = PARSING_HELP_HEADING)]
     quotes: Option<QuoteMode>,
-    /// Import values that look like credentials, or leave their keys out.
+    /// Whether to import values that look like credentials, or to leave their keys out.
     #[arg(long, value_parser = enum_parser::<CredentialPolicy>(), help_heading = PARSING_HELP_HEADING)]
     credentials: Option<CredentialPolicy>,
 }
@@ -143,7 +144,8 @@ impl Files {
         let entries = directory.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let mut entries = entries.map_err(|error| read_error(directory, &error))?;
         entries.sort_by_key(std::fs::DirEntry::file_name);
-        // The kubelet keeps a mounted ConfigMap below ..data, and links each key to it, also one that starts with a dot.
+        // In a mounted ConfigMap the kubelet stores the files under `..data` and symlinks each key to there. A name
+        // that starts with one dot is then a key, not a hidden file.
         let is_volume = directory.join("..data").is_dir();
         for entry in entries {
             let path = entry.path();
@@ -191,7 +193,7 @@ fn load_file(path: &Path, key: Option<String>) -> Result<SourceFile, Failure> {
     Ok(SourceFile { name, bytes, key })
 }
 
-/// `-` is standard input.
+/// Reads at most `max_bytes` of `file`, or of standard input if `file` is `-`.
 pub(crate) fn read_file_or_stdin(file: &Path, max_bytes: u64) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     let read = if file == Path::new("-") {

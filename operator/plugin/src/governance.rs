@@ -34,7 +34,7 @@ pub(crate) trait Governed: NamespacedObject + Serialize {
     /// The cluster that enforces this object's governance.
     fn cluster_ref(&self) -> ClusterRef;
 
-    /// As on the command line, such as `namespace/payments`.
+    /// Returns the object's name as written on the command line, such as `namespace/payments`.
     fn qualified_name(&self) -> String {
         format!("{}/{}", Self::PREFIX, self.name_any())
     }
@@ -73,7 +73,8 @@ impl<'a> GovernanceState<'a> {
     }
 }
 
-/// Builds a `GovernanceState` for `path` from either kind's status. Both have the same fields, but no common type.
+/// Builds a `GovernanceState` for `path` from the status of a `ConfigNamespace` or `ConfmanCluster`. This is a macro
+/// because the two statuses have the same fields but no common type.
 macro_rules! governance_state {
     ($status:expr, $path:expr) => {
         $status
@@ -208,18 +209,18 @@ pub(crate) struct GovernanceDiff {
     effective_changes: Vec<String>,
     /// Why a new namespace needs approval.
     reason: String,
-    /// The approval count, if more than one is needed.
+    /// The counted and required approvals, such as `1 of 2 approvals`. Empty if one approval is enough.
     approvals: String,
     /// Message of the freeze that delays the change; empty if there is none.
     hold_reason: String,
     fetch_error: Option<String>,
-    /// Whether some loosened settings may be missing from `loosens`.
+    /// Whether `loosened_settings` may be incomplete.
     pub(crate) is_truncated: bool,
 }
 
 impl GovernanceDiff {
-    /// Fetches the full change from the nodes, falling back to the status. A digest mismatch between the two is an
-    /// integrity failure.
+    /// Fetches the full change from the nodes, falling back to the summary in the status. Fails with an integrity error
+    /// if the nodes and the status report different digests.
     pub(crate) async fn load<K: Governed>(
         connection: &Connection,
         object: &K,
@@ -254,7 +255,8 @@ impl GovernanceDiff {
             named.collect::<Vec<_>>().join("\n")
         });
         let reason = found.governance.as_ref().and_then(|change| {
-            // The request's reason lists what gets looser; for a new namespace it begins with why.
+            // The request's reason lists the loosened settings. For a new namespace, an explanation precedes that list;
+            // extract it.
             let (why, _) = found.reason.as_ref()?.split_once(&change.loosenings().first()?.what)?;
             why.strip_suffix(": ")
         });

@@ -28,7 +28,8 @@ pub(crate) struct InputParser<'a> {
 }
 
 impl InputParser<'_> {
-    /// Returns a JSON value if `bytes` are JSON, otherwise text or binary.
+    /// Converts `bytes` to the type that the flags select. Without a flag, returns a JSON value if `bytes` are JSON,
+    /// otherwise text or binary.
     pub(crate) fn infer(&mut self, bytes: &[u8]) -> Result<ConfigValue, Failure> {
         let ValueTypeFlags { text, json, secret_ref } = self.flags;
         let is_explicit = text || json || secret_ref;
@@ -85,7 +86,7 @@ impl InputParser<'_> {
         if let Some(Err(error)) = file.map(|file| check_syntax(file, text)) {
             self.warn(Some(error.line), &format!("the file does not parse: {}", error.message));
         }
-        // Other files, such as CSV for Excel, may need their byte-order mark.
+        // Keep the byte-order mark if the format is unknown: some files, such as CSV for Excel, need it.
         or_usage_error(ConfigValue::from_text(if format.is_some() { text } else { whole }))
     }
 

@@ -13,7 +13,7 @@ use crate::proxy::{self, Proxies};
 
 type ConfigResult = Result<Config, Box<dyn Error + Send + Sync>>;
 
-/// Loads the configuration of `context` in `file`. Both default as in kubectl.
+/// Loads the client configuration of `context` from the kubeconfig `file`. Either argument defaults as in kubectl.
 pub(crate) fn load(file: Option<&Path>, context: Option<&str>) -> ConfigResult {
     let kubeconfig = file.map_or_else(Kubeconfig::read, Kubeconfig::read_from);
     let current = kubeconfig
@@ -70,7 +70,8 @@ fn config_for_context(kubeconfig: &Kubeconfig, name: Option<&str>) -> ConfigResu
     with_proxy(config, cluster.proxy_url.as_deref().filter(|url| !url.is_empty()))
 }
 
-/// The kubeconfig's `proxy-url` applies whatever the environment says.
+/// Sets the proxy of `config`: the kubeconfig's `proxy_url` if there is one, even for hosts in `NO_PROXY`; otherwise
+/// the one from the environment.
 fn with_proxy(mut config: Config, proxy_url: Option<&str>) -> ConfigResult {
     let proxies = Proxies::from_env();
     let setting = proxy_url.or_else(|| proxies.for_server(&config.cluster_url));

@@ -87,7 +87,7 @@ impl ConfigLocation {
         self.object.as_ref().map(|(_, cluster)| cluster)
     }
 
-    /// A usage error if only a namespace was given.
+    /// Returns the key, or a usage error if the location is only a namespace.
     pub(crate) fn require_key(&self) -> Result<&ConfigKey, Failure> {
         self.key.as_ref().ok_or_else(|| {
             FailureKind::Usage.with_message(format!(
@@ -97,7 +97,7 @@ impl ConfigLocation {
         })
     }
 
-    /// Absolute, including the key.
+    /// Returns the absolute path, including the key if there is one.
     pub(crate) fn path(&self) -> String {
         match &self.key {
             Some(key) => self.namespace.join(key),
@@ -105,7 +105,8 @@ impl ConfigLocation {
         }
     }
 
-    /// Interprets the whole path as a namespace. The apparent key may be a namespace without a `ConfigNamespace` here.
+    /// Interprets the whole path as a namespace. The last segment, parsed as a key, may really be a namespace that has
+    /// no `ConfigNamespace` here.
     pub(crate) fn as_namespace(&self) -> Result<NamespacePath, Failure> {
         NamespacePath::parse(&self.path()).map_err(|error| FailureKind::Usage.with_message(error.to_string()))
     }

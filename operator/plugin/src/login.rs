@@ -28,7 +28,7 @@ use crate::user::KubernetesUser;
 pub(crate) const OLD_NODES_MESSAGE: &str =
     "the nodes are too old for Kubernetes logins.\nAsk an admin to upgrade them: set spec.image of the ConfmanCluster";
 
-/// Logs one user in to one cluster.
+/// Obtains and caches Kubernetes logins for one user and one cluster.
 pub(crate) struct KubernetesLoginProvider {
     client: Client,
     /// Kubernetes namespaces in which to try creating the `ConfmanLogin`: the caller's own, then the cluster's.
@@ -42,11 +42,11 @@ pub(crate) struct KubernetesLoginProvider {
 pub(crate) async fn open_session(connection: &Connection, cluster: &ConfmanCluster) -> Result<Session, Failure> {
     let members = cluster.status.iter().flat_map(|status| &status.members);
     let mut versions = members.filter_map(|member| member.version.as_deref()).peekable();
-    // 0.1 nodes would count each attempt as a failed login.
+    // Nodes of release 0.1 do not support these logins, and would count each attempt as a failed login.
     if versions.peek().is_some() && versions.all(|version| version.starts_with("0.1.")) {
         return Err(FailureKind::Rejected.with_message(OLD_NODES_MESSAGE));
     }
-    // Not cached: one kubeconfig entry can map to different users, as with AWS_PROFILE.
+    // Look up the user every time: one kubeconfig entry can map to different users, as with `AWS_PROFILE`.
     let user = KubernetesUser::current(connection).await?;
     let provider = KubernetesLoginProvider::new(connection, cluster, &user);
     let login = match provider.cache.load() {

@@ -1,4 +1,5 @@
-//! Reads manifests with kubectl's own parser, so that `no` or `0755` mean what they will mean when applied.
+//! Reads manifests with kubectl's own parser, so that ambiguous YAML such as `no` or `0755` is interpreted exactly as
+//! `kubectl apply` would.
 
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};

@@ -30,7 +30,7 @@ use crate::suggestion::KUBECTL_CONFMAN;
 use crate::text::sanitize;
 
 const NODE_HTTP_PORT: u16 = 8080;
-/// Longer than the 10 s that a node itself waits for a commit.
+/// Timeout of one HTTP request. Longer than the 10 s that a node itself waits for a commit.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A client for a cluster's nodes, with the context needed to explain authentication errors.
@@ -96,8 +96,9 @@ impl NodeConnection {
         }
     }
 
-    /// Chooses a credential. Prefers the kubeconfig's token if the cluster accepts it and it has a role at `location`,
-    /// then the Kubernetes login. If the login fails or has no role there, uses `credential::find_fallback`.
+    /// Chooses a credential. Prefers the kubeconfig's token if the cluster accepts that token and its subject has a
+    /// role at `location`, then the Kubernetes login. If the login fails or has no role there, uses
+    /// `credential::find_fallback`.
     async fn log_in(
         self,
         connection: &Connection,
@@ -135,7 +136,7 @@ impl NodeConnection {
                 failure.message
             )));
         }
-        // Anonymous reads may also have been enabled over HTTP.
+        // Without a fallback, try anonymous access anyway: it may have been enabled over HTTP rather than in the spec.
         Ok(self.with_credential(fallback.unwrap_or(Credential::Anonymous), Some(failure)))
     }
 
@@ -193,8 +194,8 @@ impl NodeConnection {
     }
 }
 
-/// Returns whether `caller` has a role at `location`, whose key may really be a namespace. Assumes so if the role list
-/// is truncated.
+/// Returns whether `caller` has a role at `location`, whose key may really be a namespace. Also true if the caller's
+/// role list may be truncated.
 fn has_role(caller: &WhoamiView, location: &ConfigLocation) -> bool {
     let mut namespaces = caller.roles.iter().map(|grant| &grant.namespace);
     caller.roles.len() >= limits::PAGE_SIZE.value

@@ -32,8 +32,8 @@ pub(crate) struct TimeoutArgs {
 /// Options for waiting until a request is published or delivered.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct WaitArgs {
-    /// Wait until the request is published, or with --wait=delivered until the workloads of its rollout run it. Fails
-    /// if it is rejected or undone, or the rollout fails.
+    /// Wait until the request is published, or with --wait=delivered until the workloads of its rollout run with the
+    /// new values. Fails if the request is rejected or undone, or the rollout fails.
     #[arg(short, long, value_name = "UNTIL", num_args = 0..=1, require_equals = true, default_missing_value = "published")]
     pub(crate) wait: Option<WaitUntil>,
     /// Maximum time to wait, such as 30m. Default: no limit.
@@ -82,8 +82,8 @@ pub(crate) async fn wait_for_request(
     .await
 }
 
-/// Watches object `name` until `inspect` breaks, reporting progress meanwhile. `advice` is the subcommand to suggest on
-/// timeout.
+/// Watches object `name` until `inspect` returns `Break`, reporting progress meanwhile. `advice` is the subcommand to
+/// suggest on timeout.
 pub(crate) async fn watch_until<K: NamespacedObject>(
     connection: &Connection,
     name: &str,
@@ -201,7 +201,7 @@ fn recorded_review_outcome(
     }
 }
 
-/// `None` while the request is still open.
+/// Returns the success message or the failure of a finished or stalled request; `None` while the request is still open.
 pub(crate) fn final_outcome(object: &PublishRequest) -> Option<Result<String, Failure>> {
     let status = object.status.as_ref()?;
     let name = object.name_any();
@@ -239,7 +239,8 @@ pub(crate) fn published_message(object: &PublishRequest, status: &PublishRequest
     }
 }
 
-/// Returns whether the requested values were already live. Nothing was published then, whatever the recorded steps say.
+/// Returns whether the requested values were already live. In that case nothing was published, even if the status
+/// records a `Published` step.
 pub(crate) fn was_already_live(status: &PublishRequestStatus) -> bool {
     let mut conditions = status.conditions.iter();
     conditions.any(|condition| condition.reason == "AlreadyPublished")

@@ -15,9 +15,9 @@ pub(crate) enum Format {
     Table,
     /// Human-readable, with more detail.
     Wide,
-    /// JSON.
+    /// Machine-readable JSON.
     Json,
-    /// YAML.
+    /// Machine-readable YAML.
     Yaml,
     /// For a comment on a pull request; `diff -f` only.
     Markdown,
@@ -41,7 +41,8 @@ impl Format {
     }
 }
 
-/// Serializes `data` as YAML that all parsers read alike. kubectl uses YAML 1.1, where an unquoted `no` is false.
+/// Serializes `data` as YAML that YAML 1.1 and 1.2 parsers read alike. kubectl uses YAML 1.1, where an unquoted `no` is
+/// false.
 fn to_yaml(data: &impl Serialize, convert: fn(&str) -> Option<String>) -> Result<String, Failure> {
     let json = serde_json::to_string(data).map_err(|error| serialize_error(&error))?;
     let yaml = convert(&json);

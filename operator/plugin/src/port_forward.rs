@@ -1,5 +1,5 @@
-//! TLS to a node through a port-forward. The API server vouches that the connection ends at the pod's loopback, so any
-//! certificate is accepted and users do not need the cluster's CA to read a value.
+//! TLS for connections to a node through a port-forward. The API server already guarantees that the connection ends at
+//! the pod's loopback interface, so any certificate is accepted and users do not need the cluster's CA to read a value.
 
 use std::sync::Arc;
 

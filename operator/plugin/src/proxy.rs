@@ -1,5 +1,5 @@
-//! Chooses a proxy by kubectl's rules. kube-rs compares `NO_PROXY` with the proxy's address instead of the server's, and
-//! rejects lists that kubectl accepts.
+//! Chooses an HTTP proxy by kubectl's rules. The logic in kube-rs is not used, because it compares `NO_PROXY` with the
+//! proxy's address instead of the server's, and rejects lists that kubectl accepts.
 
 use std::net::IpAddr;
 
@@ -14,7 +14,7 @@ pub(crate) struct Proxies {
 }
 
 impl Proxies {
-    /// From `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, or their lower-case forms.
+    /// Reads `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, or their lower-case forms.
     pub(crate) fn from_env() -> Self {
         let read_nonempty = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
         let read_any_case = |name: &str| read_nonempty(name).or_else(|| read_nonempty(&name.to_lowercase()));
@@ -50,7 +50,7 @@ fn matches_no_proxy_entry(entry: &str, host: &str, port: u16) -> bool {
         return address.is_some_and(|address| network.contains(&address));
     }
     let name = match entry.rsplit_once(':') {
-        // The colons of a bare IPv6 address introduce no port.
+        // A colon separates a port, unless it is part of a bare IPv6 address.
         Some((name, only_port)) if !name.contains(':') || name.ends_with(']') => {
             if only_port.parse() != Ok(port) {
                 return false;
@@ -76,7 +76,7 @@ pub(crate) fn parse(setting: &str) -> Result<Uri, &'static str> {
     let authority = url.authority().ok_or(invalid)?;
     let url = match scheme.to_ascii_lowercase().as_str() {
         scheme @ ("http" | "https") => format!("{scheme}://{authority}"),
-        // Both let the proxy resolve names.
+        // `socks5` and `socks5h` are equivalent here: with either, the proxy resolves host names.
         "socks5" | "socks5h" if url.port().is_some() => format!("socks5://{authority}"),
         "socks5" | "socks5h" => format!("socks5://{authority}:1080"),
         _ => return Err(invalid),

@@ -26,7 +26,7 @@ use crate::text::{comma_separated, format_age, sanitize};
 /// under a second.
 const MAX_BASE_VERSION: u64 = 100_000;
 
-/// A published request is final, but may still be undone.
+/// Returns whether the request is in a terminal state. A published request is final, but may still be undone.
 pub(crate) fn is_final(object: &PublishRequest) -> bool {
     state(object).is_some_and(RequestState::is_final)
 }
@@ -67,7 +67,7 @@ pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
     Cell::styled(state_name(object), style)
 }
 
-/// Empty if the request has no stamp.
+/// Returns the username of the requester; empty if the request has no stamp.
 pub(crate) fn requester(object: &PublishRequest) -> &str {
     object.spec.requested_by.as_ref().map_or("", |by| by.username.as_str())
 }
@@ -107,8 +107,8 @@ pub(crate) fn format_operations(spec: &PublishRequestSpec) -> String {
     comma_separated(named.chain(own).collect::<BTreeSet<_>>())
 }
 
-/// Returns the warning that another change was published after this request was submitted, so approving it would
-/// publish nothing.
+/// Returns the message of the `Outdated` condition, which warns that another change was published after this request
+/// was submitted, so that approving the request would publish nothing.
 pub(crate) fn outdated_message(status: &PublishRequestStatus) -> Option<&str> {
     let mut conditions = status.conditions.iter();
     let outdated = conditions.find(|condition| condition.reason == "Outdated")?;
@@ -260,7 +260,7 @@ pub(crate) fn approvers_clause(eligible: impl IntoIterator<Item = impl ToString>
     }
 }
 
-/// Says what an open request waits for: `NAME: 0 of 1 approvals; user:bob can approve`.
+/// Describes what an open request waits for, such as `NAME: 0 of 1 approvals; user:bob can approve`.
 pub(crate) fn pending_message(name: &str, status: &PublishRequestStatus) -> String {
     let approvers = approvers_clause(&status.eligible_approvers, status.needs_admin);
     format!("{name}: {} approvals{approvers}", format_approvals(status))
@@ -280,7 +280,7 @@ pub(crate) fn format_effective_changes(lines: &[String]) -> String {
     format_fields([("Effective", lines.join("\n"))])
 }
 
-/// Writes [`format_effective_changes`] to standard error.
+/// Writes [`format_effective_changes`] to standard error, unless `lines` is empty.
 pub(crate) fn print_effective_changes(lines: &[String]) {
     if !lines.is_empty() {
         print_notice(format_effective_changes(lines).trim_end());

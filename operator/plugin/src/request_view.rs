@@ -1,5 +1,6 @@
-//! How requests are displayed: the review screen and the table. Each backend only fills in the fields, from a
-//! `PublishRequest` object or from a node's response, so that a reviewer sees the same layout with either.
+//! Renders publish requests, as the review screen of one request or as a table of several. The fields are filled in
+//! from a `PublishRequest` object or from a node's response, so that a reviewer sees the same layout with either
+//! backend.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +32,8 @@ pub(crate) struct RequestView {
     undo_status: Option<String>,
     outdated_note: String,
     requester: String,
-    /// The co-authors with their label: an object names only those declared, while the nodes know all contributors.
+    /// The field's label and the list of co-authors. The label differs by backend: an object names only the declared
+    /// co-authors, while the nodes know all contributors.
     co_authors: (&'static str, String),
     reason: Option<String>,
     terms: Option<String>,
@@ -43,7 +45,7 @@ pub(crate) struct RequestView {
 }
 
 impl RequestView {
-    /// Describes a Kubernetes object whose config namespace is at `path`.
+    /// Builds the view from a Kubernetes object whose config namespace is at `path`.
     pub(crate) fn from_object(object: &PublishRequest, path: &str, diff: RequestDiff, now: Timestamp) -> Self {
         let (spec, status) = (&object.spec, object.status.clone().unwrap_or_default());
         let value = request_spec(spec).ok().filter(|spec| !spec.is_change_set());
@@ -72,7 +74,7 @@ impl RequestView {
         }
     }
 
-    /// Describes a request as a node returned it.
+    /// Builds the view from a node's response.
     pub(crate) fn from_response(request: &PublishRequestView) -> Self {
         let operations = request.changes.iter().map(|change| change.operation);
         let operations = operations.chain([request.operation]).map(|it| format!("{it:?}"));
@@ -131,7 +133,7 @@ impl RequestView {
 }
 
 /// Prints the review screen of a Kubernetes object, and returns whether its diff was truncated. The affected namespaces
-/// come last, so that the screen does not wait for unavailable nodes.
+/// need a query to the nodes and are printed last, so that unavailable nodes do not delay the rest.
 pub(crate) async fn print_object(
     connection: &Connection,
     object: &PublishRequest,
@@ -152,7 +154,7 @@ struct Row<'a> {
     state: Cell,
     approvals: String,
     requester: String,
-    /// Only Kubernetes objects have the AGE column.
+    /// The AGE column; `None` for a node's response, since only Kubernetes objects are listed with an age.
     age: Option<String>,
     reason: Option<&'a str>,
 }
@@ -206,7 +208,7 @@ pub(crate) fn format_response_table(items: &[PublishRequestItem]) -> String {
     }))
 }
 
-/// Summarizes the state of a node's response in one line.
+/// Summarizes in one line the state of a request that a node returned.
 pub(crate) fn status_line(request: &PublishRequestView) -> String {
     let id = &request.id;
     let undo = request

@@ -24,7 +24,7 @@ pub(crate) async fn find_undoable_request(
 }
 
 /// Returns the request called `name`, or without a name the only open request that satisfies `predicate`. `description`
-/// words the predicate for error messages, such as "awaits your review".
+/// describes the predicate in error messages, such as "awaits your review".
 pub(crate) async fn find_open_request(
     connection: &Connection,
     name: Option<&str>,

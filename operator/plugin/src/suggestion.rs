@@ -25,8 +25,8 @@ impl fmt::Display for CommandPrefix {
     }
 }
 
-/// Returns the prefix for a command that another user should run on `request`. It has only `-n`, because their context
-/// is their own and may default to another Kubernetes namespace.
+/// Returns the prefix for a command that another user should run on `request`. It includes only `-n`: that user has
+/// their own kubeconfig context, which may default to another Kubernetes namespace.
 pub(crate) fn prefix_for_other_user(request: &PublishRequest) -> String {
     let namespace_flag = request.namespace().map(|namespace| format!(" -n {namespace}"));
     format!("kubectl confman{}", namespace_flag.unwrap_or_default())

@@ -6,13 +6,13 @@ use anstyle::{AnsiColor, Style};
 
 use crate::text::sanitize;
 
-/// Healthy states and added lines.
+/// Style for healthy states and added lines.
 pub(crate) const SUCCESS: Style = AnsiColor::Green.on_default();
-/// Pending states and warnings.
+/// Style for pending states and warnings.
 pub(crate) const WARNING: Style = AnsiColor::Yellow.on_default();
-/// Errors and removed lines.
+/// Style for errors and removed lines.
 pub(crate) const ERROR: Style = AnsiColor::Red.on_default();
-/// Secondary information.
+/// Style for secondary information.
 pub(crate) const DIM: Style = Style::new().dimmed();
 pub(crate) const BOLD: Style = Style::new().bold();
 

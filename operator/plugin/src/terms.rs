@@ -1,4 +1,4 @@
-//! The options for a request's undo window and schedule.
+//! Command-line options for a request's terms: its undo window, automatic undo and schedule.
 
 use confman_api::ids::{Period, Timestamp};
 use confman_api::publish_request::Terms;
@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 /// The terms of a request, which reviewers approve together with its values.
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
 pub(crate) struct TermOptions {
-    /// How long after publishing you or any publisher can undo the change alone, such as 1h; 0s for no undo. Default:
-    /// the namespace's.
+    /// How long after publishing you or any publisher can undo the change without a review, such as 1h; 0s for no undo.
+    /// Default: the namespace's default undo window.
     #[arg(long, value_name = "DURATION", value_parser = Period::parse)]
     pub(crate) undo_window: Option<Period>,
     /// Undo the change automatically if its rollout or watch fails within the undo window.
@@ -20,7 +20,7 @@ pub(crate) struct TermOptions {
 }
 
 impl TermOptions {
-    /// Sets the fields of a `PublishRequest` or `ConfigSet` spec.
+    /// Writes the terms into `spec`, the JSON spec of a `PublishRequest` or `ConfigSet`.
     pub(crate) fn add_to_spec(self, spec: &mut Value) {
         spec["undoWindow"] = json!(self.undo_window);
         spec["autoUndo"] = json!(self.auto_undo);

@@ -46,8 +46,8 @@ impl KubernetesUser {
     }
 }
 
-/// Maps a username to its principal, assuming that AWS roles are trusted. This only filters listings; the cluster
-/// decides which reviews count.
+/// Maps a username to its principal, assuming that the cluster trusts the AWS role of an AWS session. The result is
+/// only a client-side hint; the cluster decides which reviews count.
 fn canonical_principal(username: &str) -> Principal {
     aws_session_user(username).unwrap_or_else(|| Principal::from_kubernetes_username(username))
 }

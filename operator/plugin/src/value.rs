@@ -25,7 +25,7 @@ use crate::{candidates, files};
 /// The key to change, and its new value or deletion.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct ChangeArgs {
-    /// The key.
+    /// The key to change.
     #[arg(add = ArgValueCandidates::new(candidates::keys))]
     pub(crate) key: String,
     /// The new value: JSON if it can be read as JSON, otherwise text.
@@ -60,7 +60,8 @@ pub(crate) struct RequestArgs {
 }
 
 impl ChangeArgs {
-    /// Contacts Kubernetes only if the key is given as an absolute path.
+    /// Builds the `PublishRequest` for this change. Contacts Kubernetes only if the key is not given as
+    /// `NAMESPACE/KEY`, as with an absolute path.
     pub(crate) async fn build_request(&self, options: &Options) -> Result<PublishRequest, Failure> {
         let by_object = self.key.split_once('/').filter(|(object, _)| !object.is_empty());
         let (object, key) = match by_object {
@@ -125,13 +126,13 @@ pub(crate) fn to_spec_field(value: &ConfigValue) -> Value {
     }
 }
 
-/// Returns whether `value` survives as a field of an object: kubectl drops nulls and may round large numbers.
+/// Returns whether kubectl preserves `value` as a field of an object. It drops nulls and may round large numbers.
 pub(crate) fn is_preserved_by_kubectl(value: &Value) -> bool {
     !translate::config_set::has_null(value) && !translate::has_large_number(value)
 }
 
-/// Returns the name of the `ConfigNamespace` that declares the location's namespace, and the key. Fails if either is
-/// missing.
+/// Returns the name of the `ConfigNamespace` that declares the location's namespace, and the location's key. Fails if
+/// there is no such object or the location has no key.
 pub(crate) fn object_name_and_key(location: &ConfigLocation) -> Result<(String, String), Failure> {
     let key = location.require_key()?.to_string();
     let Some((object, _)) = &location.object else {
@@ -173,7 +174,7 @@ impl RequestArgs {
     }
 }
 
-/// Converts a key to the prefix of an object name, which allows only lower-case letters, digits and `-`.
+/// Converts a key to the prefix of an object name, using only lower-case letters, digits and `-`.
 fn name_prefix(key: &str) -> String {
     let allowed = |letter: char| if letter.is_ascii_alphanumeric() { letter } else { '-' };
     let name: String = key.to_ascii_lowercase().chars().take(63).map(allowed).collect();

@@ -1,5 +1,5 @@
-//! Reads a namespace's effective values, and builds the request that changes its own ones. Used by `compare`, `edit`,
-//! `export`, `import` and `promote`.
+//! Reads a namespace's effective values, and builds a request that changes the namespace's own values. Used by
+//! `compare`, `edit`, `export`, `import` and `promote`.
 
 use std::collections::BTreeMap;
 
@@ -89,7 +89,7 @@ impl EffectiveView {
         request_args: &RequestArgs,
     ) -> Result<PublishRequest, Failure> {
         let object = self.require_object_name()?;
-        // The warning is only a hint, so continue if the caller may not list ConfigSets.
+        // The `ConfigSet`s are needed only for a warning, so continue if the caller may not list them.
         let sets = connection.list::<ConfigSet>().await.unwrap_or_default();
         for set in sets.iter().filter(|set| set.spec.namespace_ref.name == object) {
             let listed = config_set::desired_values(&set.spec).unwrap_or_default();

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-/// Options of `admission`.
+/// Options of the `admission` subcommand.
 #[derive(Clone, Debug, clap::Args)]
 pub struct AdmissionArgs {
     /// Kubernetes namespace of the webhook, which holds its Secrets and the ConfigMap of stamp keys.
@@ -28,7 +28,7 @@ pub struct AdmissionArgs {
     /// Listen address for health probes and metrics.
     #[arg(long, env = "CONFMAN_OBSERVE_ADDRESS", default_value = "0.0.0.0:8081")]
     pub observe_address: SocketAddr,
-    /// Sign even if policies or webhook are missing or altered; for tests.
+    /// Sign stamps even if the admission policies or the webhook are missing or altered; for tests.
     #[arg(long, env = "CONFMAN_UNGUARDED", hide = true)]
     pub unguarded: bool,
 }

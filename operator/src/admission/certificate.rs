@@ -29,7 +29,7 @@ const CA_ENTRY: &str = "ca.crt";
 const CERTIFICATE_ENTRY: &str = "tls.crt";
 const KEY_ENTRY: &str = "tls.key";
 const RENEW_AT_ENTRY: &str = "renew-at";
-/// The leaf is valid for a year, and is renewed when about a third of that remains.
+/// Lifetime of the leaf certificate. It is renewed when about a third of this remains.
 const CERTIFICATE_TTL: Duration = Duration::from_hours(24 * 365);
 const RENEW_BEFORE_EXPIRY: Duration = Duration::from_hours(24 * 125);
 /// Time for the API server to pick up a new CA bundle before a certificate issued by that CA is served.
@@ -131,7 +131,8 @@ fn build_client_verifier(file: &Path, provider: &Arc<CryptoProvider>) -> anyhow:
         roots.add(certificate?)?;
     }
     let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::clone(provider));
-    // The operator connects without a certificate, so only the `/review` route requires one.
+    // The operator connects without a client certificate, so TLS must allow that. Only the `/review` route requires
+    // one.
     Ok(verifier.allow_unauthenticated().build()?)
 }
 
@@ -176,7 +177,7 @@ fn issue_secret_data(hosts: &[String], previous_ca: Option<&str>) -> anyhow::Res
     ])
 }
 
-/// Empty if the bundle has no certificate.
+/// Returns the first certificate in the PEM bundle `pem`, or an empty string if it has none.
 fn first_certificate(pem: &str) -> &str {
     const END: &str = "-----END CERTIFICATE-----\n";
     pem.find(END).map_or("", |at| &pem[..at + END.len()])

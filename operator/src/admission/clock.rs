@@ -8,7 +8,8 @@ use jiff::{SignedDuration, Timestamp};
 use kube::Client;
 use kube::client::Body;
 
-/// Far above the latency of a request, and far below the one day of skew that key lifetimes allow for.
+/// Largest tolerated difference from the API server's clock. Far above the latency of a request, and far below the one
+/// day of skew that key lifetimes allow for.
 const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_hours(1);
 
 /// Fails if `local` is too far from the `Date` header of an API server response (RFC 9110, section 6.6.1).

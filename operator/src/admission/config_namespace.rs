@@ -1,4 +1,5 @@
-//! Admission for `ConfigNamespace`: stamps the author of its governance fields, and reviews of their loosening.
+//! Admission for `ConfigNamespace`: stamps the author of a governance change, and the reviews of a change that loosens
+//! governance.
 
 use confman_api::ids::Timestamp;
 use confman_crds::ConfigNamespace;
@@ -18,7 +19,8 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let cluster_ref = &new.spec.cluster_ref;
     let cluster = admission.lookup.resolve_cluster(&request.namespace, cluster_ref).await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
-    // The digest does not cover plain rollout stages, so only a new stamp records who changed them.
+    // The governance digest covers rollout stages only if there are checks or a watch. So if the safeguards changed,
+    // force a new stamp, which is the only record of who changed them.
     let safeguards = |namespace: &ConfigNamespace| {
         translate::rollout::convert_safeguards(&namespace.spec.projections, namespace.spec.watch.as_ref())
     };
@@ -34,7 +36,8 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     governance::stamp_governance(admission, request, write)
 }
 
-/// Warns about a newly set freeze that has already expired. It is not denied, because old manifests must still apply.
+/// Returns a warning if a newly set freeze has already expired. The write is not denied, because applying an old
+/// manifest must still succeed.
 pub(super) fn expired_freeze_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     let until = |raw| {
         let object: ConfigNamespace = parse(raw).ok()?;
@@ -46,7 +49,7 @@ pub(super) fn expired_freeze_warning(request: &AdmissionRequest<'_>) -> Option<S
         .then(|| format!("spec.freeze.until: {new} is in the past, so this freezes nothing"))
 }
 
-/// Warns if the default undo window is too short for the rollouts in the spec.
+/// Returns a warning if the default undo window is too short for the rollouts in the spec.
 pub(super) fn undo_window_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     let is_spec = request.resource.resource == "confignamespaces" && request.sub_resource.is_empty();
     let object: ConfigNamespace = parse(request.object.filter(|_| is_spec)?).ok()?;

@@ -25,7 +25,8 @@ fn parse_old_and_new(request: &AdmissionRequest<'_>) -> Result<(Option<ConfigSet
     Ok((stored, parse(raw)?))
 }
 
-/// Sets `spec.edit`, overwriting any value from the caller.
+/// Validates the `ConfigSet` and sets `spec.edit` to the stamp of its latest edit, overwriting any value from the
+/// caller.
 pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (stored, new) = parse_old_and_new(request)?;
     validate("spec", &new.spec)?;
@@ -73,7 +74,7 @@ async fn stamp_edit(
     })
 }
 
-/// Warns if an edit will overwrite drifted keys, or if its `publishAt` has already passed.
+/// Returns warnings if an edit will overwrite drifted keys, or if its `publishAt` has already passed.
 pub(super) fn edit_warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     if request.resource.resource != "configsets" {
         return Vec::new();

@@ -12,13 +12,14 @@ use super::review::{AdmissionRequest, AdmissionResult, Denial, parse, require_ob
 use super::state::Admission;
 use confman_translate as translate;
 
-/// Removes any stamp carried over from an exported cluster, as it does not name the creator.
+/// Removes any stamp carried over from an exported cluster's manifest, because that stamp does not name the new
+/// object's creator.
 pub(super) fn on_create(request: &AdmissionRequest<'_>) -> AdmissionResult {
     let new: PartialObjectMeta<ConfmanCluster> = parse(require_object(request.object)?)?;
     Ok(governance::remove_stamp(&new.metadata))
 }
 
-/// Warns the creator of a cluster whose root admins could never approve a change to it.
+/// Returns a warning if a new cluster has too few root admins for a change to it ever to be approved.
 pub(super) fn root_admins_warning(request: &AdmissionRequest<'_>) -> Option<String> {
     let is_new = request.resource.resource == "confmanclusters" && request.operation == Operation::Create;
     let cluster: ConfmanCluster = parse(request.object.filter(|_| is_new)?).ok()?;
@@ -35,7 +36,8 @@ pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -
         new: &new.metadata,
         old: Some(&old.metadata),
         active_stamp: status.and_then(|it| it.signed_governance_stamp.as_deref().or(it.governance_stamp.as_deref())),
-        // Filter by the new group patterns, or a user in too many groups could never narrow them down.
+        // Filter the user's groups by the new patterns. With the old ones, a user in too many groups could never write
+        // the change that narrows the patterns.
         cluster: TargetCluster {
             group_patterns: TargetCluster::group_patterns(&new),
             ..TargetCluster::from_cluster(&old)?

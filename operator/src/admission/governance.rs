@@ -23,8 +23,9 @@ pub(super) struct GovernanceWrite<'a> {
     /// Digest of the stamp that the cluster has accepted, as last reported in the status.
     pub(super) active_stamp: Option<&'a str>,
     pub(super) cluster: TargetCluster,
-    /// `/` for a cluster.
+    /// The config namespace that the governance applies to; `/` for a cluster.
     pub(super) path: NamespacePath,
+    /// Digest of the governance fields being written.
     pub(super) digest: Digest,
 }
 
@@ -93,7 +94,8 @@ fn get_stamp_annotation(metadata: &ObjectMeta) -> Option<&str> {
     annotations.get(GOVERNANCE_STAMP_ANNOTATION).map(String::as_str)
 }
 
-/// Manifests may omit the annotation, and only admission may choose its value.
+/// Returns the patch that sets the stamp annotation to `stamp`, or no patch if it already has that value. A manifest
+/// may omit the annotation, and any other value in it is overwritten.
 fn patch_stamp_annotation(new: &ObjectMeta, stamp: &str) -> Vec<PatchOp> {
     if get_stamp_annotation(new) == Some(stamp) {
         return Vec::new();
@@ -112,6 +114,7 @@ pub(super) enum ClusterSource<'a> {
     Resolved(TargetCluster),
 }
 
+/// A status update that may add or change reviews of a pending governance change.
 pub(super) struct ReviewUpdate<'a> {
     /// Plural resource name, such as `confignamespaces`.
     pub(super) resource: &'static str,

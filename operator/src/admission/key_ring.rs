@@ -1,8 +1,9 @@
 //! The active stamp keys and their rotation schedule.
 //!
-//! The signing key depends only on expiry times and the clock, so all replicas choose the same one. A successor is
-//! created long before the newest key expires, is vouched for by that key, and signs only after clusters have had weeks
-//! to learn it. Clusters keep expired keys so that old stamps can still be verified.
+//! The choice of signing key depends only on expiry times and the clock, so all replicas choose the same one. A
+//! successor is created long before the newest key expires. The newest key signs a voucher for it, and the successor
+//! starts signing only after clusters have had weeks to register it. Clusters keep expired keys so that old stamps can
+//! still be verified.
 
 use anyhow::Context as _;
 use confman_api::base64_bytes;
@@ -17,8 +18,8 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 const KEY_TTL_MS: i64 = StampKey::MAX_LIFETIME_MS - DAY_MS;
 /// A successor is created when the newest key has this much time left.
 const ROTATE_BEFORE_EXPIRY_MS: i64 = 30 * DAY_MS;
-/// Age at which a key starts signing, which gives clusters time to learn it. Its predecessor then has nine days left,
-/// in which the stamps that it signed can still be relayed.
+/// Age at which a key starts signing, which gives clusters time to register it. Its predecessor then has nine days
+/// left, in which the operator can still send the stamps that it signed to the nodes.
 const ACTIVATION_DELAY_MS: i64 = 21 * DAY_MS;
 
 /// An Ed25519 stamp key, including its private half.
@@ -72,7 +73,7 @@ impl StampKeyPair {
     }
 }
 
-/// The unexpired stamp keys, oldest first.
+/// The stamp keys that were unexpired at the last rotation, oldest first.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(super) struct KeyRing {
@@ -80,7 +81,8 @@ pub(super) struct KeyRing {
 }
 
 impl KeyRing {
-    /// Drops expired keys, and adds a successor if the newest key expires within a month. `None` if nothing changes.
+    /// Returns a ring without the expired keys, and with a successor if the newest key expires within 30 days. Returns
+    /// `None` if nothing changes.
     pub(super) fn rotate(&self, now: Timestamp) -> anyhow::Result<Option<Self>> {
         let mut pairs = self.pairs.clone();
         pairs.retain(|pair| !pair.is_expired(now));
@@ -104,7 +106,7 @@ impl KeyRing {
         self.pairs.last().map(|pair| pair.public.not_after)
     }
 
-    /// Returns, for each of `clusters`, every key's voucher for its successor.
+    /// Signs, for each of `clusters`, a voucher from every key for its successor.
     pub(super) fn sign_vouchers(&self, clusters: &[ClusterId]) -> anyhow::Result<Vec<Signed<StampKeyStatement>>> {
         let mut vouchers = Vec::new();
         for (older, newer) in self.pairs.iter().zip(self.pairs.iter().skip(1)) {

@@ -1,7 +1,8 @@
 //! Parses and rotates the contents of the stamp key Secret.
 //!
 //! Admission 0.1 signed for any caller with the keys in `keys.json`. A key that appears there counts as *exposed*: it
-//! is replaced at once, and clusters are ordered to retire it. Current keys are in an entry that 0.1 does not read.
+//! is replaced at once, and clusters receive a signed statement that retires it. Current keys are in a Secret entry
+//! that 0.1 does not read.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +22,10 @@ const EXPOSED_ENTRY: &str = "keys.json";
 pub(super) struct StampKeys {
     /// The active keys, which sign new stamps.
     pub(super) ring: KeyRing,
-    /// Expired and exposed keys. Kept because a governance stamp outlives its key, and nodes know it by its signature.
+    /// Expired and exposed keys. They are kept because a governance stamp outlives its key, and its signature, by which
+    /// the nodes identify the stamp, must stay reproducible.
     retired: Vec<StampKeyPair>,
+    /// The keys in `keys.json`, with which admission 0.1 signed for any caller.
     exposed: Vec<StampKeyPair>,
 }
 
@@ -76,7 +79,8 @@ impl StampKeys {
         all.find(|pair| pair.public.key_id == key_id)
     }
 
-    /// Returns, in registration order, the vouchers that chain each of `clusters` from any unexpired key to the newest.
+    /// Signs the vouchers that let each of `clusters` go from trusting any unexpired key to trusting the newest.
+    /// Returns them in the order in which they must be registered.
     pub(super) fn sign_vouchers(
         &self,
         clusters: &[ClusterId],
@@ -92,7 +96,7 @@ impl StampKeys {
         Ok(vouchers)
     }
 
-    /// Returns signed orders for each of `clusters` to stop accepting the exposed keys.
+    /// Signs, for each of `clusters`, the statements that make it stop accepting the unexpired exposed keys.
     pub(super) fn sign_retirements(
         &self,
         clusters: &[ClusterId],

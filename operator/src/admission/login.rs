@@ -1,9 +1,11 @@
 //! Issues [Kubernetes logins](confman_api::login) in two steps.
 //!
-//! 1. On create, the webhook writes the caller and a MAC; a policy compares that with the authenticated user.
+//! 1. On create, the webhook writes the caller and a MAC into the spec. An admission policy checks that the named
+//!    caller is the authenticated user.
 //! 2. On a status update, the webhook signs the stored object.
 //!
-//! Calling the webhook directly yields only a MAC that cannot be stored, or a stamp for a key that the caller lacks.
+//! An attacker who calls the webhook directly gets only a MAC that the policy will not let them store, or a stamp bound
+//! to a private key that they do not have.
 
 use std::time::Duration;
 
@@ -27,7 +29,8 @@ use crate::runtime::signal::sleep_unless_stopped;
 
 /// How long after its creation a `ConfmanLogin` can be signed. Older objects are deleted.
 const LOGIN_OBJECT_TTL: Duration = Duration::from_mins(1);
-/// Leaves space in a bearer token for the base64 overhead, the signature and the proof.
+/// Maximum size of a login statement. Leaves space in a bearer token for the base64 overhead, the signature and the
+/// proof of key possession.
 const MAX_STATEMENT_BYTES: usize = limits::TOKEN.value * 3 / 4 - 1024;
 
 /// Sets `spec.user`, overwriting any value from the caller.
@@ -65,8 +68,8 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     Ok(vec![PatchOp::set("/spec/user", json!(user))])
 }
 
-/// Writes the signed login into the status. Only the object's name is taken from the admission request; everything else
-/// is read from the API server.
+/// Writes the signed login into the status. The admission request only identifies the object; its content is read from
+/// the API server.
 pub(super) async fn on_status_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let stored = admission.lookup.get_object(&request.namespace, &request.name).await?;
     let object: ConfmanLogin = stored.ok_or_else(|| Denial::conflict("Kubernetes has not stored this ConfmanLogin"))?;
@@ -107,7 +110,7 @@ pub(super) async fn on_status_update(admission: &Admission, request: &AdmissionR
 
 fn parse_public_key(object: &ConfmanLogin) -> Result<Vec<u8>, Denial> {
     let bytes = STANDARD.decode(&object.spec.public_key).unwrap_or_default();
-    // Anyone can forge signatures for a weak key.
+    // Reject weak (low-order) keys, for which anyone can forge signatures.
     let is_valid = VerifyingKey::try_from(bytes.as_slice()).is_ok_and(|key| !key.is_weak());
     let invalid = || Denial::invalid("spec.publicKey: must be an Ed25519 public key, 32 bytes in base64");
     is_valid.then_some(bytes).ok_or_else(invalid)

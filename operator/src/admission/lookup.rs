@@ -44,8 +44,8 @@ impl TargetCluster {
 }
 
 impl AdmissionRequest<'_> {
-    /// Passes `found` through, but substitutes a placeholder for a missing cluster on a dry run, whose stamp is fake
-    /// anyway. Flux and `kubectl diff` dry-run a whole directory before any of its objects is stored.
+    /// Returns `found`, but on a dry run, whose stamp is fake anyway, substitutes a placeholder for a missing cluster.
+    /// Flux and `kubectl diff` dry-run a whole directory before any of its objects is stored.
     pub(super) fn cluster_or_placeholder(&self, found: Result<TargetCluster, Denial>) -> Result<TargetCluster, Denial> {
         match found {
             Err(missing) if self.dry_run && missing.is_conflict() => Ok(TargetCluster {
@@ -59,8 +59,8 @@ impl AdmissionRequest<'_> {
     }
 }
 
-/// Reads directly from the API server, so that a stamp is never based on a stale cache. Names become part of the
-/// request path, so callers must validate the spec first.
+/// The admission handlers' client for the API server. It has no cache, so a stamp is never based on stale data. Names
+/// become part of the request path, so callers must validate the spec first, except for `get_object`.
 #[derive(Clone)]
 pub struct ApiServerLookup {
     client: Client,
@@ -71,7 +71,8 @@ impl ApiServerLookup {
         Self { client }
     }
 
-    /// Gets an object, or `None` if it is missing or unparsable. Safe to call with untrusted names.
+    /// Gets an object, or `None` if it is missing or unparsable. Accepts untrusted names: an invalid name gives `None`
+    /// and never reaches the request path.
     pub async fn get_object<K>(&self, kubernetes_namespace: &str, name: &str) -> Result<Option<K>, Denial>
     where
         K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
@@ -93,7 +94,8 @@ impl ApiServerLookup {
             .await
     }
 
-    /// Resolves the cluster for a new publish request. Denies the request if its config namespace forbids its terms.
+    /// Resolves the cluster for a new publish request. Except on a dry run, denies the request if its config namespace
+    /// forbids its terms.
     pub(super) async fn cluster_for_request(
         &self,
         request: &AdmissionRequest<'_>,
@@ -103,7 +105,8 @@ impl ApiServerLookup {
             let namespace = self
                 .get_config_namespace(&request.namespace, &spec.namespace_ref.name)
                 .await?;
-            // Flux first dry-runs a whole commit, which may also contain the workflow change that allows these terms.
+            // Skip this on a dry run: Flux first dry-runs a whole commit, which may also contain the workflow change
+            // that allows these terms.
             if !request.dry_run {
                 terms::check_allowed(terms::from_request(spec)?, &namespace)?;
             }
@@ -143,7 +146,8 @@ impl ApiServerLookup {
         TargetCluster::from_cluster(&cluster)
     }
 
-    /// Denies a login if an older `ConfmanCluster` has the same ID: the pods of `cluster` could replay the login there.
+    /// Denies a login if an older `ConfmanCluster` has the same cluster ID, because the pods of `cluster` could replay
+    /// the login against that older cluster.
     pub(super) async fn check_owns_cluster_id(&self, cluster: &TargetCluster) -> Result<(), Denial> {
         let all = Api::<ConfmanCluster>::all(self.client.clone())
             .list(&ListParams::default())
@@ -166,7 +170,7 @@ impl ApiServerLookup {
         )))
     }
 
-    /// Asks the API server, with a `SubjectAccessReview`, whether `user` may perform `verb` on a `confman.io` object.
+    /// Checks with a `SubjectAccessReview` whether `user` may perform `verb` on a `confman.io` object.
     pub async fn is_authorized(
         &self,
         user: &UserInfo,
@@ -200,7 +204,8 @@ impl ApiServerLookup {
     }
 }
 
-/// Whether `name` is safe as one segment of a request path.
+/// Returns true if `name` has the length and characters of a Kubernetes object name, so that it cannot escape its
+/// segment of a request path.
 fn is_valid_object_name(name: &str) -> bool {
     let is_alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     let is_allowed = |c: char| is_alphanumeric(c) || matches!(c, '-' | '.');

@@ -45,7 +45,8 @@ struct PublishRequestObject {
     status: PublishRequestStatus,
 }
 
-/// Validates the request and sets `spec.requestedBy`.
+/// Validates a new request and sets `spec.requestedBy`. A request from a `ConfigSet` already has its stamp, and must
+/// instead match that `ConfigSet`'s latest edit.
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let raw = require_object(request.object)?;
     check_nesting_depth(raw)?;
@@ -80,7 +81,7 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     Ok(vec![PatchOp::set("/spec/requestedBy", requested_by)])
 }
 
-/// Warns if a new request has a number so large that the API server may have rounded it.
+/// Returns a warning if a new request has a number so large that the API server may have rounded it.
 pub(super) fn rounding_warnings(request: &AdmissionRequest<'_>) -> Vec<&'static str> {
     const ROUNDING_WARNING: &str = "spec.value: it has a number over 9007199254740992, which the API server may have rounded before \
                            anybody saw it; give the value as `json` where each digit counts";
@@ -105,7 +106,7 @@ fn check_nesting_depth(raw: &RawValue) -> Result<(), Denial> {
     check_object_depth(raw)
 }
 
-/// A manifest may set `requestedBy.username` only to the caller, and may not carry a stamp of its own.
+/// Denies a manifest whose `requestedBy` names a user other than the caller, or carries its own stamp.
 fn check_requested_by(given: Option<&RequestedBy>, user: &UserInfo) -> Result<(), Denial> {
     let Some(given) = given else {
         return Ok(());

@@ -21,25 +21,25 @@ pub struct AdmissionReview<'a> {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AdmissionRequest<'a> {
-    /// The response must repeat it.
+    /// Identifies this admission call; the response must carry the same UID.
     pub uid: String,
     pub resource: Resource,
-    /// `status`, or empty for the object itself.
+    /// The subresource: `status`, or empty for the object itself.
     #[serde(default)]
     pub sub_resource: String,
     #[serde(default)]
     pub namespace: String,
-    /// Empty with `generateName`.
+    /// Name of the object; empty if it is being created with `generateName`.
     #[serde(default)]
     pub name: String,
     pub operation: Operation,
     pub user_info: UserInfo,
     #[serde(borrow, default)]
     pub object: Option<&'a RawValue>,
-    /// `None` on create.
+    /// The stored object before the update; `None` on create.
     #[serde(borrow, default)]
     pub old_object: Option<&'a RawValue>,
-    /// If true, nothing will be stored, so nothing is signed.
+    /// Whether this is a dry run. Nothing will be stored then, so stamps get only a placeholder signature.
     #[serde(default)]
     pub dry_run: bool,
 }
@@ -66,6 +66,7 @@ pub struct UserInfo {
 const CONFLICT_CODE: u16 = 409;
 const INTERNAL_ERROR_CODE: u16 = 500;
 
+/// A denied admission request, with the HTTP status code, reason and message that the user sees.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Denial {
     code: u16,
@@ -128,7 +129,7 @@ pub(super) fn check_object_depth(raw: &RawValue) -> Result<(), Denial> {
     }
 }
 
-/// The denial names the field that has the wrong type.
+/// Deserializes `raw`. On failure, the denial names the offending field.
 pub(super) fn parse<T: DeserializeOwned>(raw: &RawValue) -> Result<T, Denial> {
     let mut deserializer = serde_json::Deserializer::from_str(raw.get());
     serde_path_to_error::deserialize(&mut deserializer).map_err(|error| {
@@ -139,7 +140,7 @@ pub(super) fn parse<T: DeserializeOwned>(raw: &RawValue) -> Result<T, Denial> {
     })
 }
 
-/// `field` is the path of `value` in the object, for the error message.
+/// Checks `value` against its `garde` rules. `field` is the path of `value` in the object, for the error message.
 pub(super) fn validate(field: &str, value: &impl garde::Validate<Context = ()>) -> Result<(), Denial> {
     confman_crds::validate(field, value).map_err(Denial::invalid)
 }
@@ -171,9 +172,10 @@ impl PatchOp {
     }
 }
 
+/// The patch to apply to an allowed object (possibly empty), or the denial.
 pub type AdmissionResult = Result<Vec<PatchOp>, Denial>;
 
-/// `kubectl` prints `warnings` to the user.
+/// Builds the `AdmissionReview` response for `result`. `kubectl` prints `warnings` to the user.
 pub(super) fn response_json(uid: &str, result: &AdmissionResult, warnings: &[&str]) -> Value {
     let response = match result {
         Ok(patch) if patch.is_empty() => json!({"uid": uid, "allowed": true, "warnings": warnings}),

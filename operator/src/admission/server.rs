@@ -1,5 +1,5 @@
-//! The HTTPS server of admission: `/review` for the API server and `/sign` for the operator. Body sizes, connection
-//! counts and durations are all bounded.
+//! The HTTPS server of the admission service: `/review` for the API server and `/sign` for the operator. Body sizes,
+//! connection counts and durations are all bounded.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,14 +25,15 @@ use super::state::Admission;
 use super::{ServingCertificate, config_namespace, config_set, confman_cluster, login, publish_request, stored};
 use crate::signing_api::{self, SignRequest};
 
-/// An admission review contains the old and the new object, each up to about 3 MiB with `managedFields`.
+/// Size limit for `/review`. A review contains the old and the new object, each up to about 3 MiB with `managedFields`.
 const MAX_REVIEW_BODY_BYTES: usize = 8 * 1024 * 1024;
 const MAX_SIGN_BODY_BYTES: usize = 4096;
 const MAX_CONNECTIONS: u16 = 512;
 /// Delay after a failed `accept`, most likely for lack of file descriptors, so that other connections can close.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Below the API server's 10 s limit, so that the user sees admission's error rather than a generic timeout.
+/// Time limit for handling a review or a signing request. It is below the API server's 10 s limit, so that the user
+/// sees admission's error rather than a generic timeout.
 const HANDLER_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How long to keep accepting after the stop signal, because kube-proxy briefly still routes connections here.
@@ -47,7 +48,7 @@ struct ConnectionLimits {
     idle_timeout: Duration,
     /// Any connection is closed at this age; the API server then opens a new one.
     max_age: Duration,
-    /// Time for in-flight requests to finish once the connection is closing.
+    /// Time for in-flight requests to finish once the connection is closing. Also the time limit of each request.
     grace_period: Duration,
 }
 
@@ -113,7 +114,7 @@ async fn accept_connections(
         };
         let (acceptor, router, closing) = (certificate.acceptor(), router.clone(), closing.clone());
         let has_client_ca = certificate.has_client_ca();
-        // Nagle's algorithm can delay a small response by 40 ms. That is the only cost if this call fails.
+        // Disable Nagle's algorithm, which can delay a small response by 40 ms. A failure costs only that delay.
         let _ = stream.set_nodelay(true);
         tokio::spawn(async move {
             match tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
@@ -167,7 +168,7 @@ where
     }
 }
 
-/// Completes once no request has been in flight for `limit`.
+/// Completes once no request has been in flight for `idle_timeout`.
 async fn wait_until_idle(mut in_flight: watch::Receiver<usize>, idle_timeout: Duration) {
     loop {
         let is_busy = *in_flight.borrow_and_update() > 0;

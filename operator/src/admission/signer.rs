@@ -49,7 +49,7 @@ impl Signer {
         Ok(())
     }
 
-    /// Empty if every key has expired.
+    /// Returns the ID of the key that signs now, or an empty string if every key has expired.
     pub fn current_key_id(&self) -> String {
         let keys = self.keys.read();
         let current = keys.current_key(now());
@@ -123,7 +123,8 @@ impl Signer {
         self.sign(verified.statement, false)
     }
 
-    /// Returns the vouchers that introduce the current keys to a cluster.
+    /// Returns the vouchers for `cluster_id`: statements in which one stamp key signs another, so that the cluster can
+    /// register the newer key.
     pub(super) fn vouchers(&self, cluster_id: &ClusterId) -> Result<Vec<Signed<StampKeyStatement>>, Denial> {
         let vouchers = self.keys.read().sign_vouchers(std::slice::from_ref(cluster_id), now());
         vouchers.map_err(|error| key_error(&error))
@@ -196,7 +197,8 @@ async fn publish_public_keys(client: &Client, namespace: &str, keys: &StampKeys)
     Ok(())
 }
 
-/// Converts `user` for a stamp, keeping only the groups that match the cluster's patterns, sorted.
+/// Converts `user` for a stamp. Keeps only the groups that match the cluster's group patterns or, if it has none, those
+/// that do not start with `system:`. The groups are sorted.
 pub(super) fn to_stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Result<StampedUser, Denial> {
     let patterns = &cluster.group_patterns;
     let is_relevant = |group: &&String| {
@@ -228,7 +230,7 @@ pub(super) fn to_stamped_user(user: &UserInfo, cluster: &TargetCluster) -> Resul
     })
 }
 
-/// Makes a stamp single-use.
+/// Generates the random nonce that makes a stamp single-use.
 pub(super) fn generate_nonce() -> Result<String, Denial> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|_| Denial::internal("admission has no randomness; try again"))?;

@@ -13,14 +13,14 @@ pub struct Admission {
     pub signer: Arc<Signer>,
     pub lookup: ApiServerLookup,
     pub metrics: Metrics,
-    /// Whether the admission policies, the webhook and the CRD rules are unaltered.
+    /// Tracks whether the admission policies, the webhook and the CRD rules are still as installed.
     pub guards: AdmissionGuards,
 }
 
 impl Admission {
     /// Fails unless the admission policies, webhook and CRD rules were intact at the last check and cover
-    /// `kubernetes_namespace`. Call this before signing: without them, a stored statement proves nothing about its
-    /// author.
+    /// `kubernetes_namespace`. Call this before signing: without those guards, a stored statement proves nothing about
+    /// its author.
     pub fn check_guards(&self, kubernetes_namespace: &str) -> Result<(), Denial> {
         let violation = self.guards.violation_in(kubernetes_namespace);
         violation.map_or(Ok(()), |violation| Err(Denial::internal(violation)))

@@ -1,5 +1,8 @@
-//! Implements `/sign`: reads a stamp from the stored object, verifies its MAC and signs it. Anyone can get a MAC in any
-//! name from the webhook, but the admission policies see the authenticated user and let only that user store it.
+//! Implements `/sign`: reads a stamp from the stored object, verifies its MAC and signs it.
+//!
+//! A MAC alone is not enough, because anyone who calls the webhook directly can get one for any username. Only a stored
+//! stamp is trusted: the admission policies see the authenticated user, and let only the user named in a stamp store
+//! it.
 
 use confman_api::ids::{ClusterId, NamespacePath};
 use confman_api::internal::Decision;
@@ -132,7 +135,8 @@ fn find_governance_stamp(object: &impl ResourceExt, mac: &[u8]) -> Result<Option
     let Some(stamp) = translate::mac::parse_governance_stamp(annotations).filter(|stamp| stamp.signature == mac) else {
         return Ok(None);
     };
-    // In non-canonical JSON, the admission policy may have matched a different author than the parser reads.
+    // Accept only the exact JSON text that admission writes. In any other form, the admission policy might have matched
+    // a different author than the one that the parser reads.
     if annotations.get(GOVERNANCE_STAMP_ANNOTATION) != Some(&stamp_to_annotation(&stamp)) {
         return Err(Denial::invalid("the stamp is not in the form that admission writes"));
     }
@@ -160,6 +164,7 @@ fn find_review_stamp<'a>(
     Ok(Some(StoredStamp::Review(stamp)))
 }
 
+/// Unless `matches` is true, fails with "the stamp was made for `mismatch`".
 fn ensure_stamp_matches(matches: bool, mismatch: &str) -> Result<(), Denial> {
     if matches {
         return Ok(());

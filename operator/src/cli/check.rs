@@ -21,11 +21,13 @@ use crate::error::with_causes;
 use crate::runtime::lease;
 use crate::stamp_keys;
 
-/// Allows for a leader failover (up to 15 s), and for a Service that becomes reachable slightly after its pods.
+/// How long each check is retried. Allows for a leader failover (up to 15 s), and for a Service that becomes reachable
+/// slightly after its pods.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// The description of a check, and its result with the reason for a failure.
 pub type CheckResult = (&'static str, Result<(), String>);
 
 /// Runs the three checks of the installation in `namespace` concurrently, retrying each for up to `timeout`.
@@ -56,11 +58,12 @@ async fn retry_until_ok(timeout: Duration, attempt: impl AsyncFn() -> Result<(),
     }
 }
 
+/// Runs the `check` subcommand: prints one line for each check, and fails if any check failed.
 pub async fn run_with_args(args: &CheckArgs) -> anyhow::Result<()> {
     let client = Client::try_from(crate::runtime::kube_config::load().await?)?;
     let mut results = Vec::from(Box::pin(check_installation(&client, &args.namespace, CHECK_TIMEOUT)).await);
     if let Some(address) = &args.expect_blocked {
-        // A new pod's traffic may pass until the network plugin has applied the policy.
+        // Retry, because a new pod's traffic may pass until the network plugin has applied the policy.
         let result = retry_until_ok(CHECK_TIMEOUT, async || check_port_blocked(address).await).await;
         results.push(("the network policy closes admission's port", result));
     }
@@ -73,7 +76,8 @@ pub async fn run_with_args(args: &CheckArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Succeeds if no TCP connection to `address` can be opened. That admission is listening is checked separately.
+/// Succeeds if no TCP connection to `address` can be opened. `check_webhook` separately proves that admission is
+/// running.
 async fn check_port_blocked(address: &str) -> Result<(), String> {
     let resolved = tokio::net::lookup_host(address).await;
     for socket in resolved.map_err(|error| format!("resolve {address}: {error}"))? {
@@ -87,7 +91,7 @@ async fn check_port_blocked(address: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Dry-runs a request without a name, which only the webhook denies.
+/// Checks that the webhook is called, by dry-running a `PublishRequest` without a name, which only the webhook denies.
 async fn check_webhook(client: &Client, namespace: &str) -> Result<(), String> {
     let request = json!({"metadata": {"generateName": "confman-check-"},
         "spec": {"namespaceRef": {"name": "confman-check"}, "key": "check", "operation": "Put", "text": "check"}});
@@ -96,7 +100,8 @@ async fn check_webhook(client: &Client, namespace: &str) -> Result<(), String> {
     if is_from_webhook { Ok(()) } else { Err(denial) }
 }
 
-/// Dry-runs a write of the stamp key `ConfigMap`, which a policy allows only admission to write.
+/// Checks that the admission policies are enforced, by dry-running a write of the stamp key `ConfigMap`. A policy lets
+/// only the admission service write that `ConfigMap`.
 async fn check_policies(client: &Client, namespace: &str) -> Result<(), String> {
     let keys = json!({"metadata": {"name": stamp_keys::NAME}});
     let denial = expect_denial::<ConfigMap>(client, namespace, keys).await?;
@@ -123,7 +128,7 @@ where
     }
 }
 
-/// Succeeds once the Lease's renewal time differs from `before`, which shows that a leader is running.
+/// Succeeds once the Lease's renewal time differs from `initial_renew_time`, which shows that a leader is running.
 async fn check_leader(client: &Client, namespace: &str, initial_renew_time: &LeaseRenewTime) -> Result<(), String> {
     let renew_time = read_lease_renew_time(client, namespace).await;
     if renew_time.as_ref().is_ok_and(Option::is_some) && renew_time != *initial_renew_time {

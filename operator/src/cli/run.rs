@@ -31,6 +31,7 @@ pub async fn run(args: impl Into<RunConfig>) -> anyhow::Result<()> {
     run_with_config(config, args, stop).await
 }
 
+/// Why this replica stopped leading, or stopped waiting for the lease.
 enum LeadershipEnd {
     Shutdown,
     /// The lease could not be renewed in time, or another replica holds it.
@@ -54,6 +55,7 @@ pub async fn run_with_config(
     Ok(())
 }
 
+/// Serves metrics, waits for the lease, and runs the controllers until shutdown or until the lease is lost.
 async fn acquire_lease_and_run(
     config: &Config,
     run_config: &RunConfig,
@@ -80,7 +82,7 @@ async fn acquire_lease_and_run(
     metrics.set_leader(true);
     let leadership_end = run_as_leader(watch_client, context, &lease, stop).await;
     metrics.set_leader(false);
-    // Free the port, which the next term binds again.
+    // Free the port, which is bound again if this replica starts over.
     server_task.abort();
     let _ = server_task.await;
     Ok(leadership_end)
@@ -110,7 +112,7 @@ async fn run_as_leader(
         _ = &mut renewal_task => return LeadershipEnd::LeaseLost,
     }
     stop_renewal.cancel();
-    // Wait for any renewal in flight, which must not land after the release.
+    // Wait for any renewal in flight, which must not reach the API server after the release.
     let _ = renewal_task.await;
     lease.release().await;
     LeadershipEnd::Shutdown

@@ -39,12 +39,12 @@ use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
 
 const MAX_CONCURRENT_RECONCILES: u16 = 4;
-/// Polling is needed because a leader change causes no Kubernetes event.
+/// How often a ready cluster is polled, since a Raft leader change causes no Kubernetes event.
 const READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
 const NOT_READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(2);
-/// Polling is needed because nodes join, leave and catch up without a Kubernetes event.
+/// How often a changing cluster is polled, since nodes join, leave and catch up without a Kubernetes event.
 const CHANGING_REQUEUE_INTERVAL: Duration = Duration::from_secs(1);
-/// Polling is needed because the fix is usually made in an object that is not watched.
+/// How often a stalled cluster is polled, since the user's fix is usually made in an object that is not watched.
 const STALLED_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
 
 pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfmanCluster> {

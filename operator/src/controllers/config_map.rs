@@ -15,7 +15,8 @@ use crate::reason::{Cause, Reason};
 use crate::runtime::context::{Context, EventSpec, PROJECTOR_ROLE, missing_rbac_message};
 
 const SHORT_DIGEST_LEN: usize = 12;
-/// Object names are limited to 253 characters, of which a snapshot's suffix takes 17.
+/// Longest projection name within a snapshot's name. Object names are limited to 253 characters, of which the suffix
+/// takes 17.
 const MAX_SNAPSHOT_PREFIX_LEN: usize = 236;
 
 /// Returns the first hex digits of `digest`, without the `sha256:` prefix.
@@ -24,8 +25,8 @@ pub(super) fn short_digest(digest: &str) -> String {
     hex.chars().take(SHORT_DIGEST_LEN).collect()
 }
 
-/// Names the `ConfigMap` that keeps a copy of the content with `digest`. Copies are needed because the nodes render
-/// only the currently published values.
+/// Returns the name of a snapshot: the `ConfigMap` that keeps a copy of the content with `digest`. Rollouts need
+/// snapshots because the nodes render only the currently published values.
 pub(super) fn snapshot_name(projection: &str, digest: &str) -> String {
     let prefix: String = projection.chars().take(MAX_SNAPSHOT_PREFIX_LEN).collect();
     format!("{}-rev-{}", prefix.trim_end_matches('.'), short_digest(digest))
@@ -36,17 +37,19 @@ pub(super) fn is_snapshot_name(projection: &str, name: &str) -> bool {
     digest.is_some_and(|hex| hex.len() == SHORT_DIGEST_LEN && hex.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-/// The reasons that [`classify_denial`] returns: for RBAC, and for a quota or an admission policy.
+/// The reasons that [`classify_denial`] returns: `Forbidden` for RBAC, and `WriteDenied` for a quota or an admission
+/// policy.
 pub(super) const DENIAL_REASONS: [Reason; 2] = [Reason::Forbidden, Reason::WriteDenied];
 
-/// Converts an API server denial of `ConfigMap` access into a cause. Returns other errors as is.
+/// Converts an API server denial of `ConfigMap` access into a cause for the status. Returns any other error as `Err`.
 pub(super) fn classify_denial(error: Error, object: &ConfigNamespace, context: &Context) -> Result<Cause, Error> {
     if let Error::Kubernetes { source, .. } = &error
         && let kube::Error::Api(status) = source.as_ref()
         && matches!(status.code, 400 | 403 | 422)
     {
         let detail = &status.message;
-        // An RBAC denial reads: User "…" cannot create resource "configmaps".
+        // An RBAC denial reads `User "…" cannot create resource "configmaps"`. Any other denial comes from a quota or a
+        // policy.
         if !detail.contains("\" cannot ") {
             return Ok(Reason::WriteDenied.with(format!("a ConfigMap cannot be written: {detail}")));
         }
@@ -57,13 +60,16 @@ pub(super) fn classify_denial(error: Error, object: &ConfigNamespace, context: &
     Err(error)
 }
 
+/// Reads the `ConfigMap` `name` from the Kubernetes namespace of `object`. An orphaned projection is returned without
+/// its ownership annotations.
 pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context) -> Result<Option<ConfigMap>, Error> {
     let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let mut existing = api.get_opt(name).await.map_err(Error::kubernetes("read a ConfigMap"))?;
     if let Some(existing) = &mut existing
         && is_orphan(object, existing, context).await?
     {
-        // Its `ConfigNamespace` was deleted, so drop the ownership annotations and let `object` adopt it.
+        // The `ConfigNamespace` that owned the `ConfigMap` was deleted, so drop the ownership annotations and let
+        // `object` adopt it.
         let annotations = existing.annotations_mut();
         annotations.retain(|name, _| name != PROJECTION_OWNER_ANNOTATION && name != PROJECTION_DIGEST_ANNOTATION);
     }
@@ -134,7 +140,7 @@ pub(super) async fn delete_unused(
     Ok(())
 }
 
-/// Succeeds if the `ConfigMap` does not exist.
+/// Deletes the `ConfigMap` `name`, with `uid` as a precondition if given. Succeeds if the `ConfigMap` does not exist.
 async fn delete(api: &Api<ConfigMap>, name: &str, uid: Option<String>) -> Result<(), Error> {
     let params = DeleteParams {
         preconditions: uid.map(|uid| Preconditions {

@@ -29,10 +29,10 @@ use crate::telemetry::metrics::ControllerKind;
 
 const MAX_CONCURRENT_RECONCILES: u16 = 4;
 const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
-/// Small, because each listed object may hold 1 MiB of values.
+/// Page size for lists. It is small, because each listed object may hold 1 MiB of values.
 const LIST_PAGE_SIZE: u32 = 10;
 
-/// Watches `ConfigSet`s without their values.
+/// Builds the controller, which caches only a summary of each `ConfigSet`, without its values.
 pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfigSetSummary> {
     let config = watches::config().page_size(LIST_PAGE_SIZE);
     Controller::new(context.watched_api(client), config).trigger_backoff(watches::ConstantBackoff)
@@ -59,7 +59,8 @@ pub async fn run(
                     || backoffs.retry_count(&set.uid().unwrap_or_default()) > 0)
         }))
     };
-    // When two sets list the same key, both must report the conflict.
+    // A change to a set also triggers the other sets of its namespace: when two list the same key, both must report the
+    // conflict.
     let sets = controller.store();
     let siblings =
         move |changed: ConfigSetSummary| watches::object_refs(&sets.state_filter(|set| set.is_sibling_of(&changed)));

@@ -1,7 +1,8 @@
 //! Derives the `Delivered` condition and `status.delivery` of requests and `ConfigSet`s from the rollout progress in
 //! their `ConfigNamespace`.
 //!
-//! Only that namespace's own rollouts and watch count. Namespaces that inherit a change report it in their own status.
+//! Only that namespace's own rollouts and `spec.watch` count. Namespaces that inherit a change report it in their own
+//! status.
 
 mod report;
 #[cfg(test)]
@@ -35,7 +36,8 @@ fn report_from_status(conditions: &[Condition], workloads: &[Delivery]) -> Optio
     })
 }
 
-/// Adds the delivery of a published request to `status`, the next status of `object`. `Ready` is left unchanged.
+/// If the request is published, adds its `Delivered` condition and `delivery` to `status`, the next status of `object`.
+/// `Ready` is left unchanged.
 pub(super) async fn add_to_request_status(
     status: &mut PublishRequestStatus,
     object: &PublishRequest,
@@ -79,8 +81,9 @@ pub(super) async fn add_to_request_status(
     Ok(())
 }
 
-/// Adds the delivery of the latest edit to `status`, the next status of `set`. It is copied from the request that
-/// published the edit; values that are live without one take the namespace's delivery.
+/// Adds the `Delivered` condition and `delivery` of the latest edit to `status`, the next status of `set`. They are
+/// copied from the request that published the edit. If the values are live without such a request, the namespace's
+/// overall delivery state is used.
 pub(super) async fn add_to_set_status(
     status: &mut ConfigSetStatus,
     set: &ConfigSet,
@@ -110,8 +113,9 @@ pub(super) async fn add_to_set_status(
     Ok(())
 }
 
-/// Whether the nodes have a publish that the rollout progress in `status` does not cover yet. Values go live shortly
-/// before their request reports it and their rollout begins.
+/// Whether the nodes have a publish that the rollout progress in `status` does not cover yet. That happens because
+/// values go live shortly before their request reports it and their rollout begins. False while a rollout has failed or
+/// is blocked.
 async fn has_unprocessed_publish(
     path: &NamespacePath,
     status: &ConfigNamespaceStatus,
@@ -153,7 +157,8 @@ fn final_report_for_same_edit(old: &ConfigSetStatus, next: &ConfigSetStatus) -> 
     report_from_status(&old.conditions, &old.delivery).filter(|stored| is_same_edit && stored.reason.is_final())
 }
 
-/// Prefers a final `stored` report, which later rollouts must not change, except to report a crash loop after delivery.
+/// Returns the `stored` report if it is final, since later rollouts must not change it, and otherwise `current`. As an
+/// exception, a crash loop replaces a stored report of successful delivery.
 fn prefer_final(stored: Option<DeliveryReport>, current: Option<DeliveryReport>) -> Option<DeliveryReport> {
     let is_crash_looping = current
         .as_ref()
@@ -163,7 +168,8 @@ fn prefer_final(stored: Option<DeliveryReport>, current: Option<DeliveryReport>)
     stored.filter(still_applies).or(current)
 }
 
-/// If pods are crash-looping, returns the log indexes of the changes that were delivered last.
+/// If pods of `namespace` are crash-looping, returns the log indexes of the changes that were delivered last; otherwise
+/// `None`.
 pub(super) fn crash_looping_revisions(namespace: &ConfigNamespace) -> Option<Vec<i64>> {
     let status = namespace.status.as_ref()?;
     namespace_report(status).filter(|report| report.reason == DeliveryReason::CrashLooping)?;
@@ -172,8 +178,8 @@ pub(super) fn crash_looping_revisions(namespace: &ConfigNamespace) -> Option<Vec
     Some(changes.chain(watched).collect())
 }
 
-/// Returns the path and status of the `ConfigNamespace` `name`, if it has rollouts or a watch. Reads it live, because
-/// the cache may lag behind the watch event that triggered this reconcile.
+/// Returns the path and status of the `ConfigNamespace` `name`, if it has rollouts or `spec.watch`. Reads it from the
+/// API server, because the cache may lag behind the event that triggered this reconcile.
 async fn get_rollout_status(
     namespace: &str,
     name: &str,
@@ -202,7 +208,7 @@ fn publish_index(request: &PublishRequestView) -> i64 {
     published.map_or(0, |step| saturating_i64(step.position.index))
 }
 
-/// Returns the log index at which each rollout and the watch began.
+/// Returns the log index at which each rollout, and the watch, was first configured.
 fn first_revisions(status: &ConfigNamespaceStatus) -> impl Iterator<Item = i64> {
     let rollouts = status.rollouts.iter().map(|rollout| rollout.first_revision);
     rollouts.chain(status.watch_progress.iter().map(|watch| watch.first_revision))
@@ -239,7 +245,7 @@ async fn find_original_change(
     };
     let is_replaced = writes.last().is_some_and(|last| last.index > published_index);
     Ok(Some(PublishedChange {
-        // The rollout of an undone change never finishes.
+        // The rollout of an undone change never finishes, so use an index that no rollout reaches.
         revision: if written.is_undone {
             i64::MAX
         } else {
@@ -273,7 +279,8 @@ fn request_report(
         (None, Some(_)) => return stored_report.filter(|stored_report| stored_report.reason.is_final()),
         (None, None) => DeliveryReport::new(DeliveryReason::Queued, "the rollout has not begun"),
     };
-    // Any other failure is already reported in the status of the rollout that it stops.
+    // Report a `Projected=False` that the rollout status cannot show: one from before any rollout began, or a missing
+    // permission. Any other failure is already in the status of the rollout that it stops.
     let is_stopped = |found: &&Condition| {
         found.type_ == "Projected"
             && found.status == "False"

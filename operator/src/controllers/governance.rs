@@ -1,5 +1,5 @@
-//! Governance helpers for the namespace and cluster controllers: relays admins' reviews of a loosening to the cluster,
-//! which alone decides whether they count, and builds the hints for condition messages.
+//! Governance helpers for the namespace and cluster controllers. Relays admins' reviews of a loosening to the nodes,
+//! which alone decide whether a review counts, and builds the `kubectl` hints for condition messages.
 
 use confman_api::client::OperatorClient;
 use confman_api::internal::{Decision, ReviewOf, ReviewRequest};
@@ -20,7 +20,8 @@ use crate::runtime::signing::StampSigner;
 
 /// Returns a hint with the command by which a user with the `govern` verb gets the object stamped again.
 pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
-    // If the annotation already says `again`, setting it is no change and admission is not called, so remove it.
+    // If the annotation already has the restamp value (`again`), setting it changes nothing and admission is not
+    // called. Suggest removing the annotation instead.
     let change = match object.annotations().get(GOVERNANCE_STAMP_ANNOTATION) {
         Some(stored) if stored == RESTAMP_VALUE => "-".to_owned(),
         _ => format!("={RESTAMP_VALUE} --overwrite"),
@@ -54,7 +55,7 @@ pub(crate) fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, mut c
 }
 
 /// Relays every review of `pending` that the cluster has not counted, and returns the rejected ones. Results are cached
-/// by object `uid` until `revision` changes. Without a `signer`, stamps are sent as stored.
+/// under the object's `uid` until the namespace's `revision` changes. Without a `signer`, stamps are sent as stored.
 pub(crate) async fn relay_reviews(
     uid: &str,
     revision: Option<i64>,
@@ -91,11 +92,13 @@ pub(crate) async fn relay_reviews(
     Ok(rejected)
 }
 
-/// Whether `review` is for the pending change and not counted yet. Reviews of earlier changes remain in the status.
+/// Whether `review` is for the pending change and has not been counted yet. The status also holds reviews of earlier
+/// changes, which must be skipped.
 fn needs_relay(review: &Review, pending: &PendingGovernance) -> bool {
     let reviewer = Principal::from_kubernetes_username(&review.reviewer);
     let approves = matches!(translate::parse_decision(&review.decision), Ok(Decision::Approve));
-    // Resend a newer approval: after a role was lost and regained, only a new approval can complete the request.
+    // Resend an approval that is newer than the recorded one: after the reviewer lost and regained a role, only a new
+    // approval can complete the request.
     let is_recorded = match pending.approved_at.get(&reviewer) {
         Some(at) => !is_stamped_after(review, *at),
         None => pending.approved_at.is_empty() && pending.approved_by.contains(&reviewer),

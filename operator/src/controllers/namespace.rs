@@ -38,9 +38,10 @@ use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
 
 const MAX_CONCURRENT_RECONCILES: u16 = 8;
-/// Catches changes that no watch reported.
+/// Interval of the periodic reconcile, which catches changes that no watch reported.
 const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
-/// Delay before retrying a counts-only status update that was rate limited. Each retry makes the cluster count again.
+/// Delay before retrying a rate-limited status update that changes only the key and request counts. It is long because
+/// each retry makes the cluster count again.
 const COUNTS_RETRY_DELAY: Duration = Duration::from_secs(30);
 
 pub fn build_controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
@@ -106,12 +107,13 @@ async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Resul
     Ok(Action::requeue(next_freeze_change.map_or(delay, |at| at.min(delay))))
 }
 
+/// When to reconcile a `ConfigNamespace` again.
 enum Requeue {
-    /// With exponential backoff: a path may be released, or a role granted, without any watch event.
+    /// Retry with exponential backoff, because a path may be released, or a role granted, without any watch event.
     Backoff,
-    /// With a short backoff, while a user fixes a `ConfigMap` or Secret. Checking that costs the cluster nothing.
+    /// Retry with a short backoff, so that a user's fix to an unwatched `ConfigMap` or Secret takes effect soon.
     ShortBackoff,
-    /// On the next change, and at the latest after this delay if there is one.
+    /// Reconcile on the next change, and at the latest after this delay if there is one.
     After(Option<Duration>),
 }
 
@@ -126,13 +128,13 @@ async fn reconcile_namespace(
         Err(Error::Unsigned { reason, message }) => {
             let cause = Cause::from_code(reason, &message);
             plan = Plan::Wait(cause.clone());
-            // As after a rejection, keep projecting with the settings that are in effect.
+            // Treat this like a rejection, so that projections keep being updated with the settings that are in effect.
             let result = DeclareResult::Rejected(cause);
             (result, Some(Error::Unsigned { reason, message }))
         }
         result => (result?, None),
     };
-    // A sync failure must not keep the declaration's result out of the status.
+    // Defer a sync error, so that the result of the declaration still reaches the status.
     let sync_result = sync::sync_namespace(&observed, &result, client.as_ref(), context).await;
     let (synced, deferred_error) = match sync_result {
         Ok(synced) => (synced, signing_error),

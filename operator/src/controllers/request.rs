@@ -1,8 +1,8 @@
-//! The `PublishRequest` controller. Each reconcile, paced by the `FairQueue`:
+//! The `PublishRequest` controller. Reconciles are admitted by the `FairQueue`, and each has four steps:
 //!
 //! 1. `observe` reads the object and the cluster's view of the request.
 //! 2. `plan` decides whether to submit the request, or which reviews to relay.
-//! 3. `execute` has admission sign the stamps, and sends the commands to the nodes, which decide.
+//! 3. `execute` has admission sign the stamps, and sends the commands to the nodes, which accept or reject them.
 //! 4. `status` and `events` report the result.
 
 mod events;
@@ -40,10 +40,12 @@ use crate::uid_map::Forget as _;
 
 const MAX_CONCURRENT_RECONCILES: u16 = 16;
 
-/// Small, because each object may contain its value twice, and the client buffers a page twice.
+/// Page size for lists. It is small, because each object may contain its value twice, and the client buffers a page
+/// twice.
 const LIST_PAGE_SIZE: u32 = 50;
 
-/// Has no generation predicate, because reviews are written to the status.
+/// Builds the controller. It does not filter events by generation, because reviews are written to the status, which
+/// leaves the generation unchanged.
 pub fn build_controller(client: &Client, context: &Context) -> Controller<RequestSummary> {
     let config = watches::config().page_size(LIST_PAGE_SIZE);
     Controller::new(context.watched_api::<RequestSummary>(client), config).trigger_backoff(watches::ConstantBackoff)
@@ -57,7 +59,8 @@ pub async fn run(
 ) {
     let store = controller.store();
     let (revisions, synced_requests) = (context.declaration_cache().clone(), context.synced_requests().clone());
-    // A new declaration triggers the namespace's open requests; any change triggers those that are being rolled out.
+    // When a `ConfigNamespace` is declared again, reconcile its open requests. On any change to it, reconcile its
+    // requests that are being rolled out.
     let namespace_dependents = move |config_namespace: ConfigNamespace| {
         let change = revisions.record(&config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
@@ -80,7 +83,8 @@ pub async fn run(
         };
         watches::object_refs(&store.state_filter(needs_reconcile))
     };
-    // An available cluster triggers its requests that are in backoff, including those in other Kubernetes namespaces.
+    // When a cluster is available, reconcile its requests that are in backoff, including those in other Kubernetes
+    // namespaces.
     let (requests, stores, backoffs) = (controller.store(), context.stores().clone(), context.backoffs.clone());
     let cluster_dependents = move |cluster: ConfmanCluster| {
         let (names, is_serving) = (ClusterNames::for_cluster(&cluster), is_available(&cluster));
@@ -114,7 +118,7 @@ fn is_available(cluster: &ConfmanCluster) -> bool {
 async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Result<Action, Error> {
     let uid = summary.uid().unwrap_or_default();
     if let Some(action) = skip_if_synced(&summary, &uid, &context).await {
-        // No reconcile is needed, so free the dispatch slot in case the request had one.
+        // No reconcile is needed, so release the request's slot in the fair queue, if it had one.
         let namespace = summary.namespace().unwrap_or_default();
         context.request_queue().forget(&namespace, &summary.name_any());
         context.backoffs.reset(&uid);
@@ -138,13 +142,16 @@ async fn reconcile(summary: Arc<RequestSummary>, context: Arc<Context>) -> Resul
     }
 }
 
+/// When to reconcile a `PublishRequest` again.
 enum Requeue {
-    /// With exponential backoff: it waits for another object, whose change may be missed.
+    /// Retry with exponential backoff: the request waits for another object, and the event for that object's change may
+    /// be missed.
     Backoff,
     Scheduled(Action),
 }
 
-/// The fast path: the requeue action if neither the object nor the cluster's view has changed since the last sync.
+/// The fast path. Returns the requeue action if neither the object nor the cluster's view has changed since the last
+/// sync, and `None` if a full reconcile is needed.
 async fn skip_if_synced(summary: &RequestSummary, uid: &str, context: &Context) -> Option<Action> {
     let synced = context.synced_requests();
     if summary.status.is_delivering || !synced.is_unchanged(uid, summary.resource_version().as_deref()) {
@@ -203,7 +210,8 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
             Requeue::Scheduled(requeue_or_evict(delay, &uid, context))
         }
     };
-    // Cache only if another reconcile will follow; otherwise nothing would evict the entry.
+    // Record the request as synced only if another reconcile will follow; otherwise nothing would evict the cache
+    // entry.
     let will_reconcile_again = delay.is_some() || written_version != read_version;
     if let (Some(version), Some(request), []) = (written_version, &result.request, result.refused_reviews.as_slice())
         && will_reconcile_again
@@ -213,7 +221,8 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     Ok(requeue)
 }
 
-/// Requeues after `delay`. Without one the request is finished, so evicts it from the caches and waits for a change.
+/// Requeues after `delay`. `None` means that the request is finished: it is then evicted from the caches, and
+/// reconciled again only if it changes.
 fn requeue_or_evict(delay: Option<Duration>, uid: &str, context: &Context) -> Action {
     let Some(delay) = delay else {
         context.forget(uid);

@@ -1,9 +1,13 @@
 //! The rollout controller: delivers each publish to workloads in stages, monitors them, and reverts harmful changes.
+//! For applications that read over HTTP it runs the watch (`spec.watch`), which only monitors and undoes.
 //!
 //! It uses the settings in effect, which the namespace controller copies to `status.projections` and `status.watch`
 //! once the nodes have accepted them. It owns `status.rollouts` and `status.watchProgress`, from which the other
 //! controllers derive their conditions. Progress is stored before it is acted on, and every other write is idempotent,
 //! so the operator may stop between any two writes.
+//!
+//! In these modules, "content" is the set of rendered files of a projection, identified by its digest. The "last good"
+//! content is the newest that finished its bake.
 //!
 //! [`plan`] and [`watch`] are pure state machines over [`facts`]; [`observe`] and [`execute`] do the I/O.
 
@@ -56,7 +60,8 @@ const MAX_CONCURRENT_RECONCILES: u16 = 16;
 const IDLE_POLL_INTERVAL: Duration = Duration::from_mins(2);
 /// Bounds the reconcile rate even if a plan makes no progress, as when an outdated CRD drops status fields.
 const MIN_REQUEUE_DELAY: Duration = Duration::from_millis(250);
-/// Constant rather than exponential, because a harmful change may be running meanwhile.
+/// Delay after a failed reconcile. It is constant rather than exponential, because a harmful change may be running
+/// meanwhile.
 const RETRY_DELAY: Duration = Duration::from_secs(3);
 
 pub(crate) fn build_controller(client: &Client, context: &Context) -> Controller<ConfigNamespace> {
@@ -142,7 +147,8 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     Ok(delays.into_iter().flatten().fold(IDLE_POLL_INTERVAL, Duration::min))
 }
 
-/// Returns the config namespace if this object still claims its path; in a recreated cluster, another object may.
+/// Reads the config namespace from the cluster. Returns `None` unless this object claims its path; in a recreated
+/// cluster, another object may have claimed it.
 async fn read_claimed_namespace(owner: &RolloutOwner<'_>) -> Result<Option<Declared>, Error> {
     let (namespace, name, uid) = (owner.namespace(), owner.object.name_any(), owner.object.uid());
     let found = owner

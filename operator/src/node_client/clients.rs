@@ -16,7 +16,8 @@ use crate::uid_map::UidMap;
 /// Port of the nodes' internal API, which only the operator calls.
 pub const INTERNAL_PORT: u16 = 8444;
 pub const PEER_PORT: u16 = 8445;
-/// A node waits up to 10 s for a commit, and a bootstrap up to 15 s for the first leader.
+/// Time limit for a request to a node. It exceeds the node's own waits: up to 10 s for a commit, and during bootstrap
+/// up to 15 s for the first leader.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub const CA_ENTRY: &str = "ca.crt";
@@ -28,7 +29,7 @@ pub const KEY_ENTRY: &str = "tls.key";
 pub struct AddressOverride {
     /// `NAMESPACE/NAME` of the `ConfmanCluster`.
     pub cluster: String,
-    /// By pod ordinal.
+    /// The addresses of the nodes, by pod ordinal.
     pub nodes: Vec<NodeAddress>,
 }
 
@@ -48,7 +49,8 @@ impl NodeAddress {
     }
 }
 
-/// Parses `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…`.
+/// Parses an address override: `NAMESPACE/NAME=` followed by one `INTERNAL_URL|PEER_ADDRESS` for each node, separated
+/// by commas.
 pub fn parse_address_override(text: &str) -> Result<AddressOverride, String> {
     let invalid = || format!("{text:?} is not NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…");
     let (cluster, nodes) = text.split_once('=').ok_or_else(invalid)?;
@@ -72,6 +74,7 @@ pub fn parse_address_override(text: &str) -> Result<AddressOverride, String> {
 pub struct NodeClients {
     client: Client,
     overrides: Arc<[AddressOverride]>,
+    /// The client for each cluster, by UID, with the node count that it was built for.
     pub(crate) by_uid: UidMap<(usize, OperatorClient)>,
 }
 
@@ -84,7 +87,7 @@ impl NodeClients {
         }
     }
 
-    /// By pod ordinal.
+    /// Returns the addresses of the first `count` nodes of `cluster`, by pod ordinal.
     pub fn addresses(&self, cluster: &ConfmanCluster, count: usize) -> Vec<NodeAddress> {
         let names = ClusterNames::for_cluster(cluster);
         let id = format!("{}/{}", names.namespace, names.cluster);

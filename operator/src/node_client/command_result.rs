@@ -7,7 +7,7 @@ use serde_json::Value;
 pub use crate::compat::in_node_client_command_result::*;
 use crate::error::Error;
 
-/// The definitive result of a command.
+/// A node's final response to a command: accepted or rejected, as opposed to a transient failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CommandResult<T> {
     Accepted(T),
@@ -25,6 +25,7 @@ impl<T> CommandResult<T> {
 }
 
 /// Converts a node's response to a `CommandResult`, or to an `Error` if a retry could have a different outcome.
+/// `action` names the operation in that error.
 pub fn classify_response<T>(response: Result<T, ClientError>, action: &'static str) -> Result<CommandResult<T>, Error> {
     match response {
         Ok(accepted) => Ok(CommandResult::Accepted(accepted)),

@@ -16,9 +16,9 @@ use super::command_result::CommandResult;
 pub use crate::compat::in_node_client_result_cache::*;
 use crate::uid_map::UidMap;
 
-/// Shorter than the resync interval, so that every resync asks the cluster again.
+/// How long a cached result is reused. Shorter than the resync interval, so that every resync resends the command.
 const RESULT_TTL: Duration = Duration::from_mins(1);
-/// Limit on the message of a rejected review in a status.
+/// Size limit of the message that a status records for a rejected review.
 const MAX_MESSAGE_BYTES: usize = 1024;
 
 /// Recent command results, by the UID of the reconciled object. Clones share state; a restart only causes one resend.
@@ -46,7 +46,8 @@ impl ResultCache {
         CachedResults(self.by_uid.get_with(uid, fresh).unwrap_or_default())
     }
 
-    /// Also drops the object's expired entries.
+    /// Caches the `result` of the command with cache key `key` for object `uid`, and drops that object's expired
+    /// entries.
     pub fn insert(&self, uid: &str, key: Digest, result: CommandResult<()>) {
         self.by_uid.update(uid, |all| {
             all.retain(CacheEntry::is_fresh);
@@ -56,6 +57,7 @@ impl ResultCache {
     }
 }
 
+/// The unexpired cached results of one object.
 #[derive(Clone, Debug, Default)]
 pub struct CachedResults(Vec<CacheEntry>);
 
@@ -66,7 +68,8 @@ impl CachedResults {
     }
 }
 
-/// The cache key for relaying `review`. It includes the config namespace's `revision`, which changes with its rules.
+/// Returns the cache key for relaying `review`. It includes the config namespace's `revision`, so that a change of the
+/// namespace's rules invalidates the cached result.
 pub fn review_cache_key(review: &Review, revision: Option<i64>) -> Digest {
     Digest::of_canonical(&json!([review, revision]))
 }

@@ -19,7 +19,7 @@ use crate::node_client::command_result::CommandResult;
 use crate::signing_api::{PATH, SignRequest, SignResponse};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// Longer than the eight seconds after which admission gives up on the API server.
+/// Timeout of one signing request. Longer than the eight seconds after which admission gives up on the API server.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Requests signatures from admission, caching the endpoint until a request fails. Cheap to clone.
@@ -43,7 +43,7 @@ impl AdmissionClient {
         }
     }
 
-    /// Asks admission to sign a stored stamp. A rejection is final for that stamp; an error may be retried.
+    /// Requests admission's signature for a stored stamp. A rejection is final for that stamp; an error may be retried.
     pub async fn sign(&self, request: &SignRequest) -> anyhow::Result<CommandResult<SignResponse>> {
         let cached = self.endpoint.lock().clone();
         if let Some(endpoint) = cached {

@@ -20,7 +20,8 @@ pub struct RunArgs {
     /// Listen address for health probes and metrics.
     #[arg(long, env = "CONFMAN_OBSERVE_ADDRESS", default_value = "0.0.0.0:8081")]
     pub observe_address: SocketAddr,
-    /// Relay even if the admission policies and webhook are missing, to test what the nodes reject by themselves.
+    /// Relay requests and reviews even if the admission policies and webhook are missing, to test the nodes' own
+    /// checks.
     #[arg(long, env = "CONFMAN_UNGUARDED", hide = true)]
     pub unguarded: bool,
     /// Override the addresses of a cluster's nodes, as `NAMESPACE/NAME=COURIER_URL|PEER_ADDRESS,…` in ordinal order.

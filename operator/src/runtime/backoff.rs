@@ -11,10 +11,11 @@ use crate::uid_map::{Forget as _, UidMap};
 
 const INITIAL_DELAY: Duration = Duration::from_secs(1);
 const MAX_DELAY: Duration = Duration::from_mins(5);
-/// Short, because a user who has just applied a fix is watching for its effect.
+/// Backoff limit while an object waits for a user's fix. Short, because that user is watching for the fix to take
+/// effect.
 const MAX_USER_ACTION_DELAY: Duration = Duration::from_secs(15);
 const MAX_OUTAGE_DELAY: Duration = Duration::from_secs(15);
-/// Consecutive failures, spanning a few seconds, that are tolerated before they are reported.
+/// Number of consecutive failures that are tolerated before they are reported. The retries span a few seconds.
 pub const MAX_UNREPORTED_FAILURES: u32 = 3;
 
 /// The backoff state of each object, by UID. Clones share state.
@@ -27,7 +28,7 @@ pub struct Backoffs {
 pub(crate) struct BackoffState {
     /// Consecutive reconciles that failed or had to wait.
     pub(crate) count: u32,
-    /// Whether the last one failed with an error, rather than waiting for another object.
+    /// Whether the last reconcile failed with an error, rather than waiting for another object.
     was_error: bool,
     pub(crate) retry_at: Option<Instant>,
 }
@@ -66,7 +67,7 @@ impl Backoffs {
         self.by_uid.get_with(uid, |failures| failures.count).unwrap_or(0)
     }
 
-    /// Whether the last reconcile failed with an error, and the count is above `MAX_UNREPORTED_FAILURES`.
+    /// Whether the last reconcile failed with an error, and the retry count is above `MAX_UNREPORTED_FAILURES`.
     pub fn is_failing(&self, uid: &str) -> bool {
         let is_failing = |failures: &BackoffState| failures.was_error && failures.count > MAX_UNREPORTED_FAILURES;
         self.by_uid.get_with(uid, is_failing).unwrap_or(false)
@@ -77,7 +78,8 @@ impl Backoffs {
     }
 }
 
-/// The delay after `failures` earlier failures, up to `max_delay`. A `jitter` of 0 to 255 cuts it by up to a fifth.
+/// Returns the delay after `failures` earlier failures, up to `max_delay`. A `jitter` of 0 to 255 shortens it by up to
+/// a fifth.
 fn backoff_delay(failures: u32, max_delay: Duration, jitter: u8) -> Duration {
     let doubled = INITIAL_DELAY.saturating_mul(1 << failures.min(16));
     let full = doubled.min(max_delay);
@@ -91,7 +93,8 @@ fn random_jitter() -> u8 {
     byte[0]
 }
 
-/// The delay until just after `time`, allowing for the nodes' clocks to lag slightly. `None` once that has passed.
+/// Returns the delay until one second after `time`, which allows for the nodes' clocks to lag. `None` if that moment
+/// has passed.
 pub(crate) fn delay_until(time: Timestamp, now: jiff::Timestamp) -> Option<Duration> {
     const SKEW_MILLIS: i64 = 1000;
     let millis = u64::try_from(time.as_millis() + SKEW_MILLIS - now.as_millisecond());

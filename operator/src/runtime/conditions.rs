@@ -1,5 +1,5 @@
-//! The status helper of all controllers: turns a `Cause` into conditions, and merges them into a status by the
-//! Kubernetes API conventions, under which `lastTransitionTime` changes only with `status`.
+//! Builds the status conditions of all controllers: turns a `Cause` into conditions, and merges them into a status. As
+//! the Kubernetes API conventions require, `lastTransitionTime` changes only when a condition's `status` does.
 
 pub use crate::compat::in_runtime_conditions::*;
 use crate::reason::{Cause, Reason};
@@ -111,7 +111,7 @@ impl From<DeliveryReason> for Reason {
 }
 
 impl DeliveryReason {
-    /// `None` for any condition other than `Delivered`.
+    /// Parses the reason of a `Delivered` condition. `None` for any other condition type, or an unknown reason.
     pub(crate) fn from_condition(condition: &Condition) -> Option<Self> {
         condition.reason.parse().ok().filter(|_| condition.type_ == DELIVERED)
     }
@@ -150,7 +150,7 @@ pub(crate) fn is_delivering<'de, D: Deserializer<'de>>(deserializer: D) -> Resul
         .any(|found| found.r#type == DELIVERED && !found.reason.parse().is_ok_and(DeliveryReason::is_final)))
 }
 
-/// Truncated to seconds, the precision that Kubernetes stores.
+/// Returns the current time, truncated to the whole seconds that Kubernetes stores.
 pub fn now() -> Time {
     let seconds = jiff::Timestamp::now().as_second();
     Time(jiff::Timestamp::from_second(seconds).unwrap_or_default())

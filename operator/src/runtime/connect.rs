@@ -21,7 +21,8 @@ pub(crate) struct ClusterClient {
     pub cluster: Arc<ConfmanCluster>,
 }
 
-/// Returns a client for the cluster `names`, provided that admission is enforced and the cluster is bootstrapped.
+/// Returns a client for the cluster identified by `names`. The inner error says why there is none yet, such as that
+/// admission is not enforced or the cluster is not bootstrapped.
 pub(crate) async fn to_cluster(context: &Context, names: &ClusterNames) -> Result<Result<ClusterClient, Cause>, Error> {
     let (namespace, name) = (&names.namespace, &names.cluster);
     if let Some(violation) = context.guards.violation() {
@@ -90,7 +91,8 @@ pub(crate) fn check_version(current: u16, version: u16, feature: &str) -> Result
     Err(Reason::ClusterVersionTooOld.with(message))
 }
 
-/// Connects to the cluster of the `ConfigNamespace` `namespace/name`. The inner error is for the conditions.
+/// Connects to the cluster of the `ConfigNamespace` `namespace/name`. The inner error says why that is not possible
+/// yet, for the caller to report in a condition.
 pub(crate) async fn to_namespace(
     namespace: &str,
     name: &str,

@@ -39,14 +39,17 @@ use crate::uid_map::Forget;
 const OPENSHIFT_SECURITY_GROUP: &str = "security.openshift.io";
 /// Read and write timeout for API server requests other than watches.
 const API_TIMEOUT: Duration = Duration::from_secs(10);
-/// Kubernetes limits the note of an Event to 1 KiB.
+/// Size limit of an Event's note, just below the 1 KiB that Kubernetes allows.
 const MAX_NOTE_BYTES: usize = 1000;
 
-/// Shared by all controllers; cheap to clone. The hidden fields keep their released names; use their accessors.
+/// The clients, caches and metrics that all controllers share. Cheap to clone.
+///
+/// The `#[doc(hidden)]` fields keep their names for compatibility with earlier releases; use their accessor methods.
 #[derive(Clone)]
 pub struct Context {
-    /// For requests other than watches; has timeouts and no automatic retries.
+    /// Kubernetes client for requests other than watches. It has timeouts and no automatic retries.
     pub client: Client,
+    /// The Kubernetes namespace that the operator runs in.
     pub namespace: String,
     /// Restricts the operator to one Kubernetes namespace; `None` watches all.
     pub watched: Option<String>,
@@ -224,8 +227,8 @@ impl Context {
         result
     }
 
-    /// Evicts all deleted objects from the caches. An object recreated under the same name has a new UID, and no
-    /// controller reports the old one as missing.
+    /// Evicts all deleted objects from the caches. This also catches an object that was recreated under the same name,
+    /// whose old UID no controller reports as missing.
     pub fn evict_deleted_objects(&self) {
         let stores = self.stores();
         let mut live_uids = HashSet::new();
@@ -329,7 +332,8 @@ pub fn role_binding_command(namespace: &str, operator_namespace: &str, role: &st
 pub struct EventSpec {
     pub is_warning: bool,
     pub reason: String,
-    /// Who did what. This keeps Events with the same object and reason distinct, since deduplication ignores the note.
+    /// The Event's `action` field, which says who did what. Deduplication ignores the note, so this keeps Events with
+    /// the same object and reason distinct.
     pub action: String,
     pub note: String,
 }

@@ -16,7 +16,7 @@ use super::backoff::BackoffState;
 use super::caches::reconciles::ReconcileState;
 use super::context::Context;
 
-/// Failing objects sort first, so they are the last to be cut off.
+/// Maximum number of objects on the page. Failing objects sort first, so they are the last to be omitted.
 const MAX_OBJECTS: usize = 1000;
 
 #[derive(Serialize)]
@@ -77,7 +77,8 @@ impl ObjectReport {
     }
 }
 
-/// The `GET /debug` route. It serves loopback only, as through a port-forward, to hide object names from other pods.
+/// Builds the `GET /debug` route. It serves only loopback callers, such as a port-forward, to hide object names from
+/// other pods.
 pub fn router(context: &Context) -> Router {
     let context = context.clone();
     let handler = async move |ConnectInfo(caller): ConnectInfo<SocketAddr>| {

@@ -17,7 +17,8 @@ use serde_json::Value;
 /// The install manifest, from which the expected guards are read.
 const MANIFEST: &str = include_str!("../../../manifests/install.yaml");
 const ADMISSION_GROUP: &str = "admissionregistration.k8s.io";
-/// CRDs whose validation rules are security controls. Those of `ConfmanCluster` only catch an admin's mistakes.
+/// CRDs whose validation rules are security controls. `ConfmanCluster` is not listed, because its rules only catch an
+/// admin's mistakes.
 const GUARDED_CRDS: [&str; 3] = [
     "confignamespaces.confman.io",
     "configsets.confman.io",
@@ -50,7 +51,8 @@ pub struct AdmissionGuards {
 }
 
 impl AdmissionGuards {
-    /// Reports a violation until the first check.
+    /// Loads the expected guards for an operator installed in `namespace`. A violation is reported until the first
+    /// check has run.
     pub fn for_installation(namespace: &str) -> anyhow::Result<Self> {
         let mut installed = Vec::new();
         for document in serde_yaml::Deserializer::from_str(&MANIFEST.replace(MANIFEST_NAMESPACE, namespace)) {
@@ -67,7 +69,7 @@ impl AdmissionGuards {
         })
     }
 
-    /// Checks nothing, leaving stamp verification to the nodes alone.
+    /// Returns guards that check nothing, so that only the nodes' stamp verification protects against forgery.
     pub fn disabled() -> Self {
         Self {
             expected: Arc::new([]),
@@ -83,7 +85,8 @@ impl AdmissionGuards {
         Self::for_installation(namespace).context("read what is installed")
     }
 
-    /// Like [`Self::enforcement`], but also fails if the webhook excludes the Kubernetes namespace `namespace`.
+    /// Returns whether admission is enforced for the Kubernetes namespace `namespace`; the error describes the
+    /// violation. `None` if the checks are disabled.
     pub fn enforcement_in(&self, namespace: &str) -> Option<Result<(), String>> {
         (!self.expected.is_empty()).then(|| self.violation_in(namespace).map_or(Ok(()), Err))
     }

@@ -1,4 +1,5 @@
-//! Leader election with a Lease. It only saves work: every command is idempotent, so two active operators are harmless.
+//! Leader election with a Lease. The election only avoids duplicate work: every command is idempotent, so two active
+//! operators are harmless.
 //!
 //! A holder that cannot renew stops before another replica may take over. Wall clocks are never compared: a lease has
 //! expired once its record has been unchanged for the lease duration, by the candidate's monotonic clock.
@@ -19,9 +20,9 @@ const LEASE_DURATION: Duration = Duration::from_secs(15);
 /// The holder gives up leadership after failing to renew for this long.
 const RENEW_DEADLINE: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
-/// Timeout of one attempt, short enough for several to fit within `RENEW_DEADLINE`.
+/// Timeout of one attempt to acquire or renew the lease, short enough for several to fit within `RENEW_DEADLINE`.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
-/// How many conflicting writes one attempt tolerates.
+/// How many times one attempt tries to write the lease before it gives up because of conflicts.
 const MAX_WRITE_ATTEMPTS: u32 = 3;
 
 #[derive(Clone)]
@@ -47,7 +48,8 @@ struct ObservedRecord {
 }
 
 impl LeaseLock {
-    /// `client` must not retry automatically, which would hide a lost lease.
+    /// Creates a lock on the operator's Lease in `namespace`. `client` must not retry automatically, because retries
+    /// would hide a lost lease.
     pub fn new(client: Client, namespace: &str, identity: &str) -> Self {
         Self {
             api: Api::namespaced(client, namespace),
@@ -55,7 +57,7 @@ impl LeaseLock {
         }
     }
 
-    /// Returns false if `stop` is cancelled first.
+    /// Waits until this replica holds the lease. Returns false if `stop` is cancelled first.
     pub async fn acquire(&self, stop: &CancellationToken) -> bool {
         let mut observed = None;
         loop {

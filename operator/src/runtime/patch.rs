@@ -27,8 +27,8 @@ where
     ignore_not_found(written).map(drop)
 }
 
-/// Like [`status`], but returns the resource version at which the object has the status `new`. Returns `None` if the
-/// object was deleted, or was modified by someone else after `read_version`.
+/// Like [`patch_status`], but returns the resource version at which the object has the status `new`. Returns `None` if
+/// the object was deleted, or was modified by someone else after `read_version`.
 pub async fn patch_status_with_version<K, S>(
     api: &Api<K>,
     object: &K,

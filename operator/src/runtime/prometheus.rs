@@ -21,10 +21,10 @@ use tokio::sync::Semaphore;
 use crate::error::with_causes;
 use crate::uid_map::UidMap;
 
-/// Timeout of one query, and separately of its wait for a permit.
+/// Timeout of one query. The wait for a concurrency permit has a separate timeout of the same length.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_RESPONSE_BYTES: usize = 256 * 1024;
-/// Per cluster.
+/// Maximum number of queries in flight to one cluster's Prometheus.
 const MAX_CONCURRENT_QUERIES: usize = 8;
 /// A query holds its permit for at least this long, which limits a cluster to 20 queries per second.
 const MIN_PERMIT_HOLD: Duration = Duration::from_millis(400);
@@ -105,7 +105,7 @@ struct Matrix {
 
 #[derive(Deserialize)]
 struct Series {
-    /// Absent from a series of native histograms.
+    /// Pairs of timestamp and sample value. Absent from a series of native histograms.
     #[serde(default)]
     values: Vec<(IgnoredAny, String)>,
 }
@@ -166,7 +166,7 @@ impl Client {
             .append_pair("end", &query.end.to_string())
             .append_pair("step", QUERY_STEP)
             .append_pair("timeout", &format!("{}s", QUERY_TIMEOUT.as_secs()));
-        // The URL has the time in it, and would change the status with every attempt.
+        // Omit the URL from errors: it contains the query's time range, so the status would change with every attempt.
         let unreachable =
             |error: reqwest::Error| format!("Prometheus is unreachable: {}", with_causes(&error.without_url()));
         let mut response = self.http.get(url).send().await.map_err(unreachable)?;
@@ -184,8 +184,8 @@ impl Client {
     }
 }
 
-/// Extracts the sample values. Errors quote only Prometheus's `error` field, so that the body from some other server
-/// never leaks into a status.
+/// Extracts the sample values from a query response. Errors quote only Prometheus's `error` field, so that the response
+/// body of a server other than Prometheus does not leak into a status.
 fn parse_values(status: http::StatusCode, body: &[u8]) -> Result<Vec<f64>, String> {
     let unexpected = || format!("Prometheus answers with status {status} and no query result");
     let response: Response = serde_json::from_slice(body).map_err(|_| unexpected())?;

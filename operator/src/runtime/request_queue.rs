@@ -1,8 +1,9 @@
 //! A fair queue that paces the reconciles of publish requests.
 //!
-//! Requests are grouped into lanes by config namespace and stage. Dispatch alternates between round-robin over the
-//! lanes and the namespace that has enqueued the fewest requests, new ones first. So a burst of ten thousand requests,
-//! over any number of namespaces, neither floods the API server nor delays a single request in another namespace.
+//! Requests are grouped into lanes by config namespace and stage. Dispatch alternates between two policies: round-robin
+//! over all lanes, and serving the namespace that has enqueued the fewest requests, new requests first. So a burst of
+//! ten thousand requests, over any number of namespaces, neither floods the API server nor delays a single request in
+//! another namespace.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;

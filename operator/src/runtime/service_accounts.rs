@@ -11,8 +11,8 @@ use tokio::sync::Mutex;
 pub use crate::compat::in_runtime_service_accounts::*;
 use crate::error::with_causes;
 
-/// Short, because EKS rotates its keys weekly and tokens signed by a new key may fail until the nodes have that key. A
-/// new cluster or a starting operator waits only for the first response.
+/// How long the discovered issuer is cached. Short, because EKS rotates its keys weekly and tokens signed by a new key
+/// may fail until the nodes have that key. A new cluster or a starting operator waits only for the first response.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
 
 /// An OIDC issuer of `ServiceAccount` tokens, with its public keys.
@@ -45,8 +45,8 @@ struct CacheState {
 }
 
 impl TokenIssuerCache {
-    /// Returns the issuer, refreshing it when stale. `None` if discovery has never succeeded, which must not block a
-    /// cluster.
+    /// Returns the issuer, refreshing it when stale. Returns `None` rather than an error if discovery has never
+    /// succeeded, so that a cluster can still be reconciled.
     pub async fn get(&self, client: &Client) -> Option<TokenIssuer> {
         let mut state = self.state.lock().await;
         if state.fetched_at.is_some_and(|at| at.elapsed() < REFRESH_INTERVAL) {

@@ -1,4 +1,5 @@
-//! Shutdown on SIGTERM and SIGINT, and waits that it interrupts.
+//! Graceful shutdown: a cancellation token that SIGTERM and SIGINT trigger, and a sleep that ends early on
+//! cancellation.
 
 use std::time::Duration;
 

@@ -28,7 +28,7 @@ pub(crate) struct StampSigner<'a> {
 }
 
 impl<'a> StampSigner<'a> {
-    /// `client` must be connected to the cluster of `object`.
+    /// Creates a signer for the stamps of `object`. `client` must be connected to that object's cluster.
     pub(crate) fn new<K: Resource<DynamicType = ()>>(
         object: &K,
         client: &'a OperatorClient,
@@ -52,8 +52,8 @@ impl<'a> StampSigner<'a> {
             let reason = NOT_ENFORCED;
             return Err(Error::Unsigned { reason, message });
         }
-        // Release 0.1 stored signatures instead of MACs. Nodes identify a governance stamp by its signature, so that is
-        // never replaced. Other stamps are re-signed once their key is retired.
+        // Release 0.1 stored signatures instead of MACs. Such a signature is kept on a governance stamp, because nodes
+        // identify the stamp by it. Other stamps are re-signed once their key is retired.
         let is_signed = mac_of(stamp).is_none();
         if is_signed && S::KIND == GovernanceStatement::KIND {
             return Ok(CommandResult::Accepted(()));

@@ -13,10 +13,11 @@ use crate::names::ClusterNames;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::context::Context;
 
-/// Limits the load on the API server; the next run deletes the rest.
+/// Maximum number of deletions per run, to limit the load on the API server. Later runs delete the rest.
 const MAX_DELETES_PER_RUN: usize = 200;
 
-/// Deletes the requests of `cluster` that finished longer ago than its TTL. Does nothing without a TTL.
+/// Deletes up to `MAX_DELETES_PER_RUN` requests of `cluster` that finished longer ago than its TTL. Keeps requests that
+/// can still be undone or that a deployment tool manages. Does nothing without a TTL.
 pub async fn delete_expired_requests(context: &Context, cluster: &ConfmanCluster) -> Result<(), Error> {
     let Some(ttl) = cluster.spec.requests.as_ref().and_then(Requests::ttl) else {
         return Ok(());

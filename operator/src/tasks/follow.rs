@@ -26,7 +26,7 @@ use crate::runtime::caches::stores::Stores;
 use crate::runtime::context::SharedContext;
 use crate::runtime::watches;
 
-/// How often the running watches are synced with the desired set. This reads only caches.
+/// How often the running watches are synced with the desired set. A sync reads only in-memory caches, so it is cheap.
 const SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -89,7 +89,7 @@ fn config_map_names(object: &ConfigNamespace) -> impl Iterator<Item = &str> {
         .chain(schema.map(|reference| reference.name.as_str()))
 }
 
-/// Triggers a `ConfigNamespace` whenever one of its projection or schema `ConfigMap`s changes.
+/// Triggers a reconcile of a `ConfigNamespace` whenever one of its projection or schema `ConfigMap`s changes.
 async fn watch_config_maps(namespace: &str, stores: &Stores, triggers: &Triggers, client: Client) {
     let api = Api::<PartialObjectMeta<ConfigMap>>::namespaced(client, namespace);
     let touched = watcher(api, watches::config()).default_backoff().touched_objects();

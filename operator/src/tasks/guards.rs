@@ -19,7 +19,7 @@ use crate::telemetry::metrics::Metrics;
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 impl AdmissionGuards {
-    /// Checks periodically until `stop` is cancelled, and exports the result as a metric.
+    /// Checks the guards every `CHECK_INTERVAL` until `stop` is cancelled, and exports the result as a metric.
     pub async fn watch(&self, client: &Client, metrics: &Metrics, stop: CancellationToken) {
         metrics.set_admission_intact(self.violation().is_none());
         while self.wait_and_check(client, &stop).await {
@@ -41,7 +41,8 @@ impl AdmissionGuards {
         is_running
     }
 
-    /// Compares every object with the manifest once. Keeps the previous result if the API server cannot be read.
+    /// Compares every guard object with the install manifest once. Keeps the previous result if the API server is
+    /// unavailable.
     pub async fn check(&self, client: &Client) {
         let results = self.expected.iter().map(|guard| guard.check(client));
         let results: Result<Vec<_>, _> = futures::future::join_all(results).await.into_iter().collect();
@@ -77,8 +78,8 @@ impl AdmissionGuards {
 }
 
 impl GuardObject {
-    /// Returns the Kubernetes namespaces that this object excludes, or as the inner error how it differs from the
-    /// manifest.
+    /// Compares the live object with the manifest. Returns the Kubernetes namespaces that it excludes from the webhook;
+    /// the inner error describes a missing, unreadable or altered object.
     async fn check(&self, client: &Client) -> kube::Result<Result<BTreeSet<String>, String>> {
         let api = Api::<DynamicObject>::all_with(client.clone(), &ApiResource::from_gvk(&self.kind));
         let (kind, name) = (&self.kind.kind, &self.name);

@@ -1,5 +1,6 @@
-//! Lets everyone with a Confman role port-forward to the cluster's nodes. A `RoleBinding` in a team's Kubernetes namespace cannot
-//! grant that, and `kubectl confman` needs it. The nodes still authenticate and authorise every request.
+//! Grants everyone with a Confman role the RBAC permission to port-forward to the cluster's nodes, which
+//! `kubectl confman` needs. A `RoleBinding` in a team's own Kubernetes namespace cannot grant that permission. The
+//! nodes still authenticate and authorise every request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -75,7 +76,7 @@ fn rbac_subjects<'p>(holders: impl Iterator<Item = &'p Principal>, aliases: &BTr
     holders.into_iter().filter_map(subject).collect()
 }
 
-/// Server-side apply, skipped if the stored object already matches.
+/// Applies `object`, owned by `cluster`, with server-side apply. Skips the write if the stored object already matches.
 async fn apply_if_changed<K>(
     context: &Context,
     cluster: &ConfmanCluster,

@@ -48,8 +48,8 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
     }
 }
 
-/// Updates the gauges for the request queue, object health and rollouts. Requests are left out: their state concerns
-/// the requester.
+/// Updates the gauges for the request queue, object health and rollouts. Object health leaves out publish requests,
+/// whose state is a matter for their requesters.
 fn update_metrics(context: &Context) {
     let (stores, metrics) = (context.stores(), &context.metrics);
     metrics.set_queued_requests(context.request_queue().queued_count());
@@ -87,7 +87,7 @@ where
     store.state().iter().map(|object| health(object)).collect()
 }
 
-/// A failure in one step is logged and does not block the others.
+/// Runs each step of the sweep for one cluster. A failure in one step is logged and does not block the others.
 async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
     let log_failure = |what: &str, error: Error| {
         let (cluster, error) = (cluster.name_any(), with_causes(&error));
@@ -186,8 +186,8 @@ async fn release_orphaned_namespaces(
     Ok(())
 }
 
-/// Returns whether `object` refers to `cluster`. A cluster restored under a new name, next to the original, holds
-/// claims of objects that will always refer to the original.
+/// Returns whether `object` refers to `cluster`. A matching claim alone is not enough: a cluster restored under a new
+/// name, next to the original, holds claims of objects that still refer to the original.
 fn refers_to(object: &ConfigNamespace, cluster: &ConfmanCluster) -> bool {
     ClusterNames::referred_to_by(object) == ClusterNames::for_cluster(cluster)
 }

@@ -7,8 +7,8 @@ use anyhow::Context as _;
 use tracing_subscriber::EnvFilter;
 
 const FILTER_VARIABLE: &str = "CONFMAN_LOG";
-/// kube-client logs the whole body of a response it cannot parse, as a warning. Suppress that unless the filter names
-/// `kube_client`.
+/// Log filter that precedes `CONFMAN_LOG`. kube-client warns with the whole body of a response that it cannot parse;
+/// this suppresses those warnings unless the user's filter names `kube_client`.
 const BASE_DIRECTIVE: &str = "kube_client=error";
 
 /// Installs the global subscriber: plain lines on a terminal, otherwise one JSON object per line.

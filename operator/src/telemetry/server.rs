@@ -14,13 +14,14 @@ use tokio_util::sync::CancellationToken;
 use super::metrics::{self, MetricsRegistry};
 pub use crate::compat::in_telemetry_server::*;
 
-/// Serves the standard routes and `extra_routes` until `stop`. A standby that is not the leader also reports live and
-/// ready.
+/// Serves `/healthz`, `/readyz`, `/metrics` and `extra_routes` until `stop` is cancelled. Both probes succeed whether
+/// or not this replica is the leader.
 pub async fn serve(listener: TcpListener, metrics: MetricsRegistry, extra_routes: Router, stop: CancellationToken) {
     serve_routes(listener, metrics, extra_routes, CancellationToken::new(), stop).await;
 }
 
-/// Serves until `stop`. Once `draining` is cancelled, `/readyz` fails while `/healthz` still succeeds.
+/// Serves the probes and metrics until `stop` is cancelled. Once `draining` is cancelled, `/readyz` fails while
+/// `/healthz` still succeeds.
 pub async fn serve_with_drain(
     listener: TcpListener,
     metrics: MetricsRegistry,

@@ -42,7 +42,7 @@ pub fn is_truncated(text: &str) -> bool {
         .is_some_and(|line| line.starts_with(TRUNCATION_PREFIX))
 }
 
-/// Has no size limit.
+/// Renders the diff between two values, without a size limit. `None` stands for no value.
 pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> String {
     let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
     let [before, after] = [before, after].map(|value| value.map(DiffSide::from_value));
@@ -50,14 +50,14 @@ pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>)
     writer.text
 }
 
-/// Has no size limit.
+/// Renders all of `diff`, without a size limit.
 pub fn render_full(diff: &DiffView) -> String {
     let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
     write_diff(diff, &mut writer);
     writer.text
 }
 
-/// Returns the rendered diff that reverses the one in `text`.
+/// Inverts the rendered diff `text`: returns the diff that would undo it.
 pub fn invert(text: &str) -> String {
     let lines: Vec<_> = text.lines().collect();
     let is_change = |line: &str| line.starts_with(['-', '+']);

@@ -1,5 +1,5 @@
-//! Converts a `ConfmanCluster` spec to the state machine's cluster-wide governance. This is the only place that builds
-//! what a cluster's governance stamp binds.
+//! Converts a `ConfmanCluster` spec to the state machine's cluster-wide governance. The content that a cluster's
+//! governance stamp covers is built only here.
 
 use std::collections::BTreeSet;
 

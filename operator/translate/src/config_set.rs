@@ -1,4 +1,5 @@
-//! Converts a `ConfigSet` for the rules in [`confman_api::config_set`], and their result to a `PublishRequest`.
+//! Adapts `ConfigSet` objects to the editing rules in [`confman_api::config_set`], and turns the resulting edit into a
+//! `PublishRequest`.
 //!
 //! Admission stamps the request that `classify_write` returns, and the operator creates it with `build_request`. The
 //! plugin uses the same functions for `diff -f` and `render`.
@@ -67,7 +68,7 @@ pub fn has_null(value: &Value) -> bool {
     }
 }
 
-/// The error lists the invalid entries.
+/// Parses the values that `spec` lists, by key. The error lists the invalid entries, or the limit that is exceeded.
 pub fn desired_values(spec: &ConfigSetSpec) -> Result<KeyValues, FieldError> {
     let entries = sorted_entries(spec);
     rules::check_key_count(entries.len())?;
@@ -161,12 +162,14 @@ fn to_stored_set(set: &ConfigSet) -> StoredConfigSet<'_> {
     }
 }
 
-/// Applies [`rules::expired_schedule`]. Invalid terms have no schedule.
+/// Returns the `publishAt` of `spec` if it has passed and is unchanged from `stored`; see [`rules::expired_schedule`].
+/// `None` if the terms of either are invalid.
 pub fn expired_schedule(stored: &ConfigSet, spec: &ConfigSetSpec, now: Timestamp) -> Option<Timestamp> {
     rules::expired_schedule(valid_terms(&stored.spec)?, valid_terms(spec)?, now)
 }
 
-/// Applies [`rules::overwritten_keys`], parsing the values only if a key has drifted.
+/// Returns the drifted keys that applying `spec` would reset, although it does not edit their values; see
+/// [`rules::overwritten_keys`]. The values are parsed only if a key has drifted.
 pub fn overwritten_keys<'a>(stored: &'a ConfigSet, spec: &ConfigSetSpec) -> Vec<&'a str> {
     let values = |spec: &ConfigSetSpec| desired_values(spec).unwrap_or_default();
     match to_status(stored).drifted_keys {
@@ -175,7 +178,8 @@ pub fn overwritten_keys<'a>(stored: &'a ConfigSet, spec: &ConfigSetSpec) -> Vec<
     }
 }
 
-/// Validates `new` and applies [`rules::classify_write`].
+/// Validates `new`, and determines whether writing it over `stored` is a new edit that needs a request; see
+/// [`rules::classify_write`].
 pub fn classify_write(
     stored: Option<&ConfigSet>,
     new: &ConfigSet,
@@ -199,7 +203,8 @@ pub fn classify_write(
     })
 }
 
-/// Returns the request that `spec` implies over `stored`, whether or not it is a new edit.
+/// Returns the spec of the request that writing `spec` over `stored` would create, even if that write is not a new
+/// edit.
 pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, now: Timestamp) -> PublishRequestSpec {
     let stored_terms = stored.and_then(|stored| valid_terms(&stored.spec));
     let terms = valid_terms(spec).and_then(|terms| rules::request_terms(stored_terms, terms, now).ok());
@@ -216,8 +221,8 @@ pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, no
     build_request_spec(spec, edit)
 }
 
-/// Builds a request spec that lists every key, changed or not. The node computes the difference, so nobody else can
-/// select a subset.
+/// Builds a request spec that lists every key, changed or not. The nodes compute the difference, so no component in
+/// between can select a subset of the edit.
 fn build_request_spec(spec: &ConfigSetSpec, edit: NewEdit) -> PublishRequestSpec {
     let puts = sorted_entries(spec).into_iter().map(|(_, entry)| entry);
     let deletes = edit.deletes.into_iter().map(|key| KeyChange {
@@ -233,7 +238,7 @@ fn build_request_spec(spec: &ConfigSetSpec, edit: NewEdit) -> PublishRequestSpec
     }
 }
 
-/// Returns the digest that the stamp of a request with this spec binds.
+/// Returns the digest of `spec`, which the requester's stamp covers.
 pub fn request_digest(spec: &PublishRequestSpec) -> Result<Digest, FieldError> {
     request_spec(spec).map(|spec| spec_digest(&spec))
 }

@@ -24,7 +24,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
         issuers,
         client_ca_pem,
         humans,
-        // Only admission uses this: the signer decides which groups a stamp carries.
+        // Only admission uses this field, to decide which groups a stamp carries.
         groups: _,
         aliases,
         anonymous_reads,
@@ -33,7 +33,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
     let issuers = numbered.map(|(index, given)| {
         let field = format!("{field}.issuers[{index}]");
         let issuer = issuer_json(&field, given)?;
-        // The only thing that can still be invalid is an algorithm name.
+        // Only an algorithm name can make this deserialization fail, so report any error on that field.
         in_field(&format!("{field}.algorithms"), serde_json::from_value(issuer))
     });
     let mut identity = Identity {

@@ -5,7 +5,7 @@ use confman_api::publish_request::{PublishRequestView, ReviewView};
 
 use crate::text::{escape_unprintable, truncate};
 
-/// Explains `needsAdmin` for a request that changes values.
+/// Message that explains why a request that changes values has `needsAdmin` set.
 pub const NEEDS_ADMIN: &str = "an admin of the namespace and of its parent must be among the approvers, because it \
                                overrides a descendant's value as final";
 
@@ -38,7 +38,7 @@ pub fn governance_approvals(review: &ReviewView) -> Option<String> {
     (needed > 1).then(|| format!("{counted} of {needed} approvals{by_whom}"))
 }
 
-/// Truncates `lines` to fit in a status, and appends a count of the omitted ones.
+/// Truncates `lines` to fit in a status, and appends a count of the omitted lines.
 pub fn truncate_for_status(lines: &[String]) -> Vec<String> {
     let rest = lines.len().saturating_sub(MAX_LISTED_KEYS);
     let listed = lines.iter().take(MAX_LISTED_KEYS);
@@ -46,7 +46,7 @@ pub fn truncate_for_status(lines: &[String]) -> Vec<String> {
     listed.chain((rest > 0).then(|| format!("and {rest} more"))).collect()
 }
 
-/// Returns whether an [`truncate_for_status`] omits keys.
+/// Returns whether `lines`, as returned by [`truncate_for_status`], omit any keys.
 pub fn is_truncated(lines: &[String]) -> bool {
     lines.len() > MAX_LISTED_KEYS
 }

@@ -41,7 +41,7 @@ pub use webhook::secret_file_name;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {detail}")]
 pub struct FieldError {
-    /// Such as `spec.key`.
+    /// Path of the invalid field, such as `spec.key`.
     pub field: String,
     /// What is wrong with the field, including any limit that it exceeds.
     pub detail: String,
@@ -60,8 +60,8 @@ impl FieldError {
 /// Maximum nesting depth of `spec.value` and `spec.json`.
 pub const MAX_DEPTH: usize = 32;
 
-/// Rejects JSON text that is nested too deeply. It does not parse the text, because deep nesting is what breaks
-/// parsers.
+/// Rejects JSON text that is nested deeper than `MAX_DEPTH`. Scans the text instead of parsing it, because deep nesting
+/// can break a parser.
 pub fn check_depth(field: &str, text: &str) -> Result<(), FieldError> {
     let depth = nesting_depth(text.as_bytes());
     if depth > MAX_DEPTH {

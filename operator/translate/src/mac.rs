@@ -17,8 +17,8 @@ pub fn with_mac<S: Statement>(signed: Signed<S>) -> Signed<S> {
     Signed { signature, ..signed }
 }
 
-/// Returns the MAC of a stored stamp, or `None` for a stamp from release 0.1, which stored the signature itself (twice
-/// as long).
+/// Returns the MAC of a stored stamp. `None` for a stamp from release 0.1, which stored the signature itself; a
+/// signature is twice as long as a MAC.
 pub fn mac_of<S>(stored: &Signed<S>) -> Option<Digest> {
     stored.signature.as_slice().try_into().ok().map(Digest::from_bytes)
 }
@@ -28,14 +28,14 @@ pub fn signed_digest<S: Statement>(stored: &Signed<S>) -> Digest {
     mac_of(stored).unwrap_or_else(|| stamp_digest(stored))
 }
 
-/// `None` if the annotation is missing or malformed.
+/// Parses the governance stamp from an object's `annotations`. `None` if the annotation is missing or malformed.
 pub fn parse_governance_stamp(annotations: &BTreeMap<String, String>) -> Option<Signed<GovernanceStatement>> {
     serde_json::from_str(annotations.get(GOVERNANCE_STAMP_ANNOTATION)?).ok()
 }
 
 /// Returns `status.governanceStamp` and `status.signedGovernanceStamp`, given the digest of the stamp that the nodes
-/// have applied. Clients compare the first field with the annotation's digest, so it equals that digest whenever the
-/// annotation is the applied stamp.
+/// have `applied`. Clients detect an applied spec by comparing `governanceStamp` with the digest of the annotation, so
+/// the two are equal whenever the annotation holds the applied stamp.
 pub fn status_digests(
     annotations: &BTreeMap<String, String>,
     applied: Option<Digest>,

@@ -1,5 +1,5 @@
-//! Converts a `ConfigNamespace` spec to the state machine's settings. This is the only place that builds what a
-//! namespace's governance stamp binds.
+//! Converts a `ConfigNamespace` spec to the state machine's settings. The content that a namespace's governance stamp
+//! covers is built only here.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,8 @@ use confman_crds::{
 
 use super::{FieldError, terms};
 
-/// Leaves out a schema that is stored in a `ConfigMap`.
+/// Converts and validates `spec`. The result leaves out a schema that is stored in a `ConfigMap`, which is loaded
+/// separately.
 pub fn namespace_settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSettings, FieldError> {
     Ok(NamespaceSettings {
         display_name: spec.display_name.clone(),
@@ -32,8 +33,8 @@ pub fn namespace_settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSetting
     })
 }
 
-/// Returns the digest that a governance stamp binds. A schema in a `ConfigMap` enters through the digest pinned in the
-/// spec, so writing the `ConfigMap` cannot change what was stamped.
+/// Returns the digest that a governance stamp covers. A schema in a `ConfigMap` is represented by the digest pinned in
+/// the spec, so editing the `ConfigMap` cannot change what was stamped.
 pub fn governance_digest(spec: &ConfigNamespaceSpec) -> Result<Digest, FieldError> {
     let settings = namespace_settings(spec)?;
     Ok(match schema_in_config_map(spec)? {
@@ -54,8 +55,8 @@ pub fn schema_in_config_map(spec: &ConfigNamespaceSpec) -> Result<Option<(&Schem
 fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldError> {
     let mut roles = spec.roles.as_ref().map(convert_roles).transpose()?.unwrap_or_default();
     if !spec.projections.is_empty() {
-        // The operator must read the values that it projects. Adding it as a viewer makes that subject to approval,
-        // like any other reader.
+        // The operator must read the values that it projects. Adding it as a viewer makes its access subject to
+        // approval, like that of any other reader.
         roles.entry(Role::Viewer).or_default().insert(Principal::operator());
     }
     let workflow = |given| convert_workflow("spec.workflow", given);
@@ -114,8 +115,8 @@ pub fn parse_subjects(field: &str, given: &[String]) -> Result<Vec<Principal>, F
     given.iter().enumerate().map(parse).collect()
 }
 
-/// Parses one role subject. A username may itself contain a slash, as on EKS. The part before it would be taken for a
-/// realm and match nobody, so an invalid realm is rejected.
+/// Parses one role subject, rejecting an invalid realm. A username may itself contain a slash, as on EKS; the part
+/// before the slash would then be mistaken for a realm, and the subject would match nobody.
 pub(super) fn parse_subject(field: &str, text: &str) -> Result<Principal, FieldError> {
     let principal = Principal::parse(text).map_err(|error| FieldError::new(field, error))?;
     let is_realm_byte = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'.' | b'-');

@@ -16,8 +16,8 @@ pub fn is_truncated(pending: &Shown) -> bool {
         || pending.loosens.len() > MAX_LOOSENING_SUMMARY_BYTES - char::MAX.len_utf8()
 }
 
-/// Returns the approvals of `pending` that the nodes accepted, given that all `reviews` were relayed and `rejected`
-/// lists the failures.
+/// Returns the approvals of `pending` that the nodes accepted. Assumes that all `reviews` were relayed, and that
+/// `rejected` lists those that the nodes rejected.
 pub fn accepted_approvals<'a>(
     pending: &'a PendingGovernance,
     reviews: &'a [Review],
@@ -29,7 +29,8 @@ pub fn accepted_approvals<'a>(
     })
 }
 
-/// Builds `status.governance` for `pending`, given that all `reviews` were relayed and `rejected` lists the failures.
+/// Builds `status.governance` for `pending`. Assumes that all `reviews` were relayed, and that `rejected` lists those
+/// that the nodes rejected.
 pub fn to_status(pending: &PendingGovernance, reviews: &[Review], rejected: &[RefusedReview]) -> Shown {
     let stamped = |review: &Review| Some((review.reviewer.clone(), review.stamp.as_ref()?.time.clone()));
     Shown {

@@ -1,4 +1,4 @@
-//! Converts the projections of a `ConfigNamespace` to what the nodes need to know about them.
+//! Converts the projections of a `ConfigNamespace` to the output formats and namespace labels that the nodes use.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,8 +24,9 @@ pub fn projection_format(projection: &Projection) -> ProjectionFormat {
     }
 }
 
-/// Builds the labels that tell the nodes which formats to warn about, how long rollouts soak, and which safeguards
-/// apply. They are labels because released nodes and clients reject unknown settings.
+/// Builds the namespace labels from which the nodes learn which formats to warn about, how long rollouts soak, and
+/// which safeguards apply. These are labels rather than settings, because released nodes and clients reject unknown
+/// settings.
 pub(crate) fn build_labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String, String>, FieldError> {
     let projections = &spec.projections;
     let mut formats = BTreeMap::<_, BTreeSet<_>>::new();

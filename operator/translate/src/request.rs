@@ -10,7 +10,7 @@ use confman_crds::{KeyChange as ChangeSpec, PublishRequestSpec};
 
 use super::{FieldError, check_depth, collect_or_combine_errors, in_field};
 
-/// Converts and validates `spec`. The result omits `requestedBy`, and is what the requester's stamp binds.
+/// Converts and validates `spec`. The result omits `requestedBy`, and is the content that the requester's stamp covers.
 pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError> {
     let single_change = ChangeSpec {
         key: spec.key.clone(),
@@ -76,7 +76,7 @@ pub(crate) fn check_total_size(field: &str, changes: &[KeyChange]) -> Result<(),
     Ok(())
 }
 
-/// `field_path` locates the change in the object, for error messages.
+/// Converts and validates the change of one key. `field_path` locates the change in the object, for error messages.
 pub(crate) fn convert_key_change(field_path: &str, spec: &ChangeSpec) -> Result<KeyChange, FieldError> {
     let operation = match spec.operation.as_str() {
         "Put" | "" => Operation::Put,

@@ -79,7 +79,8 @@ fn convert_checks(parent_field: &str, given: &[Check]) -> Result<BTreeMap<String
     Ok(checks)
 }
 
-/// `projection` is `spec.projections[index]`.
+/// Returns the bake time of the rollout of `projection`, or the default. `index` is its position in `spec.projections`,
+/// for error messages.
 pub fn bake_time(index: usize, projection: &Projection) -> Result<Period, FieldError> {
     let text = projection.rollout.as_ref().and_then(|rollout| rollout.bake.as_deref());
     Ok(parse_period(&format!("spec.projections[{index}].rollout.bake"), text)?.unwrap_or(DEFAULT_BAKE))
@@ -109,7 +110,8 @@ pub fn watch_settings(watch: &Watch) -> Result<WatchSettings, FieldError> {
     })
 }
 
-/// Converts the rollouts of `projections` and the watch `given` to the safeguards that the nodes govern.
+/// Converts the rollouts of `projections` and `spec.watch` (`given`) to the `Safeguards` that the nodes treat as part
+/// of the namespace's governance.
 pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> Result<Safeguards, FieldError> {
     let health = |workloads: &[WorkloadRef], checks, deadline| HealthRules {
         workloads: workloads.iter().map(WorkloadRef::to_string).collect(),
@@ -152,7 +154,8 @@ pub fn convert_safeguards(projections: &[Projection], given: Option<&Watch>) -> 
     Ok(safeguards)
 }
 
-/// `projection` is `spec.projections[index]`. Empty without a rollout.
+/// Validates the rollout stages of `projection` and fills in their defaults; empty without a rollout. `index` is its
+/// position in `spec.projections`, for error messages.
 pub fn resolve_stages(index: usize, projection: &Projection) -> Result<Vec<Stage>, FieldError> {
     let given = projection.rollout.as_ref().map_or(&[][..], |rollout| &rollout.stages);
     let mut stages = Vec::new();

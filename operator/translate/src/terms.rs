@@ -48,7 +48,7 @@ pub(crate) fn parse(terms: &confman_crds::Terms) -> Result<Terms, FieldError> {
     })
 }
 
-/// The inverse of [`parse`].
+/// Converts `terms` to their CRD form; the inverse of [`parse`].
 pub(crate) fn to_crd(terms: Terms) -> confman_crds::Terms {
     confman_crds::Terms {
         undo_window: terms.undo_window.map(|window| window.to_string()),
@@ -86,7 +86,8 @@ pub(crate) fn past_schedule_error(at: Timestamp) -> FieldError {
     FieldError::new(PUBLISH_AT_FIELD, detail)
 }
 
-/// Rejects terms that `namespace` itself forbids. Only the nodes know the rules of its ancestors.
+/// Rejects terms that the workflow of `namespace` itself forbids. Inherited rules are not checked, because only the
+/// nodes know them.
 pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), FieldError> {
     let workflow = namespace.spec.workflow.as_ref();
     if terms.publish_at.is_some() && workflow.is_some_and(|workflow| workflow.publish == Some(PublishMode::Manual)) {
@@ -106,7 +107,8 @@ pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), Fi
     }
 }
 
-/// Rejects an undo that the status rules out. Only the nodes know whether a key has changed since.
+/// Rejects an undo unless `status` shows a published request with an open, unused undo window. The nodes also check
+/// that no key has changed since.
 pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(), String> {
     const REVERT_HINT: &str = "request the old values with `kubectl confman revert`";
     let state = status.state.as_deref().unwrap_or("not accepted yet");

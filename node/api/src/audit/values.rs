@@ -20,9 +20,9 @@ pub struct AuditEventWithValues {
     pub event: AuditEvent,
     /// The kind of actor, serialized as `actor.type`.
     pub actor_type: ActorType,
-    /// The value before the event. None if the key had none, or the event publishes no version.
+    /// The value before the event. `None` if the key had no value, or the event publishes no version.
     pub previous: Option<AuditValue>,
-    /// The value after the event. None for a deletion, or if the event publishes no version.
+    /// The value after the event. `None` for a deletion, or if the event publishes no version.
     pub new: Option<AuditValue>,
 }
 
@@ -31,7 +31,7 @@ pub struct AuditEventWithValues {
 pub enum AuditValue {
     /// The value is in the history and is not secret.
     Shown {
-        /// Any JSON, including `null`; binary as a base64 string.
+        /// The value as JSON, which may be `null`; a binary value is a base64 string.
         value: Box<RawValue>,
         /// Distinguishes binary values and secret references from text.
         value_type: ValueType,
@@ -75,7 +75,8 @@ impl ActorType {
     }
 }
 
-/// The JSON form. It repeats the fields of [`AuditEvent`] because serde cannot add fields to nested objects.
+/// The JSON form of [`AuditEventWithValues`]. It repeats the fields of [`AuditEvent`] because serde cannot add fields
+/// to nested objects.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct WireEvent {

@@ -16,7 +16,7 @@ use crate::audit::{AuditEventView, AuditEventWithValues, AuditLine, AuditVerifyV
 use crate::limits;
 use crate::listing::{Page, Paging};
 
-/// An export that delivers no data for this long counts as broken.
+/// An export fails if it delivers no data for this long.
 const EXPORT_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Filters for audit events. An event must match every filter that is set.
@@ -122,8 +122,8 @@ impl Client {
         self.get(query.into_path(&resource_path("audit", namespace))).await
     }
 
-    /// Like [`Self::list_audit_events`], but includes the published values. Large values make a page shorter. Nodes before 0.3.0
-    /// reject the request with `invalid-parameter`.
+    /// Like [`Self::list_audit_events`], but includes the published values. Large values make a page shorter. Nodes
+    /// before 0.3.0 reject the request with `invalid-parameter`.
     pub async fn list_audit_events_with_values(
         &self,
         namespace: &NamespacePath,
@@ -165,7 +165,7 @@ impl Client {
         })
     }
 
-    /// Asks one node to verify its hash chain, starting at the first event or at `cursor`.
+    /// Verifies the audit hash chain on the responding node, starting at the first event or at `cursor`.
     pub async fn verify_audit(&self, cursor: Option<&str>) -> Result<AuditVerifyView, ClientError> {
         let query = self.read_query().with("cursor", cursor);
         self.get(query.into_path("/api/v1/audit:verify")).await

@@ -70,7 +70,7 @@ impl Client {
         self.get(self.read_query().into_path("/api/v1/admin/stamp-keys")).await
     }
 
-    /// Requests a stamp key that no current key has signed. Another admin must approve it.
+    /// Submits a new stamp key without a signature from a current key. Another admin must approve the addition.
     pub async fn add_stamp_key(&self, key: &StampKey) -> Result<GovernedResult<StampKey>, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/admin/stamp-keys".to_owned(), key)?;
         self.send_governed(&request).await

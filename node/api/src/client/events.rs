@@ -19,7 +19,8 @@ pub(super) struct Event {
 
 type SseStream = Pin<Box<dyn Stream<Item = Result<Sse, sse_stream::Error>> + Send + Sync>>;
 
-/// The current connection's event stream, and the server's reconnection delay, which outlives the connection.
+/// Decodes the event stream of the current connection, and remembers the server's reconnection delay across
+/// connections.
 #[derive(Default)]
 pub(super) struct EventDecoder {
     stream: Option<SseStream>,

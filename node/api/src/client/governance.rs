@@ -1,4 +1,5 @@
-//! Client methods for config namespaces, their parts (roles, workflow, schema binding, webhooks) and stored schemas.
+//! Client methods for config namespaces, their sub-resources (roles, workflow, schema binding, webhooks) and stored
+//! schemas.
 
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{NamespaceSettings, RoleAssignments, SchemaBinding, Workflow};
@@ -17,7 +18,7 @@ use crate::namespaces::{
 use crate::schema::{SchemaReport, SchemaView, SchemaWrittenView};
 use crate::webhook::WebhooksView;
 
-/// The part name that addresses all settings of a namespace.
+/// The sub-resource that addresses all settings of a namespace, as in `PATH:settings`.
 const ALL_SETTINGS: &str = "settings";
 
 impl Client {

@@ -16,7 +16,7 @@ impl Client {
         self.get("/api/v1/whoami".to_owned()).await
     }
 
-    /// Issues an API key. The response is the only place where the secret key appears.
+    /// Issues an API key. Only this response contains the secret key.
     pub async fn issue_key(&self, body: &IssueKeyBody) -> Result<KeyIssuedView, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/keys".to_owned(), body)?;
         self.send_write(&request).await

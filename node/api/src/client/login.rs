@@ -1,5 +1,5 @@
-//! The client side of a [Kubernetes login](confman_core::login): a private key and its stamp, which sign each request
-//! and are renewed before they expire.
+//! The client side of a [Kubernetes login](confman_core::login). A [`Session`] holds a private key and the stamp that
+//! binds the key to a user. It signs each request, and renews the login before it expires.
 
 use std::fmt;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ const RENEW_BEFORE_MS: i64 = 60_000;
 pub struct LoginKey([u8; 32]);
 
 impl LoginKey {
-    /// A new random key.
+    /// Generates a random key.
     pub fn generate() -> Result<Self, getrandom::Error> {
         let mut bytes = [0; 32];
         getrandom::fill(&mut bytes)?;
@@ -41,7 +41,7 @@ impl LoginKey {
 pub struct Login {
     key: LoginKey,
     stamp: Signed<LoginStatement>,
-    /// Admission's clock minus ours, so that a workstation with a wrong clock still signs valid requests.
+    /// Admission's clock minus the local clock, so that a workstation with a wrong clock still signs valid requests.
     clock_offset_ms: i64,
 }
 
@@ -62,6 +62,7 @@ impl Login {
         expires_at.saturating_sub(self.now().as_millis()) > RENEW_BEFORE_MS
     }
 
+    /// Returns the current time according to admission's clock.
     fn now(&self) -> Timestamp {
         Timestamp::from_millis(local_millis().saturating_add(self.clock_offset_ms))
     }
@@ -79,10 +80,10 @@ pub trait LoginProvider: Send + Sync {
     fn login(&self) -> BoxFuture<'_, Result<Login, ClientError>>;
 }
 
-/// A login that renews itself before it expires, and once when a node rejects it. Clones share the login.
+/// A login that renews itself shortly before it expires, and after a node rejects it. Clones share the login.
 #[derive(Clone)]
 pub struct Session {
-    /// `None` after a node has rejected the login.
+    /// `None` after a node has rejected the login, or a renewal has failed.
     current: Arc<Mutex<Option<Login>>>,
     provider: Arc<dyn LoginProvider>,
 }
@@ -98,7 +99,7 @@ impl Session {
 
     /// Signs a bearer token for one request, renewing the login first if necessary.
     pub async fn sign_token(&self, request: RequestHead, body: &[u8]) -> Result<String, ClientError> {
-        // Held while renewing, so that concurrent requests share one renewal.
+        // The lock is held while renewing, so that concurrent requests share one renewal.
         let mut current = self.current.lock().await;
         let login = match current.take().filter(Login::is_fresh) {
             Some(login) => login,

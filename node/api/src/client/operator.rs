@@ -19,7 +19,7 @@ use crate::internal::{
     RequestState, RetireStampKey, ReviewRequest, StampKey, SubmitRequest, WithdrawRequest,
 };
 
-/// Page size when listing request references, each of which is under a kilobyte.
+/// Page size when listing publish requests. Each `RequestReference` is under a kilobyte.
 const REFERENCE_PAGE_SIZE: usize = 1000;
 
 /// Connection settings of an [`OperatorClient`].
@@ -33,7 +33,8 @@ pub struct OperatorClientOptions {
     pub certificate_pem: Vec<u8>,
     /// The private key of the client certificate, in PEM.
     pub key_pem: Vec<u8>,
-    /// Timeout for one response. A node waits up to 10 s for a commit, so 15 s lets it report its own timeout first.
+    /// Timeout for one response. A node waits up to 10 s for a commit, so set about 15 s to receive the node's own
+    /// timeout error.
     pub timeout: Duration,
 }
 
@@ -93,7 +94,7 @@ impl OperatorClient {
         self.write(Method::POST, "/internal/v1/transfer-leader", body).await
     }
 
-    /// Starts a backup on the node. Its status later reports the result.
+    /// Starts a backup on the responding node. The node's status later reports the result.
     pub async fn begin_backup(&self) -> Result<NodeStatus, ClientError> {
         self.write(Method::POST, "/internal/v1/backup", &()).await
     }
@@ -103,7 +104,7 @@ impl OperatorClient {
         self.write(Method::POST, "/internal/v1/stamp-keys", body).await
     }
 
-    /// Retires a stamp key, with an order signed by a current key.
+    /// Retires a stamp key. A current stamp key must have signed the retirement.
     pub async fn retire_stamp_key(&self, body: &RetireStampKey) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/stamp-keys:retire", body).await
     }
@@ -174,7 +175,7 @@ impl OperatorClient {
         }
     }
 
-    /// Relays a stamped approval or rejection.
+    /// Relays a stamped review of a request. The stamp contains the decision.
     pub async fn review(&self, body: &ReviewRequest) -> Result<CommandResponse<Outcome>, ClientError> {
         let path = format!("/internal/v1/publish-requests/{}:review", body.request_id);
         self.write(Method::POST, path, body).await

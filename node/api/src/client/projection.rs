@@ -63,7 +63,7 @@ impl OperatorClient {
         Ok(list.items)
     }
 
-    /// Undoes a request that was approved with `autoUndo`; idempotent.
+    /// Reports a failed rollout, which undoes the request if it was approved with `autoUndo`. Idempotent.
     pub async fn undo_after_failed_rollout(
         &self,
         id: &RequestId,

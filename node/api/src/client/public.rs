@@ -21,13 +21,13 @@ use crate::reading::Consistency;
 /// Connection settings of a [`Client`].
 #[derive(Clone)]
 pub struct ClientOptions {
-    /// `http://host:8080` or `https://…` of one or more nodes, or of the client Service.
+    /// Base URLs of one or more nodes or of the client Service, such as `http://host:8080` or `https://…`.
     pub endpoints: Vec<String>,
     /// The credential to send with every request.
     pub credential: Credential,
     /// Trusted root certificates for `https`, in PEM.
     pub ca_pem: Option<Vec<u8>>,
-    /// Timeout for one response. A node waits up to the `write-time` limit for a commit.
+    /// Timeout for one response. Allow for the time that a node waits for a commit (the `write-time` limit, 10 s).
     pub timeout: Duration,
 }
 
@@ -46,8 +46,8 @@ pub enum Credential {
 
 /// A client for the public API. Clones are cheap and share one connection pool.
 ///
-/// Each method sends one request, and returns a [`ClientError`] if it is rejected, fails or gets no response. Anything
-/// that the caller may not read appears not to exist: the result is `None`, or a problem with status 404.
+/// Each method makes one API call, and returns a [`ClientError`] if the call is rejected, fails or gets no response.
+/// Anything that the caller may not read appears not to exist: the result is `None`, or a problem with status 404.
 ///
 /// ```no_run
 /// use confman_api::client::{Client, ClientOptions, Credential};
@@ -61,7 +61,7 @@ pub enum Credential {
 ///     timeout: std::time::Duration::from_secs(15),
 /// })?;
 /// let namespace = NamespacePath::parse("/teams/payments")?;
-/// if let Some(found) = client.value(&namespace, &ConfigKey::parse("rate-limit")?).await? {
+/// if let Some(found) = client.get_value(&namespace, &ConfigKey::parse("rate-limit")?).await? {
 ///     let limit: u32 = serde_json::from_str(found.value.get())?;
 ///     println!("{limit} at version {}", found.version);
 /// }
@@ -71,9 +71,9 @@ pub enum Credential {
 pub struct Client {
     pub(super) transport: Transport,
     credential: Credential,
-    /// Sent with every write. If `None`, each write gets a new random key.
+    /// The idempotency key sent with every write. If `None`, each write gets a new random key.
     idempotency_key: Option<IdempotencyKey>,
-    /// Applies to every read.
+    /// The consistency level requested for reads.
     consistency: Consistency,
     max_age: Option<Duration>,
 }
@@ -96,7 +96,7 @@ impl Client {
         Self::build(options, None)
     }
 
-    /// As [`Self::new`], connecting through the HTTP proxy that `proxy_for` returns for a request's URL, if any.
+    /// Like [`Self::new`], but connects through the HTTP proxy that `proxy_for` returns for a request's URL, if any.
     pub fn with_proxy(
         options: &ClientOptions,
         proxy_for: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
@@ -131,8 +131,9 @@ impl Client {
         }
     }
 
-    /// Returns a client for one write that may need retrying: a repeat with the same key within a day is applied once
-    /// and gets the same response. By default each write has its own key. Issuing an API key is never replayed.
+    /// Returns a client that sends `key` as the idempotency key. Use it for a single write that may need retrying:
+    /// repeats within a day are applied once and get the same response. By default each write has its own key. Issuing
+    /// an API key is the exception, because its response is never replayed.
     #[must_use]
     pub fn with_idempotency_key(&self, key: IdempotencyKey) -> Self {
         Self {
@@ -141,8 +142,8 @@ impl Client {
         }
     }
 
-    /// Returns a client whose reads have this consistency; the default is stale. Watches and a node's own status are
-    /// unaffected.
+    /// Returns a client whose reads use `consistency`; the default is `Stale`. This does not affect watches or requests
+    /// for a node's own status.
     #[must_use]
     pub fn with_consistency(&self, consistency: Consistency) -> Self {
         Self {
@@ -170,6 +171,7 @@ impl Client {
             .with("maxAge", max_age)
     }
 
+    /// Builds an authenticated `GET` request.
     pub(super) fn read_request(&self, path: String) -> ClientRequest {
         self.authenticate(ClientRequest::read(path))
     }
@@ -226,6 +228,7 @@ impl Client {
             .map(GovernedResult::InForce)
     }
 
+    /// Adds the client's credential to `request`.
     pub(super) fn authenticate(&self, mut request: ClientRequest) -> ClientRequest {
         match &self.credential {
             Credential::Anonymous => {}

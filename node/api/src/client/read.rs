@@ -35,7 +35,7 @@ pub struct LongPollResult<T> {
 pub enum LongPollChange<T> {
     /// Nothing changed before the wait expired.
     Unchanged,
-    /// The resource changed to this.
+    /// The resource changed, and this is its new state.
     Found(T),
     /// The resource does not exist, or the caller may not read it.
     Missing,

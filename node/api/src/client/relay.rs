@@ -17,11 +17,12 @@ const FORWARDED_HEADERS: [&str; 5] = [
     "if-none-match",
     "last-event-id",
 ];
+/// The content types that are forwarded. Any other is sent as `application/octet-stream`.
 const FORWARDED_MEDIA_TYPES: [&str; 3] = [JSON_MEDIA_TYPE, "application/merge-patch+json", "text/plain"];
 
 impl Client {
-    /// Forwards `request`, whose path must be under `/api/v1/`, and returns the streaming response. Problems are
-    /// returned as ordinary responses, except 401: it concerns this client's credential, and so is an error.
+    /// Forwards `request`, whose path must be under `/api/v1/`, and returns the streaming response. Error responses are
+    /// returned like any other, except that a 401 is an `Err`, because it concerns this client's own credential.
     pub async fn relay(&self, request: &Request<Bytes>) -> Result<Response<Body>, ClientError> {
         let (uri, headers) = (request.uri(), request.headers());
         let target = uri.path_and_query().map(ToString::to_string);

@@ -20,9 +20,10 @@ use crate::problem::{Problem, ProblemType};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The kernel drops a connection whose data stays unacknowledged for this long.
 const TCP_USER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Idle connections are closed before a restarted node would reset them.
+/// How long an idle connection stays in the pool. Kept short, so that the client closes it before a restarted node
+/// would reset it.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
-/// Nodes never send a larger problem, so a larger error body comes from something else.
+/// Maximum size of an error body that is parsed. Nodes never send a larger problem, so such a body is not from a node.
 const MAX_PROBLEM_BYTES: usize = 64 * 1024;
 
 /// Response header with the log index that the response reflects.
@@ -36,9 +37,9 @@ pub(super) const JSON_MEDIA_TYPE: &str = "application/json";
 /// Whether a request that got no response may have changed something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RequestKind {
-    /// Safe to retry on another endpoint.
+    /// Changes nothing, so it can be retried on another endpoint.
     Read,
-    /// Has an unknown outcome if the response is lost.
+    /// May have taken effect even if the response is lost.
     Write,
 }
 
@@ -57,7 +58,7 @@ pub(super) enum TimeoutMode {
 pub(super) struct ClientRequest {
     pub(super) kind: RequestKind,
     pub(super) timeout_mode: TimeoutMode,
-    /// Selects the error statuses that are returned as responses instead of as errors.
+    /// Returns `true` for an error response that the caller wants to receive as a response instead of a `ClientError`.
     pub(super) is_expected_error: fn(&Response) -> bool,
     pub(super) method: Method,
     /// Path and query.
@@ -110,7 +111,7 @@ impl ClientRequest {
     }
 }
 
-/// The endpoints and the connection pool; cheap to clone.
+/// Sends requests to a list of endpoints, with failover. Clones are cheap and share the connection pool.
 #[derive(Clone, Debug)]
 pub(super) struct Transport {
     http: reqwest::Client,
@@ -168,7 +169,8 @@ impl Transport {
         self.endpoints.first().map(Url::to_string).unwrap_or_default()
     }
 
-    /// Sends the request. If a node rejects the login, which changes nothing, retries once with a new login.
+    /// Sends the request. If a node rejects the Kubernetes login, the request had no effect, so it is retried once with
+    /// a new login.
     pub(super) async fn send(&self, request: &ClientRequest) -> Result<Response, ClientError> {
         let result = self.send_to_any(request).await;
         if let (Err(error), Some(session)) = (&result, &request.session)
@@ -318,6 +320,7 @@ fn should_fail_over(error: &ClientError) -> bool {
     }
 }
 
+/// Converts a `reqwest` error, distinguishing a request that was never sent from one whose response was lost.
 fn classify_error(error: &reqwest::Error, kind: RequestKind) -> ClientError {
     let text = with_causes(error);
     if error.is_connect() || error.is_builder() {
@@ -334,7 +337,8 @@ fn lost_response_error(kind: RequestKind, text: String) -> ClientError {
     }
 }
 
-/// Stops reading at `MAX_PROBLEM_BYTES`, so that an endless error body cannot exhaust memory.
+/// Parses an error body as a problem document. Returns `None` if it is not one, or exceeds `MAX_PROBLEM_BYTES`; the cap
+/// keeps an endless body from exhausting memory.
 async fn parse_problem(mut response: Response) -> Option<Problem> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.ok()? {
@@ -346,6 +350,7 @@ async fn parse_problem(mut response: Response) -> Option<Problem> {
     serde_json::from_slice(&body).ok()
 }
 
+/// Converts an error response to a `ClientError`.
 async fn response_to_error(response: Response, kind: RequestKind) -> ClientError {
     let status = response.status();
     let Some(problem) = parse_problem(response).await else {

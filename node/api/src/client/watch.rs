@@ -44,7 +44,7 @@ pub struct WatchOptions {
 /// An item that a [`Watch`] yields.
 #[derive(Debug)]
 pub enum WatchEvent {
-    /// The watch is established, and later events are newer than this log index. Yielded only once.
+    /// The watch is established, and later events are newer than this log index. Yielded at most once.
     Ready(u64),
     /// A change, with its event ID.
     Change(String, Box<ChangeView>),
@@ -130,8 +130,8 @@ impl Watch {
         self.last_id.as_deref()
     }
 
-    /// Waits indefinitely for the next event, reconnecting until a node responds. An error is final: the caller may not
-    /// watch the namespace, or the options are invalid.
+    /// Waits indefinitely for the next event, reconnecting until a node responds. An error is not worth retrying: the
+    /// caller may not watch the namespace, the options are invalid, or an event cannot be parsed.
     pub async fn next(&mut self) -> Result<WatchEvent, ClientError> {
         loop {
             while let Some(event) = self.events.next().await {
@@ -180,6 +180,8 @@ impl Watch {
         Ok(decoded)
     }
 
+    /// Makes one connection attempt, after a backoff delay. A transient failure returns `Ok`, so that the caller tries
+    /// again.
     async fn connect(&mut self) -> Result<(), ClientError> {
         if self.attempts > 0 {
             let delay = self.events.retry_delay().unwrap_or(INITIAL_RECONNECT_DELAY);
@@ -205,8 +207,8 @@ fn parse_event<'e, T: serde::Deserialize<'e>>(event: &'e Event) -> Result<T, Cli
     serde_json::from_str(&event.data).map_err(unreadable)
 }
 
-/// Streams the body until it ends, fails or goes idle. The idle timeout is here because the decoder drops heartbeat
-/// comments.
+/// Streams the body until it ends, fails or goes idle. The idle timeout is applied to the raw bytes, because the event
+/// decoder drops heartbeat comments.
 fn stream_body(response: Response) -> impl Stream<Item = Bytes> {
     futures::stream::unfold(response, |mut response| async {
         let idle_timeout = limits::HEARTBEAT_INTERVAL.duration() * MAX_MISSED_HEARTBEATS;

@@ -24,7 +24,7 @@ impl Client {
         self.send_write(&request).await
     }
 
-    /// Validates a change set and returns the request that it would open, with its diff and impact.
+    /// Dry run: validates a change set and returns the request that submitting it would open, with its diff and impact.
     pub async fn plan_change_set(&self, body: &ChangeSetBody) -> Result<PublishRequestView, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/publish-requests?dryRun=true".to_owned(), body)?;
         self.send_write(&request).await

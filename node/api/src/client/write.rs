@@ -123,7 +123,7 @@ impl Client {
     ) -> ClientRequest {
         let (media_type, query, body) = match value {
             NewValue::Json(json) => (JSON_MEDIA_TYPE, "", json.get().as_bytes().to_vec()),
-            // Nodes drop a byte-order mark from the start of a body.
+            // Nodes drop a byte-order mark from the start of a body, so send such text as a JSON string to preserve it.
             NewValue::Text(text) if text.starts_with('\u{feff}') => (
                 JSON_MEDIA_TYPE,
                 "",

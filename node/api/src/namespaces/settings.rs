@@ -29,9 +29,10 @@ pub struct NamespaceSettingsSchema {
 #[schema(as = Governance, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct GovernanceSchema {
-    /// Contact of the owning team, at most 256 bytes.
+    /// Contact details of the team that owns the namespace: at most 256 bytes.
     owner: Option<String>,
-    /// Whether the namespace inherits roles, schemas and values from its ancestors. Their workflow applies either way.
+    /// Whether the namespace inherits roles, schemas and values from its ancestors. The ancestors' workflow applies
+    /// even if this is false.
     #[schema(required = false, default = true)]
     inherit: bool,
     /// Role assignments.
@@ -75,13 +76,13 @@ pub struct RolesSchema {
     /// Subjects that can read published values.
     #[schema(required = false)]
     viewer: Vec<String>,
-    /// Subjects that can also write drafts and submit changes.
+    /// Subjects that can read, write drafts and submit changes.
     #[schema(required = false)]
     editor: Vec<String>,
-    /// Subjects that can also approve, reject, publish and roll back.
+    /// Subjects that can do what editors can, and also approve, reject, publish and roll back.
     #[schema(required = false)]
     publisher: Vec<String>,
-    /// Subjects that can also change the namespace's governance, and delete the namespace.
+    /// Subjects that can do what publishers can, and also change the namespace's governance and delete the namespace.
     #[schema(required = false)]
     admin: Vec<String>,
 }
@@ -103,8 +104,8 @@ pub struct WorkflowSchema {
     /// How a rollback works: `instant` (a publisher does it directly) or `reviewed` (through a publish request).
     #[schema(example = "reviewed")]
     rollback: Option<String>,
-    /// The channels through which requests can be submitted and reviewed. Default: the one through which the namespace
-    /// is managed.
+    /// The channels through which requests can be submitted and reviewed. Default: the channel that manages the
+    /// namespace.
     channels: Option<ChannelsSchema>,
     /// Maximum number of keys that one request may change; 1 forbids change sets.
     #[schema(minimum = 1)]
@@ -155,7 +156,7 @@ pub struct SchemaReferenceSchema {
     revision: u64,
 }
 
-/// Retention of old versions. A version is deleted only when it exceeds both limits.
+/// Retention of old versions. A version is deleted only when it exceeds both the `versions` and the `days` limit.
 #[derive(ToSchema)]
 #[schema(as = HistoryRetention)]
 #[expect(dead_code, reason = "only its schema is used")]

@@ -9,7 +9,7 @@ use utoipa::openapi::{ContentBuilder, ObjectBuilder, Ref, Response, ResponseBuil
 use crate::problem::{PROBLEM_JSON, ProblemType};
 use crate::routes::{Access, Method, Port, ROUTES, Route};
 
-/// Any route can reject a parameter, time out or fail internally.
+/// Problems that any route can return: an invalid parameter, oversized headers, a timeout or an internal error.
 const COMMON_PROBLEMS: &[ProblemType] = &[
     ProblemType::InvalidParameter,
     ProblemType::RequestTimeout,
@@ -23,14 +23,14 @@ const AUTHENTICATION_PROBLEMS: &[ProblemType] = &[
     ProblemType::IssuerUnavailable,
     ProblemType::Overloaded,
 ];
-/// For routes with a path parameter.
+/// Problems of routes with a path parameter.
 const PATH_PROBLEMS: &[ProblemType] = &[ProblemType::InvalidPath, ProblemType::NotFound];
-/// For reads that may wait until the node's state is recent enough.
+/// Problems of reads that may wait until the node's state is recent enough.
 const CONSISTENCY_PROBLEMS: &[ProblemType] = &[ProblemType::NoLeader, ProblemType::TooStale];
-/// For reads with several representations.
+/// Problems of routes that negotiate the response format through `Accept`.
 const NEGOTIATION_PROBLEMS: &[ProblemType] = &[ProblemType::NotAcceptable];
 const MAX_AGE_PROBLEMS: &[ProblemType] = &[ProblemType::TooStale];
-/// A write can have an invalid body, be rejected by the rules, or fail because the cluster cannot commit it.
+/// Problems of writes: an invalid body, a rejection by the state machine, or a failure to commit.
 const WRITE_PROBLEMS: &[ProblemType] = &[
     ProblemType::InvalidBody,
     ProblemType::SelfApproval,
@@ -51,7 +51,7 @@ const WRITE_PROBLEMS: &[ProblemType] = &[
     ProblemType::StorageFull,
 ];
 
-/// Returns every problem type that `route` can respond with, in declaration order.
+/// Returns the problem types that the document lists for `route`, in declaration order.
 pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
     let is_write = route.method != Method::Get;
     let has_parameter = |name: &str| route.query.iter().any(|parameter| parameter.name == name);
@@ -90,7 +90,7 @@ fn problem_types_by_status(route: &Route) -> BTreeMap<u16, Vec<ProblemType>> {
     by_status
 }
 
-/// Returns a reference to one of the [`response_components`] for each error status of `route`.
+/// Returns each error status of `route` with a reference to one of the [`response_components`].
 pub(super) fn response_refs(route: &Route) -> impl Iterator<Item = (String, Ref)> {
     let named = |(status, types): (u16, Vec<_>)| (status.to_string(), Ref::from_response_name(component_name(&types)));
     problem_types_by_status(route).into_iter().map(named)

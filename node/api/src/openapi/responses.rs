@@ -76,7 +76,7 @@ fn value_or_page_response() -> Response {
     ResponseBuilder::new()
         .description("a value, or a page of keys (KeyPage, in JSON or YAML)")
         .content("application/json", one_of_content(&["ConfigValueView", "KeyPage"]))
-        // Clients generated from a released description expect one schema here.
+        // List only one schema: clients generated from an already released `OpenAPI` document expect exactly one here.
         .content("application/yaml", ref_content("ConfigValueView"))
         .content("text/plain", text_content())
         .content("application/octet-stream", any_content())

@@ -4,7 +4,7 @@
 pub(crate) type Headers = &'static [(&'static str, &'static str)];
 /// Schema names, exactly one of which applies. Empty means any JSON.
 pub(crate) type Schemas = &'static [&'static str];
-/// Description and schema of a 202 response.
+/// The description and schema name of a route's 202 response, if it has one.
 type AcceptedResponse = Option<(&'static str, &'static str)>;
 
 /// The request headers, body and responses of a route.
@@ -13,7 +13,7 @@ pub(crate) struct Operation {
     pub(crate) headers: Headers,
     pub(crate) body: BodyKind,
     pub(crate) success: Success,
-    /// The response when the change needs approval.
+    /// The 202 response, returned when the change needs approval.
     pub(crate) accepted: AcceptedResponse,
 }
 
@@ -30,7 +30,7 @@ impl Operation {
 pub(crate) enum BodyKind {
     None,
     Json(Schemas),
-    /// JSON of this schema, or no body.
+    /// An optional JSON body with the named schema.
     Optional(&'static str),
     /// A value as JSON, text or bytes.
     Value,
@@ -42,14 +42,18 @@ pub(crate) enum BodyKind {
 #[derive(Clone, Copy)]
 pub(crate) enum Success {
     Json(&'static str, Schemas),
-    /// A listing of the first schema, in JSON or YAML. The other schemas are for other targets of the path, in JSON
-    /// only.
+    /// A listing with the first schema, in JSON or YAML. Any further schemas describe what the route returns instead of
+    /// a listing for some paths, in JSON only.
     Listing(&'static str, Schemas),
     Created(&'static str, &'static str),
     NoContent,
+    /// A key's value or a page of keys, depending on the path.
     ValueOrPage,
+    /// A namespace's effective view or one effective value, depending on the path.
     ViewOrValue,
+    /// A page of audit events, or an export.
     Audit,
+    /// A stream of server-sent events.
     Events,
 }
 

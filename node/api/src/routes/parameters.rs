@@ -1,4 +1,5 @@
-//! The query parameters of each route. The node rejects any other, and the `OpenAPI` document shows these descriptions.
+//! The query parameters of each route. The node rejects any other parameter, and the `OpenAPI` document shows these
+//! descriptions.
 
 /// A query parameter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +33,7 @@ const WAIT: Parameter = parameter(
     "long poll of 1ms to 60s: responds as soon as something changes after index, or with 304 on timeout",
 );
 const INDEX: Parameter = parameter("index", "with wait: Confman-Index of the last response");
-/// `version` applies to keys; the filters and paging apply to namespaces.
+/// Parameters for reading under `/config`. `version` applies to a key; the filters and paging apply to a namespace.
 pub(super) const READ_CONFIG_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
@@ -137,7 +138,7 @@ pub(super) const READ_SCHEMA_PARAMS: &[Parameter] = &[
     MAX_AGE,
     parameter("revision", "the revision to read; by default the latest"),
 ];
-/// `from` and `to` apply to `KEY:diff`; `values` and paging apply to keys.
+/// Parameters for reading under `/history`. `from` and `to` apply to `KEY:diff`; `values` and paging apply to a key.
 pub(super) const READ_HISTORY_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,

@@ -40,7 +40,7 @@ impl Caller {
 }
 
 impl<V: StateView> Context<'_, V> {
-    /// The stamp must already be verified.
+    /// Builds the caller for the user in a stamp. The stamp's signature must already be verified.
     pub(crate) fn stamped_caller(&self, user: &StampedUser, key_id: &str) -> Result<Caller, Rejection> {
         check_stamped_user(user, self.cluster()?.version)?;
         let actor = user.actor();
@@ -52,7 +52,8 @@ impl<V: StateView> Context<'_, V> {
         })
     }
 
-    /// The proposing node has authenticated `actor`. An API key must allow writes to `namespace`.
+    /// Builds the caller for an `actor` that the proposing node authenticated over HTTP. Rejects an API key that is
+    /// inactive or may not write to `namespace`.
     pub(crate) fn authenticated_caller(&self, actor: &Actor, namespace: &NamespacePath) -> ApplyResult<Caller, V> {
         let identity = &self.cluster()?.identity;
         if actor.principal.kind == PrincipalKind::ApiKey {
@@ -109,8 +110,8 @@ pub(crate) fn check_channel(lineage: &Lineage, caller: &Caller, open_by_default:
     })
 }
 
-/// Returns whether the caller's channel may manage the namespace. HTTP may only while no `ConfigNamespace` object
-/// claims it.
+/// Returns whether the caller's channel may manage the namespace: always for Kubernetes, and for HTTP only while no
+/// `ConfigNamespace` object claims the namespace.
 pub(crate) fn can_channel_manage(lineage: &Lineage, caller: &Caller) -> bool {
     let has_object = lineage.first().is_some_and(|nearest| nearest.claim.is_some());
     match caller.channel {

@@ -17,7 +17,7 @@ use crate::publish_request::PublishRequest;
 use crate::stamp::{Signed, StampedUser, Statement};
 use crate::state::StateView;
 
-/// The limit for an RFC 1123 subdomain.
+/// Maximum length of a Kubernetes object name, which is an RFC 1123 subdomain.
 const MAX_KUBERNETES_NAME_BYTES: usize = 253;
 
 /// Why a command handler returned early.
@@ -44,7 +44,7 @@ pub(crate) struct Context<'a, V: StateView> {
     /// The end of the audit chain before this entry.
     pub(crate) audit_head: AuditHead,
     pub(crate) is_dry_run: bool,
-    /// `None` before bootstrap.
+    /// The cluster record, or `None` before bootstrap.
     cluster: Option<Arc<ClusterRecord>>,
 }
 
@@ -110,7 +110,8 @@ impl<'a, V: StateView> Context<'a, V> {
         self.view.entry(namespace, key).map_err(ApplyError::Storage)
     }
 
-    /// Like `entry`, but needs only one lookup because the caller knows the `live` version number (0 for none).
+    /// Like `entry`, but needs only one lookup, because the caller passes the number of the `live` version (0 for
+    /// none).
     pub(crate) fn entry_with_live_version(
         &self,
         namespace: &NamespacePath,
@@ -121,7 +122,7 @@ impl<'a, V: StateView> Context<'a, V> {
         Ok(stored.or_else(|| (live > 0).then(|| ConfigEntry::plain(namespace, key, live))))
     }
 
-    /// The key's entry, or `None` if it records nothing beyond the live version number.
+    /// The key's entry, or `None` if there is none or it records nothing beyond the live version number.
     pub(crate) fn non_plain_entry(
         &self,
         namespace: &NamespacePath,
@@ -145,6 +146,7 @@ impl<'a, V: StateView> Context<'a, V> {
         Ok(entry.map_or(0, |entry| entry.last_version))
     }
 
+    /// Loads a publish request, or fails with `RequestNotFound`.
     pub(crate) fn load_request(&self, id: &RequestId) -> ApplyResult<PublishRequest, V> {
         let request = self.view.request(id).map_err(ApplyError::Storage)?;
         Ok(request.ok_or_else(|| Rejection::RequestNotFound { request_id: id.clone() })?)
@@ -188,7 +190,7 @@ pub(crate) fn authorize(
     })
 }
 
-/// The groups of `actor` that allow `action`. Audit events record only these groups.
+/// The groups of `actor` whose roles allow `action`. Audit events record these groups rather than all of the actor's.
 pub(crate) fn granting_groups(actor: &Actor, action: Action, lineage: &Lineage) -> BTreeSet<Principal> {
     let grants = |group: &&Principal| is_authorized(iter_lineage(lineage), &Actor::new((*group).clone()), action);
     actor.groups.iter().filter(grants).cloned().collect()
@@ -211,7 +213,8 @@ pub(crate) fn check_stamped_user(user: &StampedUser, cluster_version: u16) -> Re
     Ok(())
 }
 
-/// Rejects a name that Kubernetes would not accept and that would be ambiguous in a storage key.
+/// Rejects a name that is empty, too long, or has anything but printable ASCII other than `/`. Kubernetes would not
+/// accept such a name, and it could be ambiguous in a storage key.
 pub(crate) fn check_kubernetes_name(field: &str, name: &str) -> Result<(), Rejection> {
     let is_allowed_byte = |byte: u8| byte.is_ascii_graphic() && byte != b'/';
     if (1..=MAX_KUBERNETES_NAME_BYTES).contains(&name.len()) && name.bytes().all(is_allowed_byte) {
@@ -221,7 +224,7 @@ pub(crate) fn check_kubernetes_name(field: &str, name: &str) -> Result<(), Rejec
     Err(invalid_field(field, detail))
 }
 
-/// Rejects a stamp whose `stamped` field differs from the `actual` value, meaning that it was made for something else.
+/// Rejects a stamp that was made for something else, because its `stamped` field differs from the `actual` value.
 pub(crate) fn check_stamp_field<T: PartialEq + ToString + ?Sized>(
     field: &str,
     stamped: &T,
@@ -302,8 +305,8 @@ pub(crate) fn load_retained_version<V: StateView>(
     })?)
 }
 
-/// Derives the ID of a request without a Kubernetes object from the log index. It is unique, since an entry opens at
-/// most one request.
+/// Derives a request ID from the log index, for a request that has no Kubernetes object. The ID is unique, since a log
+/// entry opens at most one request.
 pub(crate) fn new_request_id<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {
     RequestId::parse(&format!("pr-{}", context.position.index)).map_err(|error| invalid_field("id", error.to_string()))
 }

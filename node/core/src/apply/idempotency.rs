@@ -11,7 +11,8 @@ use crate::state::{Change, StateView};
 use super::StateUpdate;
 use super::context::{ApplyError, ApplyResult, Context};
 
-/// Maximum expired records that one log entry deletes. Each entry adds at most one, so cleanup keeps up.
+/// Maximum expired idempotency records that one log entry deletes. An entry adds at most one record, so pruning keeps
+/// up.
 const MAX_PRUNED_RECORDS: usize = 4;
 
 /// Returns the stored outcome if `proposal` retries an earlier write. Fails if its key was used for a different write.

@@ -1,4 +1,5 @@
-//! The rules on a change's [`Effect`] in other namespaces. There is no effect before cluster version 3.
+//! Enforces the rules on how a change affects inheriting namespaces, its [`Effect`]: required approvals, freezes, and
+//! which paths a rejection may reveal. These rules apply from cluster version 3 on.
 
 use crate::access::Action;
 use crate::cluster::ClusterRecord;
@@ -14,8 +15,8 @@ use crate::verdict::Verdict;
 use super::caller::Caller;
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
-/// The effect of `edit` on the first namespace of `lineage`, including the descendants that the leader found by parsing
-/// values. `None` before cluster version 3.
+/// Computes the effect of `edit` on the first namespace of `lineage` and its descendants, including those that the
+/// leader found by parsing values. Returns `None` before cluster version 3.
 pub(crate) fn effect_of_edit<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
@@ -45,7 +46,8 @@ fn compute_effect<V: StateView>(
     Ok(Some(effect))
 }
 
-/// Like `effect_of_edit`, for a write without a request. `None` in the common case that nothing depends on the effect.
+/// Like `effect_of_edit`, for a direct write or a draft. Returns `None` in the common case that no descendant inherits
+/// from the namespace and the verdict covers no effective views.
 pub(crate) fn effect_of_write<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
@@ -69,8 +71,8 @@ pub(crate) fn effect_of_request<V: StateView>(
     compute_effect(context, verdict, || request.compute_effect(context.view, lineage))
 }
 
-/// Returns whether a rejection may reveal the path of `view`. Never for a stamped user, whose rejection goes into an
-/// object's status, which other people can read.
+/// Returns whether a rejection may show `caller` the path of `view`. Always false for a stamped user, whose rejection
+/// goes into an object's status, which other people can read.
 fn can_reveal_path(view: &ViewEffect, caller: Option<&Caller>) -> bool {
     caller.is_some_and(|caller| {
         caller.channel == Channel::Http
@@ -78,7 +80,8 @@ fn can_reveal_path(view: &ViewEffect, caller: Option<&Caller>) -> bool {
     })
 }
 
-/// The path of the descendant `view` for a rejection message, or a placeholder if `caller` may not see it.
+/// Names a descendant namespace in a rejection message: returns the path of `view` if `caller` may see it, and "a
+/// namespace below" otherwise.
 pub(crate) fn path_or_placeholder(view: &ViewEffect, caller: Option<&Caller>) -> String {
     if can_reveal_path(view, caller) {
         view.path().to_string()
@@ -97,9 +100,11 @@ pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) ->
     ))
 }
 
-/// Returns whether an instant rollback to `version` needs a request after all. A rollback may only restore what the
-/// protected namespaces that it changes have approved, which excludes inherited values and versions with too few
-/// approvals.
+/// Returns whether an instant rollback to `version` must be reviewed after all.
+///
+/// A rollback may restore only values that every protected namespace it changes has approved. So it needs review if it
+/// reveals an inherited value, if `version` had too few approvals, or if a final key would override a descendant's
+/// value.
 pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster: &ClusterRecord) -> bool {
     let reveals_inherited_value =
         |view: &ViewEffect| view.changes().any(|it| it.after().is_some_and(|after| !after.is_new()));
@@ -138,11 +143,13 @@ pub(crate) fn check_effect_needs_no_approval<V: StateView>(
     })
 }
 
+/// Returns whether `effect` changes the values of a protected namespace that is frozen now.
 pub(crate) fn is_frozen<V: StateView>(context: &Context<'_, V>, effect: Option<&Effect>) -> Result<bool, Rejection> {
     let cluster = context.cluster()?;
     Ok(effect.is_some_and(|effect| effect.longest_freeze(cluster, context.time).is_some()))
 }
 
+/// Rejects an `effect` that changes the values of a protected namespace that is frozen now.
 pub(crate) fn check_not_frozen<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,

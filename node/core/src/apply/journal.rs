@@ -18,8 +18,8 @@ use super::StateUpdate;
 use super::caller::Caller;
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
 
-/// Maximum rows that one log entry adds to descendants' audit views. Beyond it, each view lists only the first keys of
-/// a change set.
+/// Maximum rows that one log entry adds to the audit views of descendants. If a change set would exceed this, each view
+/// lists the events of only its first keys.
 const MAX_INHERITED_EVENTS: usize = 50_000;
 
 /// Accumulates the changes of one log entry until `finish` turns them into a `StateUpdate`.
@@ -223,7 +223,8 @@ impl Journal {
             let key_events = view.changes().filter_map(|change| events.get(&Some(change.key())));
             let mut listed: Vec<u32> = key_events.copied().take(max_per_view).collect();
             if effect.is_governance() && listed.is_empty() {
-                // A change of `inherit` is one event for all keys, and `final` may change only another spelling.
+                // No event matched by key: a change of `inherit` has one event for all keys, and a change of `final`
+                // may affect only another spelling of its key. List the governance event itself.
                 listed.extend(events.values().next());
             }
             rows.extend(listed.into_iter().map(|seq| Change::ListInheritedEvent {
@@ -243,7 +244,7 @@ impl Journal {
     }
 }
 
-/// A target without a record gets an empty one.
+/// Loads the health record of the target of `delivery`, or returns an empty one if the target has none yet.
 pub(crate) fn load_target_health<V: StateView>(
     context: &Context<'_, V>,
     delivery: &Delivery,

@@ -12,8 +12,9 @@ use crate::proposal::{Command, Proposal};
 use crate::publish_request::Decision;
 use crate::state::StateView;
 
-/// Returns why the caller in `proposal` may not approve, reject, publish, withdraw or undo now, or `None` if they may.
-/// Unlike a dry run it does not check the content, so it is cheap and needs no schema verdict.
+/// Returns the rejection that the caller in `proposal` would get for approving, rejecting, publishing, withdrawing or
+/// undoing now, or `None` if the caller is permitted. Unlike a dry run it does not check the content, so it is cheap
+/// and needs no schema verdict.
 ///
 /// # Errors
 /// Only if `view` could not be read.
@@ -48,7 +49,7 @@ fn check_permission<V: StateView>(context: &Context<'_, V>, command: &Command) -
         }
         Command::UndoRequest(command) => {
             let review = Review::load(context, command, Decision::Undo)?;
-            // Checked first, since the result is the same for every caller and channel.
+            // Check availability first, since that result is the same for every caller and channel.
             check_undo_available(context, &review.request, &review.lineage)?;
             review.authorize_undo()?;
             check_undo_effect(context, &review.request, &review.lineage, Some(&review.reviewer), None).map(drop)

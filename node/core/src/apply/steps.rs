@@ -29,8 +29,8 @@ pub(crate) fn new_step<V: StateView>(
     }
 }
 
-/// Builds the first step of a request. With an identity preset it keeps the login and groups that make the requester a
-/// person, which each approval checks again.
+/// Builds the first step of a request. With an identity preset, the step keeps the requester's login and the groups
+/// that count as people, because each approval checks again whether the requester is a person.
 pub(crate) fn submission_step<V: StateView>(
     context: &Context<'_, V>,
     identity: &Identity,

@@ -21,12 +21,13 @@ pub(crate) struct ValidationTarget<'a> {
     pub(crate) lineage: &'a Lineage,
     /// Number of the live version, 0 for none.
     pub(crate) live_version: u64,
-    /// `None` before cluster version 3, or if nothing depends on the effect.
+    /// The change's effect on effective views. `None` before cluster version 3, or if no check depends on it.
     pub(crate) effect: Option<&'a Effect>,
 }
 
 impl<'a> ValidationTarget<'a> {
-    /// `live` is 0 for a change set, whose verdict names no live version.
+    /// Builds the target for the keys of `request`. For a change set, `live_version` is 0, since its verdict names no
+    /// live version.
     pub(crate) fn for_request<V: StateView>(
         context: &Context<'_, V>,
         request: &'a PublishRequest,
@@ -45,7 +46,7 @@ impl<'a> ValidationTarget<'a> {
     }
 }
 
-/// Checks that `verdict` is up to date and returns its rules for the key. Ignores violations.
+/// Checks that `verdict` was made for the current state, and returns its rules for the key. Does not reject violations.
 pub(crate) fn check_verdict_is_current<V: StateView>(
     context: &Context<'_, V>,
     target: &ValidationTarget<'_>,
@@ -160,7 +161,7 @@ pub(crate) fn check_protected(rules: &KeyRules, key: &ConfigKey, value: &ConfigV
     if rules.is_protected(value) {
         return Ok(());
     }
-    // The leader protects or rejects every new value, so this one must have been stored earlier.
+    // The leader encrypts or rejects every new secret, so this value must have been stored before its key became one.
     Err(Rejection::NotSealed {
         key: key.clone(),
         is_stored: true,
@@ -174,7 +175,7 @@ pub(crate) fn schema_revision(lineage: &Lineage) -> Option<u64> {
         .map(|namespace| namespace.revision)
 }
 
-/// The defaults if there is no verdict.
+/// The schema rules for `key` in `verdict`, or the default rules if there is no verdict.
 pub(crate) fn rules_for_key(verdict: Option<&Verdict>, key: &ConfigKey) -> KeyRules {
     verdict
         .map(|verdict| verdict.rules_for(key).clone())

@@ -6,7 +6,7 @@ use crate::ids::{LogPosition, Timestamp};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChainError {
-    /// An event was altered, or its hash was.
+    /// An event's hash does not match its content, so one of them was altered.
     #[error("event {id} was altered: its hash is {given}, its content has {computed}")]
     Altered {
         id: String,
@@ -32,9 +32,9 @@ pub enum ChainError {
         "the trail ends after {given} events with {given_hash}, the cluster has {expected} ending with {expected_hash}"
     )]
     Truncated {
-        /// Number of events given.
+        /// Number of events that were verified.
         given: u64,
-        /// Hash of the last event given.
+        /// Hash of the last event that was verified.
         given_hash: Digest,
         /// Number of events in the cluster.
         expected: u64,

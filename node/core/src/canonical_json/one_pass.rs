@@ -11,8 +11,8 @@ use serde_json::ser::Formatter;
 const INITIAL_BUFFER_BYTES: usize = 1_024;
 const INITIAL_MEMBER_CAPACITY: usize = 32;
 
-/// The canonical JSON of `value`, or `None` if sorting is not enough: for floats, member names that are escaped or not
-/// ASCII, and raw JSON fragments.
+/// Returns the canonical JSON of `value`, or `None` if sorting members is not enough to produce it. That is the case
+/// for floats, raw JSON fragments, and member names that are escaped or not ASCII.
 pub(super) fn try_serialize(value: &impl Serialize) -> Option<String> {
     let text = RefCell::new(Vec::with_capacity(INITIAL_BUFFER_BYTES));
     let formatter = SortingFormatter {
@@ -77,8 +77,9 @@ struct SortingFormatter<'t> {
     member_starts: Vec<usize>,
     /// For each open object, the length of `member_starts` when it was opened.
     open_objects: Vec<usize>,
-    /// Scratch space for sorting one object, as is `ordered`.
+    /// Scratch space for the members of the object that is being sorted.
     members: Vec<MemberSpan>,
+    /// Scratch space for the text of that object's members, in sorted order.
     sorted_text: Vec<u8>,
 }
 

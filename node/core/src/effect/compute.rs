@@ -49,8 +49,8 @@ impl Effect {
         Ok(Some(effect))
     }
 
-    /// Like `compute`, but ignores descendants. Without `inherits_values` the view has only the namespace's own keys,
-    /// which is what schemas see before cluster version 3.
+    /// Like `compute`, but ignores descendants. If `inherits_values` is false, the view has only the namespace's own
+    /// keys, which is what schemas validate before cluster version 3.
     pub fn compute_own_view<V: StateView>(
         view: &V,
         lineage: &[Arc<ConfigNamespace>],
@@ -135,7 +135,7 @@ impl Effect {
     }
 }
 
-/// The nearest value wins, unless an ancestor's value is final.
+/// Chooses between an inherited value and a namespace's own: the own value wins, unless the inherited one is final.
 fn resolve_override(inherited: Option<EffectiveValue>, own: Option<EffectiveValue>) -> Option<EffectiveValue> {
     match inherited {
         Some(inherited) if inherited.is_final => Some(inherited),
@@ -228,9 +228,9 @@ enum KeyEdit {
 /// The namespace's own value of a key after a [`KeyEdit`].
 struct KeyEditResult {
     after: Option<EffectiveValue>,
-    /// Descendants' values of this key start to be overridden.
+    /// True if the key starts to override the values that descendants have for it.
     becomes_final: bool,
-    /// The edit changes what a live, final key contains, or whether a live key is final.
+    /// True if the edit changes the value of a live, final key, or sets or clears `final` on a live key.
     affects_final: bool,
 }
 

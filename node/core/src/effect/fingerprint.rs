@@ -10,12 +10,12 @@ use crate::digest::Digest;
 use crate::state::StateView;
 use crate::verdict::ReadSet;
 
-/// The bytes to hash. They are part of the log format, so changing them needs a new cluster version.
+/// The bytes that a fingerprint hashes. They are part of the log format, so changing them needs a new cluster version.
 #[derive(Default)]
 struct FingerprintInput(Vec<u8>);
 
 impl FingerprintInput {
-    /// A zero byte terminates `text`, since paths and keys cannot contain one.
+    /// Appends one tagged field. A zero byte terminates `text`, since paths and keys cannot contain one.
     fn push_field(&mut self, tag: u8, text: &str, number: u64) {
         self.0.push(tag);
         self.0.extend_from_slice(text.as_bytes());
@@ -23,7 +23,8 @@ impl FingerprintInput {
         self.0.extend_from_slice(&number.to_le_bytes());
     }
 
-    /// Leaves out value digests, which change when the leader encrypts a new value after validating it.
+    /// Appends a key's origin before and after the edit. Value digests are left out, because they change when the
+    /// leader encrypts a new value after validating it.
     fn push_key(&mut self, key: &KeyEffect) {
         self.push_field(b'k', key.key.as_str(), 0);
         for side in [&key.before, &key.after] {
@@ -39,8 +40,8 @@ impl FingerprintInput {
 }
 
 impl Effect {
-    /// A digest that changes whenever the result of validating this effect could, provided that validation read no more
-    /// than `read`.
+    /// A digest of the state that validating this effect depends on. It changes whenever the validation result could
+    /// change, provided that validation read no more than `read`.
     pub fn fingerprint<V: StateView>(&self, view: &V, read: &ReadSet) -> Result<Digest, V::Error> {
         let mut input = FingerprintInput::default();
         self.own.keys().for_each(|key| input.push_key(key));

@@ -36,8 +36,8 @@ impl ViewEffect {
 }
 
 impl Effect {
-    /// The views whose values change without going through their own workflow. A change of `final` or `inherit` bypasses that
-    /// of the edited namespace too.
+    /// The views whose values change without passing their own namespace's workflow: the affected descendants and, for
+    /// a change of `final` or `inherit`, the edited namespace too.
     pub fn indirectly_changed_views(&self) -> impl Iterator<Item = &ViewEffect> {
         let own = Some(&self.own).filter(|own| self.is_governance && self.affects(own));
         own.into_iter().chain(self.affected_descendants())

@@ -44,8 +44,8 @@ impl PublishRequest {
         bases.collect()
     }
 
-    /// The effect of publishing this request now, or `None` if it cannot alter a view. `lineage` is that of its
-    /// namespace.
+    /// Computes the effect of publishing this request now, or returns `None` if it cannot alter a view. `lineage` is
+    /// the lineage of the request's namespace.
     pub fn compute_effect<V: StateView>(
         &self,
         view: &V,
@@ -61,6 +61,7 @@ impl PublishRequest {
         Ok(effect)
     }
 
+    /// Records, at submission, the inherited values that `effect` depends on and the approvals that it requires.
     pub(crate) fn record_effect(&mut self, effect: &Effect, cluster: &ClusterRecord) {
         self.inheritance = Some(Box::new(Inheritance {
             inherited: effect.inherited().clone(),
@@ -70,7 +71,8 @@ impl PublishRequest {
         self.raise_requirements(effect, cluster);
     }
 
-    /// Adds what the namespaces changed by `effect` require. Requirements never drop while a request is open.
+    /// Raises the request's required approvals to what the namespaces changed by `effect` need, and records the
+    /// affected descendants. Requirements never drop while a request is open.
     pub fn raise_requirements(&mut self, effect: &Effect, cluster: &ClusterRecord) {
         let required = self.required_approvals_for(effect, cluster);
         if required > self.required_approvals && self.spec().is_none() {
@@ -85,7 +87,8 @@ impl PublishRequest {
         }
     }
 
-    /// Approvals that the protected namespaces changed by `effect` require; one more if a machine submitted it.
+    /// The approvals that the protected namespaces changed by `effect` require. If they require any, a request
+    /// submitted by a machine needs one more.
     pub(crate) fn required_approvals_for(&self, effect: &Effect, cluster: &ClusterRecord) -> u8 {
         let required = effect.required_approvals(cluster);
         required + u8::from(required > 0 && is_submitted_by_machine(self, &cluster.identity))
@@ -119,7 +122,8 @@ impl Effect {
     /// Digest of the stored values that become visible in any view because a final key is deleted, or `final` or
     /// `inherit` changes.
     fn revealed_digest(&self) -> Option<Digest> {
-        // A final key may override only other spellings, and then no view of that key changes.
+        // A final key may override only other spellings of itself. Its own value then changes in no view, so count it
+        // anyway.
         let is_revealed = |key: &&KeyEffect| key.changes_value() || !self.final_keys().is_empty();
         let own = self.own.keys().filter(|_| self.is_governance).filter(is_revealed);
         let overrides = self.descendants.iter().flat_map(|view| view.overrides.values());

@@ -72,10 +72,11 @@ const CI_ISSUERS: &[&str] = &[
     "https://api.bitbucket.org/*",
 ];
 
-/// The roles of IAM Identity Center, which sets the session name to the user's name.
+/// The pattern of the roles of IAM Identity Center, which sets the session name to the user's name.
 pub(super) const IDENTITY_CENTER_ROLES: &str = "arn:aws*:iam::*:role/AWSReservedSSO_*";
 
-/// `name`, and `name` without each prefix that an API server may have added, such as `oidc:` or `https://issuer#`.
+/// Yields `name` itself, and then `name` without each prefix that an API server may have added, such as `oidc:` or
+/// `https://issuer#`.
 fn unprefixed_variants(name: &str) -> impl Iterator<Item = &str> {
     let rests = name.match_indices([':', '#']).filter_map(|(at, _)| name.get(at + 1..));
     std::iter::once(name).chain(rests)
@@ -110,7 +111,8 @@ pub(super) fn is_ambiguous(name: &str) -> bool {
     is_opaque || is_rancher_id(id) || id.eq_ignore_ascii_case("admin") || name.starts_with("arn:aws")
 }
 
-/// Rancher names its own system users like people: `u-` and a hash, or `user-` and a generated suffix, which has no vowels.
+/// Returns whether `name` is a Rancher ID, a format that Rancher uses for both people and system users: `u-` and a
+/// hash, or `user-` and a generated suffix without vowels.
 fn is_rancher_id(name: &str) -> bool {
     let is_hash = |id: &str| matches!(id.len(), 5 | 10) && id.bytes().all(|byte| byte.is_ascii_alphanumeric());
     let is_generated = |id: &str| id.len() == 5 && is_hash(id) && !id.contains(['a', 'e', 'i', 'o', 'u']);
@@ -147,7 +149,8 @@ impl<'a> AssumedRole<'a> {
         })
     }
 
-    /// The session name as EKS writes it in user names, so that the raw form is the same person.
+    /// The session name with `@` replaced by `-`, as EKS writes it in user names, so that both spellings resolve to one
+    /// person.
     pub(super) fn user_name(&self) -> String {
         self.session.replace('@', "-")
     }

@@ -13,6 +13,7 @@ use crate::principal::{Actor, KUBERNETES_REALM, Principal, PrincipalKind};
 /// The default of `humans.include`.
 pub(super) const ALL_USERS: &str = "user:*";
 
+/// Why a login does not count as a person. The `Display` text says how to fix that.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NonPersonReason {
     /// A service account, API key or known workload identity.
@@ -96,8 +97,8 @@ impl Identity {
         self.aliases.get(login).unwrap_or(login).clone()
     }
 
-    /// Resolves the actor's principal like `canonical`, keeping its groups and address. A trusted AWS session keeps its
-    /// ARN among the groups, so that roles granted to the ARN still apply.
+    /// Resolves the actor's principal like `resolve_person`, keeping its groups and address. A trusted AWS session
+    /// keeps its ARN among the groups, so that roles granted to the ARN still apply.
     pub fn resolve_actor(&self, actor: &Actor) -> Actor {
         let mut groups = actor.groups.clone();
         groups.extend(self.session_user(&actor.principal).map(|_| actor.principal.clone()));
@@ -160,7 +161,8 @@ impl Identity {
         if included.is_empty() {
             return Err(NonPersonReason::NotIncluded(person));
         }
-        // An alias or a trusted role is an explicit rule too.
+        // Accept the name unless it is ambiguous and no explicit rule covers it. An alias or a trusted AWS role counts
+        // as an explicit rule.
         if person != *login || !self.is_ambiguous(login) || included.iter().any(|pattern| is_explicit_pattern(pattern))
         {
             return Ok(());
@@ -214,7 +216,8 @@ impl Identity {
         })
     }
 
-    /// True if a role subject can stand for a person: by its name, or by a group, alias or AWS session that is not known here.
+    /// Returns whether the role subject could be a person, either by its name or through a group, alias or AWS session
+    /// that is only known at login.
     pub fn may_be_human(&self, subject: &Principal) -> bool {
         let has_group_rule = self.humans.group_patterns().next().is_some();
         match self.check_person(subject, &BTreeSet::new()) {

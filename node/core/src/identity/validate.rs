@@ -207,7 +207,8 @@ fn validate_aliases(identity: &Identity) -> Result<(), IdentityError> {
         let users = is_login(login) && is_login(person);
         require(users, field.clone(), "a user for a user, neither of them anonymous")?;
         for (user, is_person) in [(login, false), (person, true)] {
-            // Otherwise the sessions of the user's other roles would be another person.
+            // An alias must name the user rather than the session's ARN. Otherwise the same user's sessions of other
+            // roles would count as another person.
             if let Some(named) = identity.session_user(user) {
                 let limit = format!("written with {named} in place of the ARN of a trusted role's session");
                 require(!is_person && named == *person, field.clone(), limit)?;

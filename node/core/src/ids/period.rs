@@ -38,12 +38,13 @@ impl Period {
         seconds.filter(|_| !text.is_empty()).map(Self).ok_or_else(invalid)
     }
 
+    /// The time at which this period ends if it begins at `start`.
     pub fn end_from(self, start: Timestamp) -> Timestamp {
         Timestamp::from_millis(start.as_millis() + i64::from(self.0) * 1000)
     }
 }
 
-/// The canonical form, which digests cover: largest unit first, without zero parts.
+/// Writes the canonical form, which digests depend on: largest unit first, without zero parts.
 impl fmt::Display for Period {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0 == 0 {

@@ -4,17 +4,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::Timestamp;
 
-/// A change freeze. Approved requests wait for its end, direct writes are rejected, and undo still works.
+/// A change freeze. Approved requests wait for its end and direct writes are rejected, but undo still works.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Freeze {
-    /// `None` starts immediately.
+    /// When the freeze starts. `None` starts it immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Timestamp>,
-    /// `None` lasts until the freeze is lifted.
+    /// When the freeze ends. With `None`, it lasts until it is lifted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
-    /// Shown to everybody whose change waits.
+    /// The reason for the freeze, shown to users whose changes it blocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -22,7 +22,7 @@ pub struct Freeze {
 impl Freeze {
     pub const MAX_REASON_BYTES: usize = 256;
 
-    /// True if nothing may be published at `time`.
+    /// Returns whether the freeze is active at `time`.
     pub fn covers(&self, time: Timestamp) -> bool {
         self.from.is_none_or(|from| from <= time) && self.until.is_none_or(|until| time < until)
     }

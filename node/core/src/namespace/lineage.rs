@@ -83,6 +83,7 @@ pub fn effective_retention<'a>(lineage: impl IntoIterator<Item = &'a ConfigNames
         .find_map(|namespace| namespace.settings.governance.history_retention)
 }
 
+/// The channels open in the first namespace of `lineage`: the configured ones, or else only the one that manages it.
 pub fn effective_channels<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamespace> + Clone) -> Channels {
     let configured = effective_workflow(lineage.clone()).channels;
     configured.unwrap_or_else(|| {

@@ -43,10 +43,10 @@ pub enum Rejection {
     /// The key that signed the stamp has expired or was retired.
     #[error("stamp key {key_id} has expired")]
     StampKeyExpired { key_id: String },
-    /// The single-use nonce was used by another object.
+    /// Another object has already used the single-use nonce of this requester stamp.
     #[error("the requester stamp was already used by another request")]
     StampReplayed,
-    /// The governance stamp does not follow the current one.
+    /// The governance stamp is outdated: it does not name the stamp in force as `previous`, or predates a later change.
     #[error("the governance stamp does not follow the current one; stamp the object again")]
     StaleGovernanceStamp,
     /// Loosening governance needs the approval of a second admin.
@@ -56,7 +56,7 @@ pub enum Rejection {
     #[error("{field} is below the floor {floor} set by {ancestor}")]
     BelowFloor {
         field: String,
-        /// The ancestor's value, which the setting may not undercut.
+        /// The ancestor's value, which is the loosest that the setting may have.
         floor: String,
         ancestor: NamespacePath,
     },
@@ -80,7 +80,7 @@ pub enum Rejection {
     /// The error does not say which of them exists, since the caller may not be allowed to know.
     #[error("the name {path} is taken; a path names a config namespace or a key, never both")]
     NameTaken { path: String },
-    /// No such config namespace (or the object is not its claim).
+    /// The config namespace does not exist, or the `ConfigNamespace` object has not claimed a path.
     #[error("config namespace {namespace} does not exist")]
     NamespaceNotFound {
         /// The path, or `kubernetes-namespace/name` of an undeclared `ConfigNamespace`.
@@ -102,7 +102,7 @@ pub enum Rejection {
         "{principal} contributed to this change and cannot approve it; ask another reviewer, or the requester can withdraw it"
     )]
     SelfApproval { principal: Principal },
-    /// Machines never count as approvers.
+    /// The reviewer does not count as a person, and only people may approve or reject.
     #[error("{principal} is not a named human; only people approve{}{detail}", if detail.is_empty() { "" } else { ": " })]
     NotHuman {
         principal: Principal,
@@ -140,7 +140,7 @@ pub enum Rejection {
     #[error("{}; submit a publish request", approval_required_message(namespace, cause))]
     ApprovalRequired {
         namespace: NamespacePath,
-        /// The reason, if the namespace's own workflow would allow the write.
+        /// Why approval is required although the namespace's own workflow allows direct writes. Empty otherwise.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         cause: String,
     },
@@ -171,7 +171,7 @@ pub enum Rejection {
     #[error("{path} is not empty: it has {occupant}")]
     NamespaceNotEmpty {
         path: NamespacePath,
-        /// For example `the live key rate`.
+        /// What the namespace still contains, such as `the live key rate`.
         occupant: String,
     },
     /// The namespace, schema or content is not at the expected revision.
@@ -200,13 +200,14 @@ pub enum Rejection {
     /// The state that the leader validated has changed since. The leader validates again and retries.
     #[error("the namespace changed while its schema was evaluated; try again")]
     VerdictOutdated,
-    /// A Kubernetes object contains a secret in plain text, which exposes it in too many places.
+    /// A `PublishRequest` object contains a secret in plain text. Anyone who can read the object could read the secret,
+    /// so it must be submitted as a draft or a reference instead.
     #[error(
         "{key} is a secret, which must not be stored in a Kubernetes object: submit it with `kubectl confman submit --draft`, or write a draft over HTTP (PUT \
          /api/v1/drafts) and name its digest, or give the address of the secret as secretRef. Replace the secret that was in the object"
     )]
     PlainSecretInObject { key: ConfigKey },
-    /// A secret would enter the log unencrypted.
+    /// A secret would enter the log without the encryption or keyed digest that its schema requires.
     #[error("{key} is a secret, and {}", if *is_stored { STORED_IN_PLAIN_TEXT_MESSAGE } else { NO_SEALING_KEY_MESSAGE })]
     NotSealed {
         key: ConfigKey,

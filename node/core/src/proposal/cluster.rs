@@ -10,7 +10,7 @@ use crate::namespace::{HistoryRetention, Workflow};
 use crate::principal::{Actor, Principal};
 use crate::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement};
 
-/// Bootstraps the state with what the operator's one-use token authorised.
+/// Bootstraps the replicated state. The operator sends it once, authorized by a single-use bootstrap token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct InitialiseCluster {
@@ -55,7 +55,7 @@ pub struct RegisterStampKey {
     pub key: Signed<StampKeyStatement>,
 }
 
-/// Retires a stamp key immediately. Another current key must sign the order.
+/// Retires a stamp key immediately. Another current key must sign the retirement statement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RetireStampKey {
@@ -80,7 +80,7 @@ pub struct GovernCluster {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SetIdentity {
-    /// Must be a root admin.
+    /// The caller, who must be a root admin.
     pub actor: Actor,
     /// The complete new settings.
     pub identity: Identity,
@@ -90,7 +90,7 @@ pub struct SetIdentity {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AddStampKey {
-    /// Must be a root admin who is logged in to a node.
+    /// The caller, who must be a root admin logged in to a node directly.
     pub actor: Actor,
     pub key: StampKey,
 }

@@ -56,7 +56,7 @@ pub struct PutDraft {
     pub actor: Actor,
     pub namespace: NamespacePath,
     pub key: ConfigKey,
-    /// May violate the schema, but is encrypted if the schema requires that.
+    /// The draft's value. It may violate the schema, but is encrypted if the schema requires that.
     pub value: ConfigValue,
     /// The precondition on the current draft.
     pub expected: Precondition,
@@ -83,7 +83,7 @@ pub struct RollBackEntry {
     pub namespace: NamespacePath,
     pub key: ConfigKey,
     pub to_version: u64,
-    /// At most 2 KiB.
+    /// An optional comment for the audit log, at most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
     /// The leader's schema validation result; `None` if no schema applies.
@@ -91,13 +91,14 @@ pub struct RollBackEntry {
     pub verdict: Option<Verdict>,
 }
 
-/// Updates a key's metadata. Clearing `final` or removing a pin opens a governance request.
+/// Updates a key's metadata. Clearing `final`, removing a pin or overriding a descendant's value opens a governance
+/// request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UpdateEntryMetadata {
     pub actor: Actor,
     pub namespace: NamespacePath,
-    /// The key must have, or have had, a version.
+    /// The key to update, which must have or have had a published version.
     pub key: ConfigKey,
     /// The complete new metadata.
     pub meta: EntryMeta,
@@ -108,8 +109,8 @@ pub struct UpdateEntryMetadata {
     pub verdict: Option<Verdict>,
 }
 
-/// Records that a live value is due for rotation. A duplicate, or a version that is no longer live, changes nothing.
-/// Only the proposing leader evaluates the schema.
+/// Records that a live value is due for rotation. The leader decides that from the schema; apply does not check it
+/// again. A duplicate, or a version that is no longer live, changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct MarkRotationDue {

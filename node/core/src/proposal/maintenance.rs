@@ -8,12 +8,13 @@ use crate::cluster::{RecoveryCause, StampKey};
 use crate::digest::Digest;
 use crate::ids::ClusterId;
 
-/// Turns the state of a lost cluster into a new cluster. It is appended to a log that no other replica shares.
+/// Turns the state of a lost cluster into a new cluster. The recovering node appends this command to its own log, which
+/// no other replica shares yet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RecoverCluster {
     pub cluster_id: ClusterId,
-    /// The last log index that is kept from the lost cluster.
+    /// Index of the last log entry that survives from the lost cluster.
     pub kept_index: u64,
     pub cause: RecoveryCause,
     /// Stamp keys to trust in addition to the lost cluster's, since admission may use other keys now.
@@ -27,8 +28,8 @@ pub struct RecoverCluster {
 pub struct CompareReplicas {
     /// The previous checkpoint that a quorum of the members reported; `None` for the first comparison.
     pub agreed: Option<Checkpoint>,
-    /// By node ID, the committed index up to which each member is known to have the log on disk. This lets any member
-    /// detect one that restarts with less and so has lost data.
+    /// By node ID, the committed index up to which each member is known to have the log on disk. Any member can then
+    /// detect that another one has lost data, if that one restarts with a shorter log.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub kept: BTreeMap<u64, u64>,
 }
@@ -44,11 +45,11 @@ pub struct Checkpoint {
     pub version: String,
 }
 
-/// Raises the cluster version. Proposed once every member reports support for it. A member without support stops at
-/// this entry, so none can be downgraded afterwards.
+/// Raises the cluster version. The leader proposes it once every member reports support for the new version. A binary
+/// without that support stops at this log entry, so no member can be downgraded afterwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RaiseClusterVersion {
-    /// The new version. A lower one than the current is a no-op.
+    /// The new cluster version. The command is a no-op unless this is higher than the current one.
     pub to: u16,
 }

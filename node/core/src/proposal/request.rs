@@ -9,12 +9,13 @@ use crate::publish_request::RequestSpec;
 use crate::stamp::{RequesterStatement, ReviewStatement, Signed};
 use crate::verdict::Verdict;
 
+/// Opens a publish request for a caller authenticated over HTTP.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct OpenRequest {
     pub actor: Actor,
     pub namespace: NamespacePath,
-    /// The requested changes. Its `namespaceRef` is the path.
+    /// The requested changes. Apply sets the spec's `namespaceRef` to the namespace's path.
     pub spec: RequestSpec,
     /// The rejected, withdrawn or superseded request that this one replaces.
     #[serde(default)]
@@ -39,7 +40,7 @@ pub struct SubmitRequest {
     pub verdict: Option<Verdict>,
 }
 
-/// One review of one request. Idempotent by (request, reviewer, decision).
+/// A reviewer's decision on a publish request. Repeating the same decision by the same reviewer is a no-op.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ReviewRequest {
@@ -65,7 +66,7 @@ pub enum Review {
 pub struct AuthenticatedReview {
     pub actor: Actor,
     pub digest: Digest,
-    /// At most 2 KiB.
+    /// The reviewer's comment, at most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
 }
@@ -118,6 +119,7 @@ pub struct UndoRollout {
 pub struct FailedRollout {
     /// The namespace whose projection was rolled out. Only a request in exactly this namespace can be undone.
     pub namespace: NamespacePath,
+    /// The content digest of the request to undo.
     pub digest: Digest,
     /// Which pod failed and why, at most 2 KiB.
     pub cause: String,

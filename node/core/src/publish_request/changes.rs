@@ -1,7 +1,7 @@
 //! A request as a list of key changes. A single key is a list of one; two or more are a change set.
 //!
-//! The first change is stored in the fields that a single-key request has always had, so those requests keep their bytes and
-//! digests. Read changes through this module, not through those fields.
+//! The first change is stored in the top-level fields of a single-key request, so the encoding and digests of such
+//! requests stay compatible. Read changes through this module, not through those fields.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +31,8 @@ pub struct KeyChange {
 }
 
 impl KeyChange {
-    /// A change that restores `version`, or deletes the key if that is 0, provided that `live` is the live version.
+    /// Builds a change that restores `version`, or deletes the key if that is 0. The change expects `live` to be the
+    /// live version.
     pub fn for_restore(key: ConfigKey, version: u64, live: u64) -> Self {
         let to_version = (version > 0).then_some(version);
         Self {
@@ -68,7 +69,8 @@ pub struct KeyState {
     pub base_version: u64,
     /// Whether diffs hide the value.
     pub is_sensitive: bool,
-    /// True if the key already had the requested value. It gets no new version, but its base must still not change.
+    /// True if the key already had the requested value. It gets no new version, but changing it still makes the request
+    /// stale.
     pub is_unchanged: bool,
     /// The version that the request published or found live.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -129,7 +131,7 @@ impl RequestSpec {
     /// Maximum total size of the values in one `PublishRequest` object.
     pub const MAX_OBJECT_BYTES: usize = 1024 * 1024;
 
-    /// `None` if there are no changes.
+    /// Builds a spec from a list of changes, or returns `None` if the list is empty.
     pub fn from_changes(namespace_ref: String, changes: impl IntoIterator<Item = KeyChange>) -> Option<Self> {
         let mut changes = changes.into_iter();
         let first = changes.next()?;
@@ -158,12 +160,12 @@ impl RequestSpec {
         key_versions.fold(1 + u16::from(self.is_change_set() || !self.terms.is_empty()), u16::max)
     }
 
-    /// A change set has more than one key.
+    /// Returns whether this is a change set, meaning that it has more than one key.
     pub fn is_change_set(&self) -> bool {
         !self.more.is_empty()
     }
 
-    /// In the requester's order.
+    /// The change of each key, in the order that the requester gave.
     pub fn changes(&self) -> impl Iterator<Item = KeyChange> {
         let first = KeyChange {
             key: self.key.clone(),
@@ -205,7 +207,7 @@ impl RequestSpec {
         self.keys().filter(|key| !seen.insert(*key)).collect()
     }
 
-    /// The values in the spec itself, so that they can be encrypted.
+    /// Mutable access to the values written inline in the spec, so that the leader can encrypt them.
     pub fn values_mut(&mut self) -> impl Iterator<Item = (&ConfigKey, &mut ConfigValue)> {
         let more = self.more.iter_mut().map(|change| (&change.key, &mut change.value));
         let all = std::iter::once((&self.key, &mut self.value)).chain(more);
@@ -214,12 +216,12 @@ impl RequestSpec {
 }
 
 impl PublishRequest {
-    /// A change set has more than one key.
+    /// Returns whether this is a change set, meaning that it has more than one key.
     pub fn is_change_set(&self) -> bool {
         !self.key_states.is_empty()
     }
 
-    /// In the requester's order; empty for a governance request.
+    /// The change of each key, in the order that the requester gave. Empty for a governance request.
     pub fn changes(&self) -> impl Iterator<Item = RequestedChange<'_>> {
         let requested = self.spec().into_iter().flat_map(RequestSpec::change_refs);
         requested.enumerate().map(|(index, requested)| {
@@ -269,6 +271,7 @@ impl PublishRequest {
         }
     }
 
+    /// Records that the key at `index` was published as `version`.
     pub(crate) fn set_published_version(&mut self, index: usize, version: u64, is_sensitive: bool) {
         self.is_sensitive |= is_sensitive;
         match self.key_states.get_mut(index) {

@@ -55,7 +55,8 @@ impl GovernanceChange {
         }
     }
 
-    /// The loosenings of a settings or cluster change, which can be edited and resubmitted. Empty for other changes.
+    /// The loosenings of a settings or cluster change, with their authors. Empty for the other kinds, which cannot be
+    /// edited and resubmitted.
     pub fn loosenings(&self) -> &[Loosening] {
         match self {
             Self::Settings(change) => &change.loosened,
@@ -69,7 +70,7 @@ impl GovernanceChange {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClusterChange {
-    /// Identifies the object by its UID.
+    /// The cluster's ID, from which the UID of the `ConfmanCluster` object is derived.
     pub cluster_id: ClusterId,
     /// The complete new governance.
     pub governance: ClusterGovernance,

@@ -11,9 +11,9 @@ use crate::principal::Principal;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UndoRecord {
-    /// The requester, a publisher or the operator.
+    /// Who undid the request: its requester, a publisher or the operator.
     pub by: Principal,
-    /// Proposal time.
+    /// Proposal time of the undo.
     pub at: Timestamp,
     pub position: LogPosition,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -33,7 +33,8 @@ impl PublishRequest {
         self.published_at().is_some_and(|time| time < namespace.created_at)
     }
 
-    /// When the undo window expires, if capped at `longest`. `None` without a window or before publication.
+    /// When the undo window ends, with its length capped at `longest`. `None` if the request has no window or is not
+    /// published.
     pub fn undo_deadline(&self, longest: Period) -> Option<Timestamp> {
         Some(self.terms.undo_window?.min(longest).end_from(self.published_at()?))
     }

@@ -60,7 +60,7 @@ pub enum AddressClass {
     Public,
     /// A private address; allowed only if its network is on the allowlist.
     Internal,
-    /// Allowed only in `dev` mode.
+    /// A loopback address; allowed only in `dev` mode.
     Loopback,
     /// Always forbidden: metadata services, and link-local, multicast, unspecified and reserved addresses.
     Never,
@@ -70,7 +70,7 @@ const fn v4(a: u8, b: u8, c: u8, d: u8, prefix: u8) -> Network {
     Network::new(IpAddr::V4(Ipv4Addr::new(a, b, c, d)), prefix)
 }
 
-/// `high` and `low` are the two halves of the address.
+/// Builds an IPv6 network from the `high` and `low` 64 bits of its address.
 const fn v6(high: u64, low: u64, prefix: u8) -> Network {
     let bits = (high as u128) << 64 | low as u128;
     Network::new(IpAddr::V6(Ipv6Addr::from_bits(bits)), prefix)

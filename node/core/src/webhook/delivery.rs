@@ -118,8 +118,8 @@ impl fmt::Display for DeliveryResult {
 
 impl Delivery {
     pub const MAX_RESULT_BYTES: usize = 256;
-    /// Backoff in seconds after each failed attempt: about three days in total, as Standard Webhooks 1.0 recommends.
-    /// The attempt after the last delay is final.
+    /// The backoff in seconds after each failed attempt: about three days in total, as Standard Webhooks 1.0
+    /// recommends. If the attempt after the last delay fails too, the delivery is abandoned.
     pub const RETRY_DELAYS_S: [u32; 9] = [
         5,
         5 * 60,
@@ -134,7 +134,7 @@ impl Delivery {
     pub const MAX_ATTEMPTS: u32 = 10;
     /// Maximum delay that a target may request with `Retry-After`, in seconds.
     pub const MAX_RETRY_AFTER_S: u32 = 24 * 3600;
-    /// Jitter lengthens a delay by at most the delay divided by this.
+    /// The maximum jitter is the retry delay divided by this number.
     pub const JITTER_DIVISOR: i64 = 4;
 
     pub(super) fn new(

@@ -18,7 +18,7 @@ pub struct TargetHealth {
     /// Abandoned deliveries, including those dropped because the queue was full.
     pub dead: u64,
     pub failures_in_a_row: u32,
-    /// `None` before the first attempt.
+    /// When the last attempt finished, or `None` before the first.
     pub last_attempt_at: Option<Timestamp>,
     pub last_result: Option<DeliveryResult>,
     /// When the current run of failures began.
@@ -75,7 +75,7 @@ impl TargetHealth {
         has_capacity
     }
 
-    /// `delivery` is in its state after the attempt, which finished at `at`.
+    /// Updates the statistics for an attempt that finished at `at`. Pass `delivery` in its state after that attempt.
     pub fn record_attempt(&mut self, delivery: &Delivery, result: DeliveryResult, at: Timestamp) {
         match delivery.state {
             DeliveryState::Pending => {}

@@ -69,7 +69,7 @@ impl WebhookUrl {
         self.components().port.unwrap_or(443)
     }
 
-    /// For the `Host` header.
+    /// The host and port as written in the URL, for the `Host` header.
     pub fn authority(&self) -> &str {
         let rest = self.0.split_once("://").map_or("", |(_, rest)| rest);
         rest.split(['/', '?']).next().unwrap_or_default()

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use super::ExportError;
 use crate::resolve::to_json_string;
 
-/// Fails if `document` contains a null.
+/// Renders `document` as TOML. Fails if it contains a null, which TOML cannot express.
 pub fn to_toml(document: &Map<String, Value>) -> Result<String, ExportError> {
     let mut out = String::new();
     write_table(document, "", &mut out)?;
@@ -35,11 +35,12 @@ fn write_table(members: &Map<String, Value>, path: &str, out: &mut String) -> Re
     Ok(())
 }
 
+/// Renders `value` on one line, or returns `None` if it contains a null.
 fn render_inline(value: &Value) -> Option<String> {
     Some(match value {
         Value::Null => return None,
         Value::Bool(value) => value.to_string(),
-        // TOML's integers are signed.
+        // TOML integers are signed 64-bit, so write a larger one as a float.
         Value::Number(number) if number.is_u64() && !number.is_i64() => format!("{number}.0"),
         Value::Number(number) => number.to_string(),
         Value::String(text) => render_string(text),
@@ -62,7 +63,7 @@ fn render_key(name: &str) -> String {
     if is_bare { name.to_owned() } else { render_string(name) }
 }
 
-/// A JSON string is a TOML string, except that TOML also escapes DEL.
+/// Renders a TOML string, which is the same as a JSON string except that DEL must also be escaped.
 fn render_string(text: &str) -> String {
     to_json_string(text).replace('\u{7f}', "\\u007f")
 }

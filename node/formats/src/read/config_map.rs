@@ -12,7 +12,7 @@ pub(crate) fn manifest_kind(document: &Node) -> Option<&str> {
     field("kind").filter(|_| field("apiVersion") == Some("v1"))
 }
 
-/// The entries of `data` and `binaryData`.
+/// Returns the entries of the manifest's `data` and `binaryData`. Fails if `document` is not a `ConfigMap`.
 pub(crate) fn read_members(document: &Node) -> Result<Members, Message> {
     if manifest_kind(document) != Some("ConfigMap") {
         let text = "expected the manifest of one ConfigMap; for a Secret, submit references with --secret-ref";

@@ -47,6 +47,7 @@ fn split_line(text: &str) -> (&str, &str) {
     text.split_at(text.find('\n').unwrap_or(text.len()))
 }
 
+/// Splits the `NAME=` or `export NAME=` at the start of `text` into the name and the text after `=`.
 fn split_name(text: &str) -> Option<(&str, &str)> {
     let (name, _) = split_line(text).0.split_once('=')?;
     let after = &text[name.len() + 1..];
@@ -128,8 +129,8 @@ impl<'t> ValueReader<'t> {
         for (at, _) in value.match_indices('$') {
             self.warn_if_reference(&value[at + 1..]);
         }
-        // Trailing backslashes are the only escape outside quotes, because an export has no other way to end a value
-        // with one.
+        // Outside quotes, only trailing backslashes are unescaped, because an exported file has no other way to end a
+        // value with a backslash.
         let stem = value.trim_end_matches('\\');
         let trailing = value.len() - stem.len();
         let escapes = if trailing % 2 == 0 && !stem.contains('\\') {
@@ -144,6 +145,7 @@ impl<'t> ValueReader<'t> {
         self.rest = rest;
     }
 
+    /// Warns if the text after a `$` looks like a variable reference or a command substitution.
     fn warn_if_reference(&mut self, after_dollar: &str) {
         if after_dollar.starts_with(|next: char| next.is_ascii_alphabetic() || "{(_".contains(next)) {
             self.warn("the $ reference is not expanded and stays in the value; write the value out if it should be");

@@ -16,8 +16,8 @@ pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -
     let (mut top_level, mut budget) = (Members::new(), ParseBudget::default());
     let mut sections: BTreeMap<&str, (usize, Members)> = BTreeMap::new();
     let mut members = &mut top_level;
-    // The indentation of the last name, if its value may continue on the next line, and the number of blank lines
-    // since.
+    // `open_indent` is the indentation of the last name while its value may continue on the next line. `blank_lines`
+    // counts the blank lines since that value's last line.
     let (mut open_indent, mut blank_lines) = (None, 0);
     for (line, raw_line) in (1..).zip(text.split('\n')) {
         let content = raw_line.trim();
@@ -72,7 +72,8 @@ fn parse_member<'t>(
     quotes: Option<QuoteMode>,
     report: &mut Report,
 ) -> Result<(&'t str, Value), SyntaxError> {
-    // .NET has `Logging:Level=x`, and Python `url: http://host?a=b`.
+    // Split at whichever of `=` and `: ` comes first, so that both .NET's `Logging:Level=x` and Python's
+    // `url: http://host?a=b` work.
     let colon = content.find(": ").into_iter();
     let separator = colon.chain(content.find('=')).min().or_else(|| content.find(':'));
     let Some(separator) = separator else {

@@ -7,7 +7,7 @@ use crate::lines::LineIndex;
 use crate::syntax::{self, SyntaxError};
 use crate::tree::{Node, NumberSpelling, ParseBudget, Value};
 
-/// `None` if `text` has only comments.
+/// Parses JSON text into a tree. Returns `None` if `text` is empty or has only comments.
 pub(crate) fn read(text: &str) -> Result<Option<Node>, SyntaxError> {
     let to_tree = |value| build_node(value, 0, &LineIndex::new(text), &mut ParseBudget::default());
     syntax::parse_json(text)?.map(to_tree).transpose()

@@ -9,7 +9,7 @@ use crate::message::excerpt;
 use crate::syntax::{self, SyntaxError};
 use crate::tree::{Members, Node, NumberSpelling, ParseBudget, Value};
 
-/// Drops empty documents.
+/// Parses a YAML stream, and returns its non-empty documents.
 pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
     let mut reader = Reader {
         events: syntax::yaml_events(text),
@@ -38,6 +38,7 @@ struct Reader<E> {
 }
 
 impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<E> {
+    /// Returns the event that starts the next node of the current collection, or `None` at the collection's end.
     fn next_in_collection(&mut self) -> Result<Option<SpannedEvent<'t>>, SyntaxError> {
         Ok(self.events.next().transpose()?.filter(|(event, _)| event.is_node()))
     }
@@ -101,7 +102,8 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<E> {
     }
 }
 
-/// Appends the members that `<<` merges. Earlier ones win.
+/// Appends the members of `value`, the operand of a `<<` merge key, to `merged`. For a repeated name, the caller keeps
+/// the first.
 fn collect_merged_members(value: Value, line: usize, merged: &mut Members) -> Result<(), SyntaxError> {
     let sources = if let Value::List(items) = value {
         items

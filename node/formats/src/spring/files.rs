@@ -15,13 +15,13 @@ use crate::tree::Node;
 
 /// The file stem that all applications share.
 const SHARED_STEM: &str = "application";
-/// Lowest precedence first.
+/// The extensions of Spring files, lowest precedence first.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "properties"];
-/// The name of [`ON_PROFILE_PROPERTY`] before Spring Boot 2.4.
+/// The name that [`ON_PROFILE_PROPERTY`] had before Spring Boot 2.4.
 const LEGACY_ON_PROFILE_PROPERTY: &str = "spring.profiles";
 const ON_PLATFORM_PROPERTY: &str = "spring.config.activate.on-cloud-platform";
 
-/// How an application reads a key. A greater value takes precedence.
+/// How a Spring application reads a key. Later variants take precedence over earlier ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum KeyKind {
     /// A Spring file for a profile that is not active.
@@ -30,7 +30,8 @@ pub(super) enum KeyKind {
     Property,
 }
 
-/// The precedence of a Spring file: the index of its profile, application name and extension. Greater wins.
+/// The precedence of a Spring file, compared by the indexes of its profile, application name and extension, in this
+/// order. The greater rank takes precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct FileRank {
     profile: Option<usize>,
@@ -109,7 +110,7 @@ impl FileRank {
     }
 }
 
-/// The lower-case stem and the index in [`EXTENSIONS`] of a key that could be a Spring file.
+/// Returns the lower-case stem and the index in [`EXTENSIONS`] of a key that could be a Spring file.
 fn split_file_name(key: &ConfigKey, value: &ConfigValue) -> Option<(String, usize)> {
     let is_text = matches!(value.value_type(), ValueType::String | ValueType::Binary);
     let (stem, extension) = key.as_str().rsplit_once('.').filter(|_| is_text)?;
@@ -127,7 +128,7 @@ fn parse_documents(value: &ConfigValue, extension: usize) -> Result<Vec<Node>, F
     })
 }
 
-/// True if some application at or above `namespace` would read `key` as a file.
+/// Returns `true` if some application at or above `namespace` would read `key` as a Spring file.
 pub(super) fn is_read_as_file(key: &ConfigKey, namespace: &NamespacePath) -> bool {
     let name = key.as_str().to_ascii_lowercase();
     let Some((stem, _)) = name.rsplit_once('.').filter(|(_, it)| EXTENSIONS.contains(it)) else {
@@ -149,8 +150,8 @@ pub(super) struct CandidateGroup {
     pub(super) properties: Properties,
 }
 
-/// Returns the properties of a key under every possible reading. Unparsable content yields none, because such a key
-/// fails the whole response anyway.
+/// Returns the properties of a key both as a plain key and, if it could be a Spring file, for each of its documents.
+/// Unparsable content yields no properties, because such a key fails the whole response anyway.
 pub(super) fn candidate_groups(key: &ConfigKey, value: &ConfigValue) -> Vec<CandidateGroup> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
     let mut groups = vec![CandidateGroup {

@@ -30,7 +30,8 @@ impl From<SyntaxError> for FlattenError {
     }
 }
 
-/// Flattens within a budget of bytes: every leaf repeats the names above it, so a small value can become very large.
+/// Flattens values into properties within a byte budget. The budget is needed because every property name repeats its
+/// parents' names, so a small value can become very large.
 pub(super) struct Flattener {
     bytes_left: usize,
 }
@@ -51,8 +52,8 @@ impl Flattener {
         };
         let mut properties = Properties::new();
         self.add_properties(key.to_string(), tree, &mut properties)?;
-        // An imported document may still have this condition, but its namespace now selects the profile. Left in, it
-        // would make the client disable the whole source.
+        // A key imported from a profile-specific document may still have this property, but its namespace now selects
+        // the profile. Remove the property, or the client would disable the whole source.
         take_list_property(&mut properties, ON_PROFILE_PROPERTY);
         Ok(properties)
     }
@@ -83,9 +84,9 @@ impl Flattener {
                 return items
                     .try_for_each(|(at, item)| self.add_properties(format!("{name}[{at}]"), item.value, properties));
             }
-            // Spring has no null: a source with one does not override the next.
+            // Use an empty string, because Spring ignores a null property and falls back to the next source.
             Value::Null | Value::List(_) | Value::Bytes(_) => Json::from(""),
-            // Spring reads YAML 1.1.
+            // Spring reads YAML 1.1, in which `yes`, `no`, `on` and `off` are booleans.
             Value::Bool(flag) | Value::YamlBool(_, flag) => flag.into(),
             Value::Number(number) => number_to_json(*number),
             Value::Text(text) | Value::Date(text) => text.into(),

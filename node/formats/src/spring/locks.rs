@@ -14,7 +14,8 @@ use super::name::PropertyName;
 pub struct FinalLocks {
     keys: BTreeSet<ConfigKey>,
     properties: BTreeSet<String>,
-    /// Objects and lists, which are locked along with everything that is or could be nested in them.
+    /// Names of the final objects and lists. They are locked along with every property that is or could be nested in
+    /// them.
     subtrees: BTreeSet<String>,
 }
 
@@ -24,13 +25,14 @@ impl FinalLocks {
         self.add_flattened(key, value, &possible_properties(key, value));
     }
 
-    /// Returns `true` if `self` locks a property of a descendant's key that `other` does not.
+    /// Returns `true` if `self` locks a property of the descendant's `key` and `value` that `other` does not lock.
     pub fn locks_more_than(&self, other: &Self, key: &ConfigKey, value: &ConfigValue) -> bool {
         let properties = possible_properties(key, value);
         let mut names = properties.keys().map(|name| PropertyName::parse(name));
         !other.has_key(key) && names.any(|name| self.is_locked(&name) && !other.is_locked(&name))
     }
 
+    /// Locks `key` and its already flattened `properties`.
     pub(super) fn add_flattened(&mut self, key: &ConfigKey, value: &ConfigValue, properties: &Properties) {
         self.keys.insert(key.clone());
         if value.value_type() == ValueType::Json {
@@ -58,8 +60,8 @@ impl FinalLocks {
         self.properties.contains(name.as_str())
     }
 
-    /// Returns `true` if setting `name` in a nearer source would override something final. `a[0]` and `a.0` override
-    /// `a=x,y`.
+    /// Returns `true` if setting `name` in a nearer source would override a final property. This includes list items:
+    /// `a[0]` and `a.0` both override `a=x,y`.
     pub(super) fn is_locked(&self, name: &PropertyName) -> bool {
         let is_item_of = |list: &str| {
             let next = name.as_str()[list.len()..].lines().next();

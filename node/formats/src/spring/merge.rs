@@ -13,7 +13,8 @@ use super::name::PropertyName;
 /// The Spring properties that differ between two values of a key.
 pub struct ChangedProperties<'k> {
     key: &'k ConfigKey,
-    /// The changed properties if the key is read as a property; `as_file` has those if it is read as a file.
+    /// Names of the changed properties if the key is read as a plain key. `as_file` holds those if it is read as a
+    /// file.
     as_property: BTreeSet<String>,
     as_file: BTreeSet<String>,
 }
@@ -42,8 +43,8 @@ impl<'k> ChangedProperties<'k> {
         }
     }
 
-    /// Returns `true` if the Spring clients of `namespace` see a changed property, although it overrides the key with
-    /// `value`.
+    /// Returns `true` if the Spring clients of `namespace` see a changed property, although that namespace overrides
+    /// the key with `value`.
     pub fn affects(&self, namespace: &NamespacePath, value: &ConfigValue) -> bool {
         let is_file = is_read_as_file(self.key, namespace);
         let changed = if is_file { &self.as_file } else { &self.as_property };
@@ -58,7 +59,8 @@ impl<'k> ChangedProperties<'k> {
     }
 }
 
-/// Returns what a source overrides as a whole: the property itself, or the outermost list that contains it.
+/// Returns the name of what a source overrides as a whole when it sets `name`: the property itself, or the outermost
+/// list that contains it.
 fn overridden_name(name: &str) -> String {
     PropertyName::parse(name).outermost_list().to_owned()
 }

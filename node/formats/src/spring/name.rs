@@ -3,7 +3,7 @@
 /// A normalized property name, which is equal for all spellings of the name.
 #[derive(Clone, Debug)]
 pub(super) struct PropertyName {
-    /// Each element, followed by a line feed.
+    /// The normalized elements of the name, each followed by a line feed.
     elements: String,
     /// The length of `elements` before the first `[index]`.
     list_start: Option<usize>,
@@ -45,12 +45,12 @@ impl PropertyName {
         self.list_start.is_some()
     }
 
-    /// `a` for `a[0].b`; the whole name if it is in no list.
+    /// Returns the name of the outermost list, such as `a` for `a[0].b`, or the whole name if it is not in a list.
     pub(super) fn outermost_list(&self) -> &str {
         &self.elements[..self.list_start.unwrap_or(self.elements.len())]
     }
 
-    /// `a`, `a.b` and `a.b.c` for `a.b.c`.
+    /// Returns every prefix of the name: `a`, `a.b` and `a.b.c` for `a.b.c`.
     pub(super) fn prefixes(&self) -> impl Iterator<Item = &str> {
         let ends = self.elements.match_indices('\n');
         ends.map(|(end, _)| &self.elements[..=end])

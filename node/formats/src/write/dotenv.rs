@@ -46,7 +46,8 @@ const MAX_DOCKER_LINE_BYTES: usize = 64 * 1024;
 )]
 #[strum(serialize_all = "lowercase")]
 pub enum Dialect {
-    /// A POSIX shell, by `set -a; . ./file`. Quoted so that python-dotenv and Node agree where they can.
+    /// A POSIX shell that sources the file (`set -a; . ./file`). Where possible, values are quoted so that
+    /// python-dotenv and Node read the same.
     #[default]
     Sh,
     /// `docker --env-file` and kustomize, which take everything after `=` as it is.
@@ -55,7 +56,7 @@ pub enum Dialect {
     Node,
 }
 
-/// One variable per entry, in the order given.
+/// Renders one variable per entry, in the order given. Entries that cannot be rendered are listed in trailing comments.
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>, dialect: Dialect) -> RenderOutput<String> {
     let (mut output, mut omitted) = (String::new(), Vec::new());
     for named in Layout::Dotenv(dialect).assign_names(entries) {
@@ -82,6 +83,7 @@ pub fn variable_name(key: &str) -> String {
 }
 
 impl Dialect {
+    /// Returns the variable name of `key`, or an error if this dialect does not allow the name.
     pub(super) fn checked_variable_name(self, key: &ConfigKey) -> Result<String, RenderError> {
         if !key.as_str().is_ascii() {
             let reason = "has a character outside ASCII, which the name of an environment variable cannot have";
@@ -133,13 +135,15 @@ fn is_trimmed_by_parsers(it: char) -> bool {
 }
 
 fn quote_for_sh(text: &str) -> String {
-    // python-dotenv treats a backslash before the closing quote as an escape, and loses the variables that follow.
+    // Write trailing backslashes outside the quotes: python-dotenv treats a backslash before the closing quote as an
+    // escape, and loses the variables that follow.
     let stem = text.trim_end_matches('\\');
     let backslashes = r"\\".repeat(text.len() - stem.len());
     if is_safe_unquoted(stem) {
         return format!("{stem}{backslashes}");
     }
-    // python-dotenv halves `\\` in single quotes too. In double quotes it keeps the backslash before `$` and `` ` ``.
+    // python-dotenv unescapes `\\` even in single quotes, so such text needs double quotes. That fails if the text has
+    // a dollar sign or a backtick, because python-dotenv keeps the backslash that escapes them.
     let python_needs_double_quotes = stem.contains(r"\\") && !stem.contains(['$', '`']);
     if !(stem.contains('\'') || python_needs_double_quotes) {
         return format!("'{stem}'{backslashes}");

@@ -10,7 +10,7 @@ use super::{Entry, Layout, RenderError, RenderOutput, normalize_separators};
 
 const MAX_NAME_BYTES: usize = 253;
 
-/// The name and value of each file, in the order given.
+/// Returns the name and value of each file, in the order given.
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> RenderOutput<Vec<(String, &'e ConfigValue)>> {
     let (mut output, mut omitted) = (Vec::new(), Vec::new());
     for named in Layout::Files.assign_names(entries) {

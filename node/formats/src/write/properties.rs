@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use super::{Entry, to_flat_text};
 
-/// One line per entry, in the order given.
+/// Renders one line per entry, in the order given.
 pub fn render<'e>(entries: impl IntoIterator<Item = Entry<'e>>) -> String {
     let mut out = String::new();
     for (key, value) in entries {
@@ -29,8 +29,8 @@ fn escape(text: &str, is_key: bool, out: &mut String) {
             '\u{c}' => out.push_str("\\f"),
             // White space before a value is skipped by readers, and white space in a key ends it.
             ' ' if is_key || position == 0 => out.push_str("\\ "),
-            // Only keys need this, but `Properties.store` escapes values too, and some parsers look for comments
-            // anywhere.
+            // Only keys need these characters escaped, but `Properties.store` escapes them in values too, and some
+            // parsers recognize comments anywhere in a line.
             '=' | ':' | '#' | '!' => out.extend(['\\', character]),
             ' '..='~' => out.push(character),
             other => {

@@ -58,6 +58,7 @@ const TRICKY_VALUES: [&str; 36] = [
 
 type Variables = BTreeMap<String, String>;
 
+/// A real tool that parses `.env` files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum EnvParser {
     Shell(&'static str),
@@ -94,7 +95,7 @@ impl Harness {
         }
     }
 
-    /// Standard output, or `None` if the command fails.
+    /// Runs `command` in the temporary directory. Returns its standard output, or `None` if it fails.
     fn run(&self, command: &mut Command) -> Option<String> {
         let output = command.current_dir(&self.dir).output();
         let output = output
@@ -176,8 +177,8 @@ impl Harness {
         assert_eq!(found.len(), expected.len(), "{reader:?}");
     }
 
-    /// Counts the tricky values that `reader` reads correctly, each in a file with a second variable after it. This is
-    /// one cell of the documented table.
+    /// Counts the tricky values that `reader` parses correctly, each in a file with a second variable after it. The
+    /// count is one cell of the table in `docs/reference/formats.md`.
     fn count_correct(&self, reader: EnvParser, dialect: Dialect) -> usize {
         let is_right = |value: &&str| {
             let variables = [("V_1", *value), ("V_2", "next")].map(|(name, value)| (name.to_owned(), value.to_owned()));

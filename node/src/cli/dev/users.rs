@@ -1,5 +1,5 @@
-//! Dev mode's sample users. Their tokens are signed with a key in the data directory, which the cluster trusts from
-//! bootstrap.
+//! The sample users of dev mode. Their tokens are signed with a key in the data directory, which the cluster trusts as
+//! an issuer from bootstrap.
 
 use std::path::Path;
 
@@ -20,17 +20,18 @@ pub(super) const USER_NAMES: [&str; 2] = ["ada", "bob"];
 pub(super) const TOKEN_LIFETIME_HOURS: i64 = 8;
 
 const REALM: &str = "dev";
-/// Never fetched, because the issuer's key is inline.
+/// The dev issuer's URL. It is never fetched, because the issuer's key is inline.
 const ISSUER_URL: &str = "https://dev.confman.invalid";
 const AUDIENCE: &str = "confman";
 const KEY_ID: &str = "dev";
 
+/// Signs tokens for the sample users of dev mode.
 pub struct DevUsers {
     key: Ed25519KeyPair,
 }
 
 impl DevUsers {
-    /// Generates the signing key on first use.
+    /// Loads the token signing key from `dir`, generating it on first use.
     pub fn load(dir: &Path) -> anyhow::Result<Self> {
         let pkcs8 = read_or_create(dir, "people-key", || {
             let generated = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
@@ -42,6 +43,7 @@ impl DevUsers {
         Ok(Self { key })
     }
 
+    /// Returns identity settings that trust this signing key as their only issuer.
     pub fn identity(&self) -> Identity {
         let public = URL_SAFE_NO_PAD.encode(self.key.public_key());
         let keys = json!({"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": KEY_ID, "alg": "EdDSA", "x": public}]});

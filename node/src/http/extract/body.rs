@@ -22,11 +22,11 @@ use super::proof;
 use super::reservation::MAX_UNRESERVED_BYTES;
 pub use crate::compat::http_extract_body::*;
 
-/// Most bodies arrive within this time. Slower ones count against the limit on waiting requests.
+/// How long a body may take to arrive before its request counts against the limit on waiting requests.
 const FAST_BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads the whole body, up to [`limits::BODY`] and within [`limits::BODY_TIMEOUT`]. An oversized `Content-Length` is
-/// rejected before reading, and so is any `Content-Encoding`, because the decoded size cannot be known in advance.
+/// rejected before reading, and so is a compressed body, because its decoded size cannot be known in advance.
 ///
 /// The request gives up its concurrency slot meanwhile, so that slow clients cannot hold slots.
 pub async fn read(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem> {
@@ -43,7 +43,7 @@ pub(crate) fn to_utf8(headers: &HeaderMap, bytes: Bytes) -> Result<Bytes, Proble
     match confman_formats::decode(&bytes, charset_parameter(headers)).map(|decoded| decoded.text) {
         Ok(Cow::Borrowed(text)) => Ok(bytes.slice_ref(text.as_bytes())),
         Ok(Cow::Owned(text)) => Ok(text.into()),
-        // Tolerate an unknown charset if the body is ASCII, which reads the same in whichever one was meant.
+        // Tolerate an unknown charset if the body is plain ASCII, which common charsets all decode the same way.
         Err(DecodeError::UnknownCharset(_)) if bytes.is_ascii() && !bytes.contains(&0) => Ok(bytes.clone()),
         Err(error @ DecodeError::UnknownCharset(_)) => {
             Err(Problem::new(ProblemType::UnsupportedMediaType, error.to_string())
@@ -83,7 +83,7 @@ async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem
     let length = body.size_hint().exact().and_then(|length| usize::try_from(length).ok());
     let (mut body, mut bytes) = (Limited::new(body, limits::BODY.value), Vec::new());
     let deadline = Instant::now() + limits::BODY_TIMEOUT.duration();
-    // Without a known length, read first to find out whether the body needs a reservation.
+    // If the body is small or of unknown length, read its start first: a small body needs no memory reservation.
     if length.is_none_or(|length| length <= MAX_UNRESERVED_BYTES) {
         read_with_deadline(
             ctx,
@@ -124,7 +124,7 @@ async fn read_until_over(count: usize, body: &mut Limited<Body>, bytes: &mut Vec
     Ok(())
 }
 
-/// Awaits `read` until `deadline`, without a concurrency slot.
+/// Awaits `read` until `deadline`, releasing the request's concurrency slot meanwhile.
 async fn read_with_deadline(
     ctx: &RequestContext,
     deadline: Instant,
@@ -177,10 +177,10 @@ pub async fn read_json<T: DeserializeOwned>(ctx: &RequestContext, body: Body) ->
     parse_json(&to_utf8(ctx.headers(), read(ctx, body).await?)?)
 }
 
-/// Parses a JSON object of type `T`, naming the field that is wrong.
+/// Parses a JSON object of type `T`. On failure, the problem names the invalid field.
 pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     check_depth(bytes)?;
-    // serde would also take the fields as an array, by their order.
+    // Reject arrays explicitly, because serde would accept one as the struct's fields in order.
     if bytes.trim_ascii_start().first().is_some_and(|first| *first == b'[') {
         return Err(invalid_body("the body must be a JSON object, not an array"));
     }
@@ -242,7 +242,7 @@ pub fn parse_value(ctx: &RequestContext, bytes: &[u8]) -> Result<ConfigValue, Pr
     value.map_err(|error| invalid_value_problem(&error))
 }
 
-/// Media type without parameters, in lower case.
+/// Returns the media type from `Content-Type`, in lower case and without parameters.
 fn media_type(headers: &HeaderMap) -> Option<String> {
     let text = headers.get(CONTENT_TYPE)?.to_str().ok()?;
     Some(text.split(';').next().unwrap_or("").trim().to_ascii_lowercase())

@@ -36,7 +36,7 @@ pub struct RequestSlot {
 impl ConcurrencyLimiter {
     const HALF_CAPACITY: usize = limits::CONCURRENT_REQUESTS.value / 2;
 
-    /// Allows [`limits::CONCURRENT_REQUESTS`] active requests, and as many waiting ones.
+    /// Creates a limiter that allows [`limits::CONCURRENT_REQUESTS`] active requests, and as many waiting ones.
     pub fn new() -> Arc<Self> {
         Arc::new(Self {
             first_come: Arc::new(Semaphore::new(Self::HALF_CAPACITY)),
@@ -77,7 +77,7 @@ impl RequestSlot {
         drop(self.permit.lock().take());
     }
 
-    /// Fails as overloaded if no slot is free.
+    /// Takes a slot again after `release`. Fails as overloaded if none is free.
     pub fn reacquire(&self) -> Result<(), Problem> {
         let permit = self.limiter.acquire(self.address, self.quota)?;
         *self.permit.lock() = Some(permit);

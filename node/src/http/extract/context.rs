@@ -27,12 +27,14 @@ use crate::raft::read::ReadError;
 use crate::shares::Share;
 use crate::telemetry::trace::Trace;
 
+/// Who sent a request.
 #[derive(Clone, Debug)]
 pub enum Caller {
-    /// The route needs no authentication.
+    /// An unidentified caller, on a route that needs no authentication.
     Anyone,
+    /// An authenticated user, service account or API key, with the credential that it presented.
     Known(Arc<AuthenticatedCaller>, Credential),
-    /// No credential, on a cluster that allows anonymous reads.
+    /// A caller without a credential, on a cluster that allows anonymous reads.
     Anonymous(Arc<AuthenticatedCaller>),
     /// The operator, authenticated by its client certificate.
     Courier,
@@ -43,9 +45,10 @@ pub struct RequestContext {
     pub route: &'static Route,
     pub caller: Caller,
     pub trace: Trace,
+    /// The request's concurrency slot, under its released name; use [`Self::slot`].
     #[doc(hidden)]
     pub work: Option<RequestSlot>,
-    /// The body's share of the memory budget; `None` for reads and for the operator.
+    /// The body's share of the memory budget; `None` for reads and for the operator's requests.
     pub(crate) reservation: Option<BodyReservation>,
     head: Parts,
     /// Query parameters, validated against the route.
@@ -106,7 +109,8 @@ impl RequestContext {
         self.slot().map(RequestSlot::begin_waiting).transpose()
     }
 
-    /// The path with `%2F` and `%3A` decoded. `confman_api::target` decodes the rest of a key.
+    /// The request path with `%2F` and `%3A` decoded. Other escapes in a key are decoded later, by
+    /// `confman_api::target`.
     pub fn path(&self) -> &str {
         self.head.uri.path()
     }
@@ -130,12 +134,12 @@ impl RequestContext {
         Some(value.as_str())
     }
 
-    /// All query parameters, for binding a cursor to them.
+    /// All query parameters, as name and value pairs.
     pub fn query(&self) -> &[(String, String)] {
         &self.query
     }
 
-    /// Defaults to `false`.
+    /// Parses a boolean query parameter, which is `false` if absent.
     pub fn bool_parameter(&self, name: &'static str) -> Result<bool, Problem> {
         match self.parameter(name) {
             None | Some("false") => Ok(false),
@@ -144,7 +148,7 @@ impl RequestContext {
         }
     }
 
-    /// Defaults to stale reads.
+    /// Parses the `consistency` parameter, which defaults to a stale read.
     pub fn consistency(&self) -> Result<Consistency, Problem> {
         match self.parameter("consistency") {
             None => Ok(Consistency::Stale),
@@ -192,7 +196,8 @@ impl RequestContext {
         true
     }
 
-    /// Frees the connection's slot until the guard is dropped. The request must already hold a watch permit.
+    /// Stops counting the connection against the connection limit until the guard is dropped. The request must already
+    /// hold a watch permit, so that the watch limit bounds the connection instead.
     pub fn park_connection(&self) -> Option<ParkGuard> {
         self.head.extensions.get::<Connection>().map(Connection::park)
     }
@@ -210,7 +215,7 @@ impl RequestContext {
         }
     }
 
-    /// Returns the caller for authorization checks, or 401 for the operator and on unauthenticated routes.
+    /// Returns the caller for authorization checks. Fails with 401 for the operator and on unauthenticated routes.
     pub fn authenticated(&self) -> Result<&AuthenticatedCaller, Problem> {
         match &self.caller {
             Caller::Known(caller, _) | Caller::Anonymous(caller) => Ok(caller),
@@ -245,8 +250,8 @@ impl RequestContext {
 
 /// Decodes `%2F` and `%3A` in the path of `uri`; returns `None` if there are none.
 ///
-/// Clients generated from the `OpenAPI` document encode these, because they treat a parameter as one segment. This runs
-/// once, before any handler reads the path; afterwards, only a key may still be encoded.
+/// Clients generated from the `OpenAPI` document encode `/` and `:`, because they treat a parameter as one segment.
+/// This runs once, before any handler reads the path; afterwards, only a key may still be encoded.
 fn decode_separators(uri: &Uri) -> Option<Uri> {
     let encoded = uri.path();
     // Fast path for almost every request.
@@ -299,7 +304,7 @@ pub fn bad_parameter(name: &str, reason: &str) -> Problem {
     Problem::new(ProblemType::InvalidParameter, format!("the parameter {name} {reason}")).field(name)
 }
 
-/// Rejects the request if it has any parameter in `names`, for parameters that do not apply to the target.
+/// Rejects the request if it has any of the query parameters in `names`, which do not apply to what its path names.
 pub fn reject_parameters(ctx: &RequestContext, names: &[&str], reason: &str) -> Result<(), Problem> {
     match names.iter().find(|name| ctx.parameter(name).is_some()) {
         Some(name) => Err(bad_parameter(name, reason)),
@@ -307,7 +312,7 @@ pub fn reject_parameters(ctx: &RequestContext, names: &[&str], reason: &str) -> 
     }
 }
 
-/// Rejects the parameters in `names`, which are for namespaces, on a path that names a key.
+/// Rejects a request for a single key if it has any of the parameters in `names`, which only apply to namespaces.
 pub(crate) fn reject_namespace_parameters(ctx: &RequestContext, names: &[&str]) -> Result<(), Problem> {
     reject_parameters(ctx, names, "is for namespaces; the path does not name one")
 }
@@ -316,7 +321,7 @@ pub(crate) fn missing_credential() -> Problem {
     Problem::new(ProblemType::Unauthorized, "this route needs a credential")
 }
 
-/// The 404 for both missing and unreadable resources, so that callers cannot tell them apart.
+/// Builds the 404 that is used for both missing and unreadable resources, so that callers cannot tell them apart.
 pub fn not_found() -> Problem {
     Problem::new(ProblemType::NotFound, "the path names nothing that the caller may read")
 }
@@ -347,7 +352,8 @@ pub fn propose_problem(error: &ProposeError) -> Problem {
     Problem::new(kind, error.to_string())
 }
 
-/// Logs a storage read error and returns a 500. The node is about to stop.
+/// Logs `error` and returns a 500 that says the state cannot be read. If the state is corrupt, the store also stops the
+/// node.
 pub fn storage_problem(error: &dyn std::error::Error) -> Problem {
     tracing::error!(error = with_causes(error), "the state cannot be read");
     let detail = "the state cannot be read; the log of the node says why";

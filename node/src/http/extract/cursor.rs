@@ -31,7 +31,7 @@ pub fn decode_key(ctx: &RequestContext) -> Result<Option<ConfigKey>, Problem> {
     decode(ctx)?.map(key).transpose()
 }
 
-/// The problem for a cursor that was issued for a different query.
+/// Builds the problem for a cursor that is malformed or was issued for a different query.
 pub fn invalid_cursor() -> Problem {
     bad_parameter("cursor", "was not returned by this query").limit("nextCursor")
 }
@@ -53,8 +53,8 @@ pub(crate) fn query_fingerprint(ctx: &RequestContext) -> String {
     URL_SAFE_NO_PAD.encode(&digest[..9])
 }
 
-/// Returns the cursor suffix that records the first page's log index. Empty at cluster version 1, whose nodes cannot
-/// parse it.
+/// Returns the cursor suffix that records the log `index` of a page, so that later pages can detect changes. It is
+/// empty at cluster version 1, whose nodes cannot parse it.
 pub fn index_suffix(state: &confman_store::StateReader, index: u64) -> String {
     if state.cluster_version() > 1 {
         format!(" {index}")
@@ -63,7 +63,7 @@ pub fn index_suffix(state: &confman_store::StateReader, index: u64) -> String {
     }
 }
 
-/// Splits a cursor position from the log index in its [`index_suffix`].
+/// Splits a decoded cursor into its position and the log index in its [`index_suffix`], if it has one.
 pub(crate) fn split_index_suffix(text: &str) -> Result<(&str, Option<u64>), Problem> {
     match text.rsplit_once(' ') {
         Some((position, index)) => Ok((position, Some(index.parse().map_err(|_| invalid_cursor())?))),

@@ -18,7 +18,7 @@ pub struct PathTarget {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResolvedTarget<'t> {
     Namespace(&'t NamespacePath),
-    /// A key, which may not exist.
+    /// A key in a namespace that the caller can access. The key itself may not exist.
     Key(&'t KeyTarget),
 }
 
@@ -48,8 +48,8 @@ impl PathTarget {
         }
     }
 
-    /// Resolves the path for an `actor` who wants to perform `action`. A namespace where they may not is treated as
-    /// missing, so the path is then tried as a key.
+    /// Resolves the path for `actor`. A namespace in which they may not perform `action` is treated as missing, so the
+    /// path is then tried as a key. Returns `None` if neither interpretation is allowed.
     pub fn resolve(
         &self,
         namespaces: &Namespaces,

@@ -1,4 +1,5 @@
-//! Compares the proof in a Kubernetes login token with the request that carries it. The authenticator has verified its signature.
+//! Checks that the proof in a Kubernetes login token matches the request that carries it. The authenticator has already
+//! verified the token's signature.
 
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::login::{LoginToken, LoginTokenError, PROBLEM_FIELD, RequestHead};
@@ -8,7 +9,8 @@ use super::context::Caller;
 pub use crate::compat::http_extract_proof::*;
 use crate::time::now;
 
-/// Checks the proof's time, method, target and headers. Call it once, on arrival: watches and long polls outlast it.
+/// Checks the proof's time, method, target and headers. Call this only when the request arrives, because the proof can
+/// expire during a watch or long poll.
 pub fn check_head(caller: &Caller, head: &Parts) -> Result<(), Problem> {
     check_login_token(caller, |token| {
         token.check_fresh(now())?;

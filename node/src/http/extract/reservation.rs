@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 use crate::shares::{Share, Shares};
 
-/// Bodies up to this size need no reservation: the limit on concurrent requests bounds them.
+/// Maximum size of a body that needs no reservation. The limit on concurrent requests bounds the memory of such bodies.
 pub(super) const MAX_UNRESERVED_BYTES: usize = 4 << 10;
 
 const RESERVE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -80,7 +80,7 @@ fn single_header<'h>(
     Ok(value)
 }
 
-/// Treats a non-ASCII header as empty, which is never a valid credential.
+/// Returns a header's text. A non-ASCII value is treated as empty, which is never a valid credential.
 fn header_text(value: &HeaderValue) -> &str {
     value.to_str().unwrap_or("")
 }

@@ -44,7 +44,8 @@ impl RequestObserver {
         }
     }
 
-    /// Records the finished request, less the time `waited` in a long poll, and adds the trace headers to `response`.
+    /// Records the finished request, excluding the time `waited` in a long poll, and adds the trace headers to
+    /// `response`.
     pub(in crate::http) fn end(self, metrics: &Metrics, waited: Duration, response: &mut Response<Body>) {
         let elapsed = self.started.elapsed().saturating_sub(waited);
         let status = response.status().as_u16();

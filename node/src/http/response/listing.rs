@@ -1,4 +1,4 @@
-//! Listings as JSON or YAML, whichever `Accept` prefers.
+//! Builds listing responses as JSON or YAML, whichever the client's `Accept` header prefers.
 
 use axum::body::Body;
 use confman_api::problem::Problem;

@@ -18,8 +18,8 @@ pub fn select_view_representation(headers: &HeaderMap) -> Result<ViewRepresentat
     select_media_type(headers, ViewRepresentation::ALL, ViewRepresentation::media_type)
 }
 
-/// True if the client prefers YAML to JSON. One that accepts neither gets JSON rather than 406, because released
-/// clients rely on listings that ignore `Accept`.
+/// Returns `true` if the client prefers YAML to JSON. A client that accepts neither gets JSON rather than 406, because
+/// released clients rely on listings that ignore `Accept`.
 pub(crate) fn prefers_yaml(headers: &HeaderMap) -> bool {
     let candidates = [Representation::Json, Representation::Yaml];
     select_media_type(headers, candidates, Representation::media_type) == Ok(Representation::Yaml)
@@ -73,7 +73,7 @@ fn select_media_type<T: Copy, const N: usize>(
     })
 }
 
-/// A media type without its parameters.
+/// Returns a media type without its parameters, such as `; charset=utf-8`.
 fn strip_parameters(media_type: &str) -> &str {
     media_type.split(';').next().unwrap_or(media_type).trim()
 }
@@ -86,7 +86,8 @@ pub fn require_accepted(headers: &HeaderMap, media_type: &'static str) -> Result
     select_media_type(headers, [media_type], |only| only).map(drop)
 }
 
-/// Quality of `media_type` in thousandths (RFC 9110 section 12.5.1): the most specific range decides.
+/// Returns the quality that `accept` gives `media_type`, in thousandths. The most specific matching range decides (RFC
+/// 9110, section 12.5.1).
 fn accept_quality(accept: &str, media_type: &str) -> u32 {
     let bare = strip_parameters(media_type);
     let group = bare.split('/').next().unwrap_or(bare);

@@ -17,14 +17,14 @@ pub use crate::compat::http_response_reply::*;
 use crate::raft::read::ReadPoint;
 
 pub const VERSION_HEADER: HeaderName = HeaderName::from_static("confman-version");
-/// The log index that a read reflects, or at which a write was applied.
+/// Header with the log index that a read reflects, or at which a write was applied.
 pub const INDEX_HEADER: HeaderName = HeaderName::from_static("confman-index");
-/// When the value became due for rotation under its schemas, in RFC 3339 format.
+/// Header with the time (RFC 3339) at which the value became due for rotation under its schemas.
 pub const ROTATION_DUE_HEADER: HeaderName = HeaderName::from_static("confman-rotation-due");
-/// The deprecation advice for the returned key, with everything but printable ASCII percent-encoded as in gRPC. The
-/// `Deprecation` header of RFC 9745 does not fit, because it needs a date and schemas have none.
+/// Header with the deprecation advice for the returned key. As in gRPC, everything but printable ASCII is
+/// percent-encoded. The `Deprecation` header of RFC 9745 does not fit, because it needs a date and schemas have none.
 pub const DEPRECATED_HEADER: HeaderName = HeaderName::from_static("confman-deprecated");
-/// Milliseconds since the state was last known to be current.
+/// Header with the milliseconds since this node's state was last known to be current.
 pub const AGE_HEADER: HeaderName = HeaderName::from_static("confman-age-ms");
 
 /// Preallocated header count; enough for a response with a value.
@@ -102,8 +102,8 @@ pub fn set_no_store(response: &mut Response<Body>) {
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
 }
 
-/// Sets the index and age headers, and marks the response as private. Shared caches skip responses to `Authorization`
-/// on their own, but not responses to an API key.
+/// Sets the index and age headers, and marks the response as private. Shared caches do not store responses to requests
+/// with `Authorization`, but would store those to requests with an API key.
 pub fn set_freshness_headers(response: &mut Response<Body>, read_point: ReadPoint) {
     let headers = response.headers_mut();
     headers.entry(CACHE_CONTROL).or_insert(PRIVATE_NO_CACHE);

@@ -19,17 +19,18 @@ use tokio::sync::Semaphore;
 
 /// Estimated memory of an entry, excluding its body.
 const ENTRY_OVERHEAD_BYTES: usize = 512;
-/// A smaller body fits one packet anyway.
+/// Minimum size of a body that is compressed; a smaller one fits in one packet anyway.
 const MIN_BYTES_TO_COMPRESS: usize = 1024;
 
-/// Everything that a rendered view depends on.
+/// The cache key: everything that a rendered view depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct ViewKey {
-    /// The entity tag: cluster, revision, namespace, format and page.
+    /// The view's entity tag, which covers the cluster, revision, namespace, format and page.
     pub(crate) etag: Digest,
-    /// The remaining inputs of the next page's cursor: the query's fingerprint and the cluster version.
+    /// The query's fingerprint and the cluster version, on which the next page's cursor depends; `None` if the format
+    /// is not paginated.
     pub(crate) cursor_inputs: Option<(String, u16)>,
-    /// A digest of the encryption keys.
+    /// A digest of the keys that decrypt secret values.
     pub(crate) sealing_keys_digest: Option<Digest>,
     pub(crate) accepts_gzip: bool,
 }
@@ -39,7 +40,7 @@ pub(crate) struct RenderedView {
     pub(crate) body: Bytes,
     pub(crate) is_gzip: bool,
     pub(crate) has_secrets: bool,
-    /// The revision that was read, which may be newer than the tag's.
+    /// The view's revision when it was read, which may be newer than the revision in the entity tag.
     pub(crate) revision: u64,
 }
 
@@ -62,8 +63,8 @@ impl RenderedView {
     }
 }
 
-/// A rendered view, or the reason why the format cannot represent it. The error is cached too, or every pod would
-/// render the view only to be rejected.
+/// A rendered view, or the reason why the format cannot represent it. The error is cached too; otherwise every pod's
+/// request would render the view again only to be rejected.
 pub(crate) type CachedView = Arc<Result<RenderedView, Problem>>;
 
 #[derive(Clone)]
@@ -84,7 +85,7 @@ pub struct ViewCache {
 }
 
 impl ViewCache {
-    /// `bytes` is the capacity.
+    /// Creates a cache with a capacity of `bytes`.
     pub fn new(bytes: usize) -> Self {
         let items = bytes / (16 << 10);
         // Use one shard, because the largest view would not fit in a fraction of the capacity.
@@ -106,7 +107,8 @@ impl ViewCache {
         }
     }
 
-    /// Returns the revision of the namespace's view at log index `applied`, calling `read` only once per index.
+    /// Returns the revision of the namespace's view at log index `applied`, calling `read` only if it is not cached for
+    /// that index.
     pub(crate) fn cached_revision<E>(
         &self,
         namespace: &NamespacePath,

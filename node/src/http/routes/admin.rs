@@ -44,7 +44,7 @@ pub async fn change_membership(app: &App, ctx: &RequestContext, body: Body) -> R
     request_membership_change(app, change, &incoming.actor.principal).await
 }
 
-/// Asks the leader to add or remove a member on behalf of `by`, who must already be authorized.
+/// Asks the leader to add or remove a member on behalf of `requester`, who must already be authorized.
 pub(super) async fn request_membership_change(
     app: &App,
     MembershipBody { add, remove }: MembershipBody,
@@ -78,7 +78,7 @@ pub async fn transfer_leader(app: &App, ctx: &RequestContext, body: Body) -> Res
     request_leader_transfer(app, transfer, &incoming.actor.principal).await
 }
 
-/// Asks the leader to transfer leadership on behalf of `by`, who must already be authorized.
+/// Asks the leader to transfer leadership on behalf of `requester`, who must already be authorized.
 pub(super) async fn request_leader_transfer(
     app: &App,
     TransferBody { to }: TransferBody,
@@ -142,8 +142,8 @@ fn log_index_or_zero(log_id: Option<LogId>) -> u64 {
     log_id.map_or(0, |log_id| log_id.index)
 }
 
-/// Catches up with the leader, so that the admin check that follows sees current roles. These operations bypass the
-/// state machine, so nothing authorizes them again later.
+/// Catches up with the leader, so that the admin check that follows sees current roles. Admin operations bypass the
+/// state machine, so they are not authorized a second time.
 pub(super) async fn catch_up_on_roles(app: &App, ctx: &RequestContext) -> Result<(), Problem> {
     ctx.authenticated()?;
     app.read_barrier().await.map(drop)

@@ -60,8 +60,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         export::export(app, scope).await?
     } else {
         let page = app.read_blocking(move |view| {
-            // An ancestor's event is listed only if it changed this view. A caller who cannot read the ancestor still
-            // sees it, unless the namespace has since been recreated or has stopped inheriting.
+            // An ancestor's event is listed only if it changed this namespace's effective view. A caller who cannot
+            // read the ancestor still sees the event, unless this namespace has since been recreated or has stopped
+            // inheriting.
             let created_at = view.namespaces().get(&namespace).map(|it| it.created_at);
             let ancestors = inheritance_layers(view.namespaces(), &namespace);
             let is_inherited =

@@ -1,5 +1,5 @@
-//! Decides which key gets a variable or file name that several keys map to: the oldest, so that a new key never changes what
-//! an application reads under that name.
+//! Resolves collisions between keys that map to the same variable or file name. The oldest key wins, so that a new key
+//! never changes what an application reads under that name.
 
 use std::collections::BTreeMap;
 
@@ -9,8 +9,8 @@ use confman_core::state::StateView as _;
 use confman_formats::write::Layout;
 use confman_store::{ReadError, SnapshotView};
 
-/// Sorts each key after the older keys that it collides with, because renderers give a name to the first. Keys of the
-/// same age, and those without a collision, keep their order.
+/// Sorts each key after the older keys that it collides with, because renderers give a contested name to the first key.
+/// Keys without a collision keep their order, and ties are broken by key.
 pub(super) fn sort_oldest_first(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],

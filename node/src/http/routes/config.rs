@@ -1,4 +1,4 @@
-//! Published values: read one, list a namespace, and write directly where no approval is required.
+//! Handlers for published values: read one, list a namespace, or write directly where no approval is required.
 
 pub mod delete;
 mod list;
@@ -35,7 +35,7 @@ const PREFIX: &str = "/api/v1/config";
 /// The namespace or single key whose changes a long poll waits for.
 pub(super) struct PollTarget {
     pub(super) namespace: NamespacePath,
-    /// `None` for the whole namespace.
+    /// The key to wait for, or `None` to wait for any key in the namespace.
     pub(super) key: Option<ConfigKey>,
 }
 
@@ -59,7 +59,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let path = target::strip_route_prefix(ctx.path(), PREFIX);
     let (target, wants_meta) = match target::parse_suffixed_key(path, meta::SUFFIX) {
         Ok(Some(key)) => (PathTarget::from_key(key), true),
-        // Namespaces have no metadata, and neither does the root.
+        // `/:meta` would address the root namespace, but only keys have metadata.
         Err(_) if path == "/:meta" => return Err(not_found()),
         Ok(None) => (PathTarget::parse(path)?, false),
         Err(problem) => return Err(problem),
@@ -76,7 +76,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     }
 }
 
-/// The caller must already be authorized.
+/// Responds with a key's live value, or with the version in the `version` parameter. The caller must already be
+/// authorized.
 fn read_value(
     app: &App,
     ctx: &RequestContext,
@@ -129,7 +130,8 @@ fn version_parameter(ctx: &RequestContext) -> Result<Option<u64>, Problem> {
     }
 }
 
-/// Responds with `value` in the given format. For JSON and YAML, `document` supplies it with its metadata, as JSON.
+/// Responds with `value` in the given format. JSON and YAML responses are built from `document`, which returns the
+/// value and its metadata as JSON.
 pub(super) fn value_response(
     value: &ConfigValue,
     representation: Representation,

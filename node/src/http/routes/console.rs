@@ -10,7 +10,7 @@ use crate::http::App;
 /// The paths that serve the console or redirect to it.
 pub(in crate::http) const PATTERNS: [&str; 3] = ["/ui", "/ui/", "/ui/{*path}"];
 
-/// Issues tokens for the sample users of dev mode.
+/// A callback that returns the sample users of dev mode, each with a fresh token.
 pub type SampleUsers = Box<dyn Fn() -> Vec<SampleUser> + Send + Sync>;
 
 pub(in crate::http) fn serve_file(app: &App, request: &Request<Body>) -> Response<Body> {

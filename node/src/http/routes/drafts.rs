@@ -87,7 +87,8 @@ async fn find_violations(
     }
 }
 
-/// Writes a key's draft. It may violate the schema: the response lists the violations, and submitting it is rejected.
+/// Writes a key's draft. A draft may violate the schema: the response lists the violations, and the draft cannot be
+/// submitted until they are fixed.
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::parse_key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected = negotiate::parse_precondition(ctx.headers())?;

@@ -79,11 +79,12 @@ pub(super) fn view_revision(view: &SnapshotView<'_>, namespace: &NamespacePath) 
     let last = inheritance_chain(iter_lineage(&lineage)).try_fold(0, |last: u64, layer| {
         Ok::<_, ReadError>(last.max(layer.revision).max(view.content_revision(&layer.path)?))
     })?;
-    // Cap at the applied index: rows may be newer than the in-memory namespaces, and inheritance may have changed.
+    // Cap at the applied index: stored rows may be newer than the in-memory namespaces, whose inheritance may since
+    // have changed.
     Ok(last.min(view.applied_position().map_or(0, |applied| applied.index)))
 }
 
-/// Returns the [`revision`] for the currently applied state, through the cache.
+/// Returns the [`view_revision`] for the currently applied state, through the cache.
 pub(super) fn current_revision(app: &App, namespace: &NamespacePath) -> Result<u64, Problem> {
     let found = app.reader.state().read(|view| {
         let applied = view.applied_position().map_or(0, |applied| applied.index);
@@ -159,7 +160,7 @@ impl ViewFormat {
         })
     }
 
-    /// Identifies this format within an entity tag.
+    /// Returns the text that identifies this format in a view's entity tag.
     fn etag_component(self) -> String {
         let media_type = self.representation.media_type();
         if self.representation == ViewRepresentation::Dotenv {
@@ -193,8 +194,8 @@ async fn read_view(
         budget: PageBudget { items: limit, bytes },
     };
     let state = app.reader.state();
-    // Compute the tag before reading the values. A tag older than its values only causes an extra fetch; a newer one
-    // would hide a change.
+    // Compute the entity tag before reading the values. A tag older than its values only causes an extra fetch; a newer
+    // one would hide a change.
     let key = ViewKey {
         etag: view_etag(app, &query)?,
         cursor_inputs: (representation == ViewRepresentation::Json)
@@ -203,14 +204,15 @@ async fn read_view(
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
     };
     let is_not_modified = negotiate::is_not_modified(ctx.headers(), &key.etag);
-    // For later pages, first check below that the view still matches the first page.
+    // Only a first page can return 304 this early; a later page must first be checked against the first page's
+    // revision.
     if first_page_revision.is_none() && is_not_modified {
         return Ok(with_view_headers(reply::not_modified(), &key, read_point));
     }
     let cached = if let Some(cached) = app.views.get(&key) {
         cached
     } else {
-        // A publish wakes all watchers at once. Those waiting for the shared render must not hold concurrency slots.
+        // A publish wakes all watchers at once, so release the concurrency slot while waiting for the shared render.
         let rendering = app
             .views
             .get_or_render(&key, load_and_render(app, ctx, query, key.accepts_gzip));
@@ -279,7 +281,8 @@ async fn load_and_render(
     rendered.await?
 }
 
-/// Parses the cursor into the key to resume after and the first page's revision, which cursors from 0.1 lack.
+/// Parses the cursor into the key to resume after and the first page's revision. Cursors from release 0.1 have no
+/// revision.
 fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>), Problem> {
     let Some(text) = cursor::decode(ctx)? else {
         return Ok((None, None));
@@ -302,7 +305,8 @@ fn view_etag(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
 }
 
 fn with_view_headers(mut response: Response<Body>, key: &ViewKey, read_point: ReadPoint) -> Response<Body> {
-    // Only one encoding may use the strong tag. `If-None-Match` accepts either.
+    // A strong entity tag must identify one encoding, so clients that accept gzip get a weak tag. `If-None-Match`
+    // matches both kinds.
     let tag = negotiate::format_etag(&key.etag);
     reply::set_etag(&mut response, if key.accepts_gzip { format!("W/{tag}") } else { tag });
     response
@@ -352,7 +356,8 @@ fn render_view(
         ViewRepresentation::Dotenv => {
             let file = dotenv::render(values(), view_format.dialect);
             match file.omitted.first() {
-                // Unless the client asked for a partial file, it must not start with a variable missing.
+                // Fail unless the client asked for a partial file, so that an application never starts with a variable
+                // missing.
                 Some(error) if !view_format.is_partial => Err(error.to_problem()),
                 Some(_) | None => Ok(file.output.into_bytes()),
             }

@@ -24,7 +24,7 @@ pub fn liveness_probe() -> Result<Response<Body>, Problem> {
     health_response(StatusCode::OK, "ok", None)
 }
 
-/// The readiness probe: whether this node should receive requests.
+/// Reports whether this node should receive requests.
 pub async fn readiness_probe(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let with_quorum = match ctx.parameter("level") {
         None | Some("local") => false,

@@ -1,4 +1,5 @@
-//! Serves a key's version history, and diffs between two versions. Neither reveals the value of a sensitive version.
+//! Serves a key's version history, and diffs between two versions. The values of secret versions are not shown in
+//! either.
 
 use axum::body::Body;
 use confman_api::diff::DiffView;
@@ -84,15 +85,16 @@ fn read_versions(
     Ok(Some((entry, page)))
 }
 
-/// One side of a comparison; `None` stands for version 0, before the key existed.
+/// One side of a diff; `None` stands for version 0, before the key existed.
 type DiffSide = Option<Version>;
 
+/// The result of looking up the two versions to diff.
 enum VersionLookup {
-    /// The versions before and after.
+    /// The old and the new version.
     Found(Box<(DiffSide, DiffSide)>),
     /// The key has never existed.
     UnknownKey,
-    /// The version number in the named parameter does not exist.
+    /// The name of the query parameter, and the version number in it that does not exist or is no longer retained.
     UnknownVersion(&'static str, u64),
 }
 
@@ -131,7 +133,7 @@ async fn compare(
     reply::json_with_freshness(read_point, &view)
 }
 
-/// Diffs two versions. If either is sensitive, shows only whether the value changed.
+/// Diffs two versions. If either is secret, the diff shows only whether the value changed.
 fn diff_versions(before: Option<&Version>, after: Option<&Version>) -> DiffView {
     let masked = before.is_some_and(is_value_hidden) || after.is_some_and(is_value_hidden);
     let before = before.and_then(|version| version.value.as_ref());
@@ -139,7 +141,8 @@ fn diff_versions(before: Option<&Version>, after: Option<&Version>) -> DiffView 
     DiffView::from_diff(diff(before, after, masked), masked)
 }
 
-/// Loads both sides. `to` defaults to the live version, or the last one of a deleted key; `from` to its predecessor.
+/// Loads the two versions to diff. `to` defaults to the live version, or to the last one of a deleted key. `from`
+/// defaults to the version before `to`.
 fn load_version_pair(
     view: &SnapshotView<'_>,
     KeyTarget { namespace, key }: &KeyTarget,

@@ -1,5 +1,5 @@
-//! The operator's API on the internal port. Handlers only convert request bodies to commands and outcomes to responses;
-//! the state machine makes all decisions.
+//! The operator's API on the internal port. Most handlers only convert a request body to a command and its outcome to a
+//! response; the state machine makes the decisions.
 
 use axum::body::Body;
 use confman_api::cluster::{MembershipBody, TransferBody};
@@ -123,7 +123,8 @@ pub async fn declare_namespace(app: &App, ctx: &RequestContext, body: Body) -> R
     propose(app, Command::DeclareNamespace(command), origin).await
 }
 
-/// Lists all namespaces or, if filtered, the one at path `namespace` plus those claimed by `object`.
+/// Lists all namespaces. With filters, lists only the one at path `namespace` and those claimed by the Kubernetes
+/// object `object`.
 pub async fn list_namespaces(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (path, object) = (ctx.parameter("namespace"), ctx.parameter("object"));
     let is_claimant = |claim: &Claim| {
@@ -171,7 +172,8 @@ pub async fn list_publish_requests(app: &App, ctx: &RequestContext) -> Result<Re
     })
 }
 
-/// Returns `None` for requests without a Kubernetes object, which the operator does not manage.
+/// Returns a reference to the request's Kubernetes object, or `None` if it has none, in which case the operator does
+/// not manage it.
 fn object_reference(request: PublishRequest) -> Option<RequestReference> {
     let object = request.object?;
     Some(RequestReference {
@@ -233,7 +235,7 @@ pub async fn act_on_request(app: &App, ctx: &RequestContext, body: Body) -> Resu
     }
 }
 
-/// Selects the command from the decision in the signed stamp, so that the user chooses it and not the operator.
+/// Builds the command for the decision in the signed stamp, so that the user, not the operator, determines the command.
 fn review_command(body: ReviewRequest) -> Result<Command, Problem> {
     let Review::Stamped(signed) = &body.review else {
         let detail = "the operator only relays stamps and cannot act as a user";
@@ -272,10 +274,10 @@ fn outcome_response(result: Result<WriteResult, ProposeError>) -> Result<Respons
     write::json_response(StatusCode::OK, &CommandResponse { outcome, position }, position.index)
 }
 
-/// Removes values, such as one taken from a draft, which the operator may not see.
+/// Removes the data that the operator may not see from `request`, such as a value taken from a draft.
 fn redact_for_operator(request: &mut PublishRequest) {
     request.value = None;
-    // This field names descendant namespaces, and operators of version 0.2 reject it.
+    // `inheritance` names descendant namespaces, and operators of release 0.2 reject the field.
     request.inheritance = None;
     if let Subject::Key(spec) = &mut request.subject {
         spec.value = None;

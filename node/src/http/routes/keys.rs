@@ -29,8 +29,8 @@ fn scope_namespace(record: &ApiKeyRecord) -> NamespacePath {
     record.scope.namespace.clone().unwrap_or_else(NamespacePath::root)
 }
 
-/// Issues a key and returns its text, only this once. The text is not stored, so a retry with the same idempotency key
-/// cannot be replayed and finds the name taken.
+/// Issues a key and returns its text, which is never shown again. The text is not stored, so the response cannot be
+/// replayed: a retry with the same idempotency key fails because the name is taken.
 pub async fn issue(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let bytes = body::read(ctx, body).await?;
     let request_body: IssueKeyBody = body::decode_request(ctx, &bytes)?;

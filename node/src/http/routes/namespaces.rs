@@ -31,7 +31,8 @@ use crate::time::now;
 
 const PREFIX: &str = "/api/v1/namespaces";
 
-/// Parses the path into a namespace and a subresource. `/api/v1/namespaces/:settings` is the whole root namespace.
+/// Parses the path into a namespace and a subresource. The root namespace is addressed as
+/// `/api/v1/namespaces/:settings`.
 fn parse_path(ctx: &RequestContext) -> Result<(NamespacePath, Subresource), Problem> {
     let rest = target::strip_route_prefix(ctx.path(), PREFIX);
     let (path, subresource) = match rest.rsplit_once(':') {
@@ -183,7 +184,7 @@ async fn respond_to_write(app: &App, result: AcceptedWrite, status: StatusCode) 
     let Outcome::NamespaceDeclared { path, revision } = result.outcome else {
         return write::pending_response(result);
     };
-    // The write succeeded, so if this node cannot catch up, compute the warnings from the state that it has.
+    // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
     let (validator, namespace_path) = (app.validator().clone(), path.clone());
     let warnings = app.read_blocking(move |view| {

@@ -27,7 +27,7 @@ const _: () = {
     assert!(limits::IMPORT_ALIASES.value == confman_formats::limits::MAX_ALIAS_BYTES);
 };
 
-/// Returns 200 even if the file does not parse; the messages in the response explain why.
+/// Parses the file in the request body. Responds 200 even if the file is invalid; the response's messages explain why.
 pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let mut options = Options::default();
     for (name, value) in ctx.query().iter().filter(|(name, _)| name != FILE_NAME_PARAMETER) {

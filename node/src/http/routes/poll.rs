@@ -37,7 +37,7 @@ pub fn extra_timeout(route: &Route, uri: &Uri) -> Duration {
     }
 }
 
-/// Waits for a change if the request asks for it, and stores the time spent in `waited`.
+/// Waits for a change if the request is a long poll, and stores the time spent in `waited`.
 ///
 /// Returns `None` if the handler should run, because something changed or there is nothing to wait for. Returns a 304
 /// if nothing changed in time.
@@ -59,7 +59,7 @@ pub async fn run_long_poll(
             return Err(bad_parameter("index", reason));
         }
     };
-    // Boxed to keep other requests' futures small. The wait holds no concurrency slot.
+    // Release the concurrency slot while waiting. The future is boxed to keep other requests' futures small.
     let began = Instant::now();
     let changed = ctx
         .without_slot(Box::pin(wait_after_index(app, ctx, wait, index)))
@@ -68,7 +68,8 @@ pub async fn run_long_poll(
     changed
 }
 
-/// Waits until something has changed after `index`.
+/// Waits up to `wait` for the request's target to change after log index `index`. Returns a 304 on timeout, otherwise
+/// `None`.
 async fn wait_after_index(
     app: &App,
     ctx: &RequestContext,
@@ -103,8 +104,8 @@ async fn wait_after_index(
     }
 }
 
-/// Waits until the effective view may have changed since `after`. Only the namespaces that it inherits from count, so a
-/// reader learns nothing about others.
+/// Waits until the effective view may have changed since `after`. Only changes in the namespaces that make up the view
+/// end the wait, so a reader learns nothing about other namespaces.
 async fn wait_for_view_change(
     app: &App,
     ctx: &RequestContext,
@@ -121,7 +122,8 @@ async fn wait_for_view_change(
     };
     let mut listener = Listener::new(app.feed.clone(), permit, &namespace);
     loop {
-        // Read the index first, because entries applied later may be missing from the revision.
+        // Read the applied index before the revision, so that a 304 never claims entries that the revision does not
+        // cover.
         let applied = app.reader.state().applied_position().map_or(0, |applied| applied.index);
         let revision = effective::current_revision(app, &namespace)?;
         if revision > position.index || effective::target_namespace(app, ctx)?.as_ref() != Some(&namespace) {
@@ -134,7 +136,8 @@ async fn wait_for_view_change(
     }
 }
 
-/// Runs `resolve`, and on a miss catches up and retries, in case the caller's role was only just granted.
+/// Runs `resolve`. If it finds nothing, catches up with the leader and retries, in case the caller's role was only just
+/// granted.
 async fn resolve_or_catch_up<T>(
     app: &App,
     resolve: impl Fn() -> Result<Option<T>, Problem>,

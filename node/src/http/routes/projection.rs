@@ -115,7 +115,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
         next_freeze,
         violations: match violations {
             Ok(violations) => violations,
-            // Too expensive to validate.
+            // Validating all values is too expensive, so the violations are unknown.
             Err(ValidationError::Refused(_)) => None,
             Err(error @ (ValidationError::State(_) | ValidationError::Secret(_) | ValidationError::TakesLong)) => {
                 return Err(storage_problem(&error));
@@ -124,7 +124,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
     })
 }
 
-/// Whether the object that claims `path` is in a Kubernetes namespace that is no longer allowed to declare it.
+/// Returns `true` if the object that claims `path` is in a Kubernetes namespace that may no longer declare that path.
 fn is_delegation_revoked(state: &StateReader, path: &NamespacePath) -> bool {
     let (cluster, namespace) = (state.cluster(), state.namespace(path));
     let claim = namespace.as_ref().and_then(|found| found.claim.as_ref());
@@ -146,7 +146,7 @@ fn failing_webhooks(state: &StateReader, path: &NamespacePath) -> Result<Vec<Fai
     Ok(reports.collect())
 }
 
-/// Returns an object's last governance request, if it is still open.
+/// Returns the details of an object's most recent governance request, `last`, if it is still open.
 pub(super) fn pending_governance(
     state: &StateReader,
     last: Option<&RequestId>,
@@ -175,8 +175,8 @@ pub(super) fn namespace_parameter(ctx: &RequestContext) -> Result<NamespacePath,
     target::parse_namespace(ctx.parameter("namespace").unwrap_or_default())
 }
 
-/// Requires that the namespace itself lists the operator as a viewer; inherited roles do not count. Its admins grant
-/// that by stamping an object that has projections.
+/// Fails with 403 unless the namespace itself lists the operator as a viewer; inherited roles do not count. Admins
+/// grant that role by applying an object that declares projections.
 pub(super) fn check_operator_may_read(state: &StateReader, path: &NamespacePath) -> Result<(), Problem> {
     let namespace = state.namespace(path);
     let readers = namespace
@@ -189,7 +189,8 @@ pub(super) fn check_operator_may_read(state: &StateReader, path: &NamespacePath)
     Err(Problem::new(ProblemType::Forbidden, detail))
 }
 
-/// Renders `versions` as files, withholding values that are secret now or were when they were published.
+/// Renders `versions` as `ConfigMap` entries. Values that are secret now, or were when they were published, are left
+/// out and counted in `withheld`.
 fn render_projection(
     versions: Vec<Version>,
     schemas: &SchemaSet,

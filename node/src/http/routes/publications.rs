@@ -1,4 +1,5 @@
-//! Lists the log entries that changed a projection's values, so that the operator knows which request it rolls out.
+//! Lists the publications (log entries) that changed a projection's values, so that the operator knows which publish
+//! request it is rolling out.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -24,7 +25,7 @@ use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
 
-/// Maximum versions read per key, newest first. Older ones were replaced long ago.
+/// Maximum number of versions read per key, newest first. Older versions were superseded long ago and are ignored.
 const MAX_VERSIONS: usize = 64;
 
 /// Lists the publications in a range of log indexes, oldest first.
@@ -106,7 +107,7 @@ fn find_publications(
     Ok(by_index.into_values().collect())
 }
 
-/// Returns `true` if another namespace's value of `key` takes precedence over any value at index `layer`.
+/// Returns `true` if the value of `key` in another of `layers` takes precedence over any value in `layers[layer]`.
 fn is_overridden(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],

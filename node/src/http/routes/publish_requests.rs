@@ -65,7 +65,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     reply::json_with_freshness(read_point, &view)
 }
 
-/// Builds a request's view with its review details. Other namespaces appear only if `caller` may read them.
+/// Builds a request's view with its review details. The view names other namespaces only if `caller` may read them.
 pub(super) async fn view_with_review(
     app: &App,
     loaded: PublishRequest,
@@ -112,7 +112,8 @@ pub(super) async fn view_with_review(
     })
 }
 
-/// Builds the view for the write that created or changed `request` at log `index`, with warnings if it is still open.
+/// Builds the response view of `request` after the write at log `index` created or changed it. Includes warnings if the
+/// request is still open.
 pub(super) async fn view_after_write(
     app: &App,
     ctx: &RequestContext,
@@ -122,7 +123,7 @@ pub(super) async fn view_after_write(
     if request.state.is_final() || request.spec().is_none() {
         return request_view(request);
     }
-    // The write succeeded, so if this node cannot catch up, compute the warnings from the state that it has.
+    // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let _ = app.reader.wait_for(Consistency::AtLeast(index)).await;
     let (caller, validator) = (ctx.authenticated()?.clone(), app.validator().clone());
     let found = app.read_blocking(move |view| {
@@ -136,12 +137,13 @@ pub(super) async fn view_after_write(
     })
 }
 
-/// Always `false` without a `caller`: the operator shows the response to anyone who can read the Kubernetes object.
+/// Returns `true` if `caller` may read `path`. `None` stands for the operator and yields `false`, because the operator
+/// shows the response to anyone who can read the Kubernetes object.
 fn may_read(view: &SnapshotView<'_>, caller: Option<&AuthenticatedCaller>, path: &NamespacePath) -> bool {
     caller.is_some_and(|caller| is_allowed(view.namespaces(), caller, Action::ReadPublished, path))
 }
 
-/// Leaves out the review details.
+/// Converts a request to its API view, without the review details.
 fn request_view(request: PublishRequest) -> Result<PublishRequestView, Problem> {
     let corrupt = || Problem::new(ProblemType::Internal, "the stored request cannot be shown");
     PublishRequestView::from_request(request).ok_or_else(corrupt)

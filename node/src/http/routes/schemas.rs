@@ -22,7 +22,7 @@ use crate::http::response::{negotiate, reply};
 
 const PREFIX: &str = "/api/v1/schemas";
 
-/// Defaults to the latest revision.
+/// Returns a stored schema at the revision in the `revision` parameter, or at its latest revision.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let revision = match ctx.parameter("revision").map(str::parse::<u64>) {

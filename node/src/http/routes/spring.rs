@@ -1,4 +1,5 @@
-//! Spring Cloud Config's read protocol: chooses the namespaces of an application and its profiles, and reads their keys.
+//! Serves the Spring Cloud Config read protocol: selects the namespaces of an application and its profiles, and returns
+//! their keys.
 
 use std::collections::BTreeSet;
 
@@ -24,6 +25,7 @@ use crate::http::response::reply;
 use crate::http::{App, decrypt_version, run_blocking};
 use crate::secrets::Secrets;
 
+/// A namespace that becomes a Spring property source.
 struct SourceNamespace {
     namespace: NamespacePath,
     profile: Option<String>,
@@ -32,7 +34,7 @@ struct SourceNamespace {
     is_isolated: bool,
 }
 
-/// A live key, with its value still encrypted.
+/// A live key of a source namespace. A secret value is still encrypted.
 struct SourceKey {
     version: Version,
     is_final: bool,
@@ -66,7 +68,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     Ok(response)
 }
 
-/// Returns the namespaces of the profiles, then of the applications, then their ancestors: highest precedence first.
+/// Returns the namespaces to read, highest precedence first: those of the profiles, then those of the applications,
+/// then their ancestors.
 fn source_namespaces(
     namespaces: &Namespaces,
     actor: &AuthenticatedCaller,
@@ -87,8 +90,8 @@ fn source_namespaces(
             );
             return Err(Problem::new(ProblemType::NotFound, detail).field("application"));
         }
-        // Fail with 403: after a 404 or an omitted profile, the application would start with another environment's
-        // configuration.
+        // Respond 403 for an unreadable profile. After a 404, or with the profile left out, the application would start
+        // with another environment's configuration.
         if let Some(unreadable) = views.iter().find(|view| !is_readable(view)) {
             let detail =
                 format!("the caller may not read {unreadable}; grant the viewer role there, or drop the profile");
@@ -115,7 +118,8 @@ fn source_namespaces(
     Ok(all.map(source).collect())
 }
 
-/// Reads the own keys of each source. Returns `None` if together they exceed the limits of a view.
+/// Reads the keys that each source namespace defines itself. Returns `None` if together they exceed the size limits of
+/// an effective view.
 fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Result<Option<SourceContents>, ReadError> {
     // The effective views through which the caller inherits keys from sources that they may not read directly.
     let readable = sources.iter().filter(|source| source.is_readable);
@@ -158,7 +162,7 @@ fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Resul
     Ok(Some(contents))
 }
 
-/// Whether `version` is the effective value in one of `views`.
+/// Returns `true` if `version` is the effective value of its key in one of `views`, each given as its list of layers.
 fn is_effective_in_any(
     view: &SnapshotView<'_>,
     views: &[Vec<NamespacePath>],
@@ -177,7 +181,8 @@ fn respond(target: SpringTarget, contents: SourceContents, secrets: &Secrets) ->
     let (mut layers, mut has_secrets) = (Vec::new(), false);
     for (source, rows) in contents.sources {
         let (namespace, profile) = (source.namespace, source.profile);
-        // Creating a namespace needs no review, and must not make an application start without its configuration.
+        // Reject an empty profile that does not inherit. Creating one needs no review, and it would make the
+        // application start without its configuration.
         if profile.is_some() && source.is_isolated && rows.is_empty() {
             let detail = format!("{namespace} has inherit: false and no keys; publish its values, or delete it");
             return Err(Problem::new(ProblemType::NotAcceptable, detail).field("profiles"));

@@ -1,5 +1,5 @@
-//! Lets root admins list the admission service's stamp keys, and add one when no trusted key is left to vouch for it.
-//! Adding a key takes two root admins.
+//! Lets root admins list the admission service's stamp keys, and add one when no trusted key is left to vouch for it. A
+//! second root admin must approve an added key.
 
 use axum::body::Body;
 use confman_api::cluster::StampKeysView;

@@ -1,4 +1,5 @@
-//! Redirects `/api/config` and `/api/admin` to `/api/v1`. It reads no state, so it needs no credential.
+//! Redirects `/api/config` and `/api/admin` to the same paths under `/api/v1`. Redirects read no state, so they need no
+//! credential.
 
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};

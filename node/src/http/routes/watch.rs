@@ -50,7 +50,8 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     Ok(stream_response(ctx, stream))
 }
 
-/// Opens the operator's stream of all events, so that it can update statuses without polling. Carries no values.
+/// Opens the operator's stream of all events, so that it can update statuses without polling. The stream carries no
+/// values.
 pub async fn open_for_operator(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let scope = WatchScope {
         namespace: NamespacePath::root(),
@@ -112,7 +113,8 @@ fn resume_position(ctx: &RequestContext) -> Result<Option<AuditPosition>, Proble
     parse_position(text).map(Some).ok_or_else(problem)
 }
 
-/// Returns 404 unless the caller may read `namespace`. Catches up before failing, in case the role is new.
+/// Returns 404 unless the caller may read `namespace`. Catches up with the leader before failing, in case the role was
+/// only just granted.
 async fn check_readable(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<(), Problem> {
     let actor = ctx.authenticated()?;
     let readable = || {
@@ -145,8 +147,8 @@ pub(super) fn acquire_permit(app: &App, principal: &Principal) -> Result<WatchPe
     })
 }
 
-/// Determines where a watch starts. A position ahead of this node may come from a more up-to-date one, so catch up
-/// before concluding that it belongs to a different log.
+/// Determines where a watch starts. A position beyond this node's applied index may come from a more up-to-date node,
+/// so this catches up before concluding that the position belongs to a different log.
 pub(super) async fn resolve_start(app: &App, resume_after: Option<AuditPosition>) -> Result<WatchStart, Problem> {
     let applied = app
         .reader

@@ -46,7 +46,8 @@ pub fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> 
     })
 }
 
-/// Entra ID replaces more than 200 groups with a link or a flag. The token was verified when the caller logged in.
+/// Returns `true` if the caller's token omits its groups because there are too many: Entra ID replaces more than 200
+/// groups with a link or a flag. The token was already verified at login.
 fn has_groups_overage(caller: &Caller) -> bool {
     let Caller::Known(_, Credential::Bearer(text)) = caller else {
         return false;

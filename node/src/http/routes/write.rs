@@ -1,4 +1,4 @@
-//! The steps that all write handlers share; the start of the write path.
+//! The steps that the public API's write handlers share; the start of the write path.
 //!
 //! 1. `begin` authorizes the caller against local state, and reads the body and idempotency key.
 //! 2. The handler builds a `Command`.
@@ -57,7 +57,7 @@ impl IncomingWrite {
     }
 }
 
-/// A write's result once its errors and rejections have become HTTP problems.
+/// The result of a write that the state machine accepted.
 pub struct AcceptedWrite {
     pub outcome: Outcome,
     /// The log index of the command's entry.
@@ -89,15 +89,16 @@ pub(super) async fn begin_with_bytes(
     accept_body(ctx, bytes, check_access(app, ctx, action, namespace).await?)
 }
 
-/// An unauthorized request with the idempotency key of an accepted write, which may itself have removed the caller's
-/// role. It is let through if it repeats that write; the state machine then only replays the stored result.
+/// A possible retry of an accepted write by a caller who is no longer authorized, perhaps because that write removed
+/// their role. If the request is identical, it is let through, and the state machine only returns the stored result.
 struct PossibleRetry {
     record: IdempotencyRecord,
-    /// The response if the request turns out to be a different one.
+    /// The error to return if the request differs from the stored write.
     rejection: Problem,
 }
 
-/// Runs the checks that need no body. Returns a `PossibleRetry` if the caller is not authorized but may be repeating a write.
+/// Runs the checks that need no body. Returns a `PossibleRetry` if the caller is not authorized but may be repeating a
+/// write.
 async fn check_access(
     app: &App,
     ctx: &RequestContext,
@@ -127,7 +128,8 @@ async fn check_access(
     Ok(None)
 }
 
-/// Fingerprints and decodes the body, and rejects a `replay` that differs from the stored write or has expired.
+/// Fingerprints and decodes the body. Rejects a `replay` if the request differs from the stored write or its record has
+/// expired.
 fn accept_body(ctx: &RequestContext, bytes: Bytes, replay: Option<PossibleRetry>) -> Result<IncomingWrite, Problem> {
     let (actor, mut origin) = (ctx.actor_with_address()?, ctx.write_origin()?);
     origin.idempotency = parse_idempotency(ctx, &actor, &bytes)?;

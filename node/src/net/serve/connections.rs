@@ -15,12 +15,13 @@ use tokio_util::sync::CancellationToken;
 pub use crate::compat::net_serve_connections::*;
 use crate::shares::{Quota, Share, Shares};
 
-/// How many connections a port keeps open, besides those that carry watches.
+/// How many connections a port keeps open, not counting those that carry watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConnectionLimits {
-    /// Across all clients.
+    /// Maximum number of connections from all clients together.
     pub total: usize,
-    /// For one address that is not a proxy. By default, an address may hold as many slots as remain free.
+    /// Maximum number of connections from one address that is not a proxy. With `None`, an address may hold as many
+    /// slots as remain free.
     pub per_address: Option<usize>,
 }
 
@@ -44,7 +45,7 @@ pub(super) struct ConnectionPool {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Peer {
     pub(super) address: IpAddr,
-    /// A trusted proxy or a sidecar, which connects for many clients.
+    /// Whether the peer is a trusted proxy or a sidecar, which connects on behalf of many clients.
     pub(super) is_proxy: bool,
 }
 
@@ -70,22 +71,23 @@ impl ConnectionPool {
         self.slots.in_use() > self.limits.total - self.limits.total / 4
     }
 
-    /// Reacquires a slot after a watch. One change can wake all long polls at once, so they get at most half of the
-    /// slots, leaving the rest for new connections.
+    /// Takes a slot again for a connection whose watch has ended, but only while fewer than half of the slots are in
+    /// use. One change can wake all long polls at once, and they must leave slots for new connections.
     fn reacquire(&self, peer: Peer) -> Option<Share<IpAddr>> {
         let has_capacity = self.slots.in_use() < self.limits.total.div_ceil(2);
         has_capacity.then(|| self.try_acquire(peer)).flatten()
     }
 }
 
-/// Connections accepted over the limit. The newest few are still served, so that probes reach a full port.
+/// The connections accepted over the limit. The newest few are still served, so that health probes reach a full port.
 #[derive(Debug, Default)]
 pub(super) struct OverflowConnections(VecDeque<AbortHandle>);
 
 impl OverflowConnections {
     const CAPACITY: usize = 64;
 
-    /// Adds a connection, aborting the oldest if at capacity. Returns `true` if it is the only one.
+    /// Adds a connection's task, aborting the oldest if at capacity. Returns `true` if no other overflow connection is
+    /// open.
     pub(super) fn push(&mut self, newest: AbortHandle) -> bool {
         self.0.retain(|task| !task.is_finished());
         if self.0.len() >= Self::CAPACITY
@@ -146,7 +148,8 @@ impl Connection {
         self.0.slot.lock().share = None;
     }
 
-    /// Releases the slot while the connection carries a watch, because the watch limit bounds it meanwhile.
+    /// Releases the connection's slot while it carries a watch, because the watch limit bounds such connections
+    /// instead.
     pub fn park(&self) -> ParkGuard {
         let mut slot = self.0.slot.lock();
         slot.share = None;
@@ -154,7 +157,7 @@ impl Connection {
         ParkGuard(self.clone())
     }
 
-    /// Cancelled when the connection must close after its in-flight requests.
+    /// Returns the token that is cancelled when the connection must close after its in-flight requests.
     pub(super) fn eviction_token(&self) -> &CancellationToken {
         &self.0.evicted
     }
@@ -177,8 +180,8 @@ impl Connection {
         InFlightRequest(self.clone())
     }
 
-    /// Completes once the connection has been idle for between one and two times `limit`. A connection over the limit
-    /// gets exactly `limit`, idle or not.
+    /// Completes once the connection has been idle for between one and two times `limit`. For a connection accepted
+    /// over the connection limit, completes after exactly `limit`, idle or not.
     pub(super) async fn wait_until_idle(&self, limit: Duration) {
         if self.is_over_limit() {
             return sleep(limit).await;
@@ -196,7 +199,8 @@ impl Connection {
     }
 }
 
-/// Guards one watch on a connection. When the last is dropped, the connection reacquires a slot or is closed.
+/// Marks a watch as active on a connection. When the last guard is dropped, the connection reacquires a slot or is
+/// closed.
 #[derive(Debug)]
 pub struct ParkGuard(Connection);
 
@@ -220,7 +224,8 @@ pub(super) struct InFlightRequest(Connection);
 impl InFlightRequest {
     /// Whether the connection should close after this request.
     pub(super) fn should_close_connection(&self) -> bool {
-        // Pods that read once and keep their connection must not lock out those that start after them.
+        // On a nearly full port, close a connection after its first request. Otherwise pods that read once and keep
+        // their connection open would lock out pods that start later.
         let connection = &self.0.0;
         let is_first =
             || connection.requests_started.load(Ordering::Relaxed) == 1 && connection.slot.lock().share.is_some();

@@ -19,8 +19,8 @@ use super::connections::InFlightRequest;
 const MAX_CHUNK_BYTES: usize = 16 * 1024;
 
 thread_local! {
-    /// Whether the body polled last on this thread was ready; `None` if no body was polled. Lets `with_stall_timeout`
-    /// observe a body inside hyper's opaque stream future.
+    /// Whether the response body that was last polled on this thread was ready; `None` if no body was polled. This lets
+    /// `with_stall_timeout` observe a body inside hyper's opaque stream future.
     static BODY_WAS_READY: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
@@ -88,7 +88,8 @@ impl HttpBody for ResponseBody {
     }
 }
 
-/// Spawns HTTP/2 streams, and cancels one whose client reads nothing of its response for this long.
+/// Spawns the task of each HTTP/2 stream, and cancels it if the client reads none of its response for the given
+/// duration.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StreamExecutor(pub(super) Duration);
 
@@ -100,7 +101,7 @@ impl<F: Future<Output = ()> + Send + 'static> Executor<F> for StreamExecutor {
 
 async fn with_stall_timeout(stream: impl Future<Output = ()>, limit: Duration) {
     let mut stream = pin!(stream);
-    // Armed while a chunk is waiting for the client.
+    // The timer runs while a chunk is waiting for the client to read it.
     let mut stall_timer: Option<Pin<Box<Sleep>>> = None;
     std::future::poll_fn(|context| {
         BODY_WAS_READY.set(None);

@@ -12,7 +12,7 @@ use tokio::time::{Sleep, sleep};
 pub(super) struct WriteTimeout<S> {
     stream: S,
     limit: Duration,
-    /// Armed while writes are blocked.
+    /// The timer that runs while a write is blocked.
     stall_timer: Option<Pin<Box<Sleep>>>,
 }
 

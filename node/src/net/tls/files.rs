@@ -10,20 +10,21 @@ use x509_parser::prelude::{ASN1Time, FromDer as _, Validity, X509Certificate};
 
 use super::TlsError;
 
+/// The location of a node's certificate files.
 #[derive(Clone, Debug)]
 pub struct TlsDirectory {
     /// The directory with `ca.crt`, `NAME.crt` and `NAME.key`.
     pub path: PathBuf,
-    /// The `NAME`, which lets several nodes share a directory.
+    /// Base name of the certificate and key files, which lets several nodes share a directory.
     pub name: String,
 }
 
 /// A certificate chain, its key, and the CAs that verify the other side.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct TlsMaterial {
-    /// Empty for the public port, whose client CA comes from the identity settings.
+    /// The trusted CAs. Empty for the public port, whose client CA comes from the identity settings.
     pub(super) authorities: Vec<CertificateDer<'static>>,
-    /// Leaf first.
+    /// The certificate chain, leaf first.
     pub(super) chain: Vec<CertificateDer<'static>>,
     pub(super) key: PrivateKeyDer<'static>,
 }
@@ -46,7 +47,7 @@ impl TlsMaterial {
         })
     }
 
-    /// `None` if the leaf certificate cannot be parsed.
+    /// Returns the leaf certificate's validity period, or `None` if it cannot be parsed.
     pub(super) fn validity(&self) -> Option<Range<Timestamp>> {
         let (_, leaf) = X509Certificate::from_der(self.chain.first()?).ok()?;
         let time = |time: ASN1Time| Timestamp::from_millis(time.timestamp().saturating_mul(1000));

@@ -50,7 +50,8 @@ impl NodeCertificate {
         })
     }
 
-    /// Reloads changed files until `stop` is cancelled. On invalid files, logs them and keeps the previous certificate.
+    /// Reloads the certificate when its files change, until `stop` is cancelled. If the files are invalid, logs the
+    /// error and keeps the previous certificate.
     pub async fn reload_periodically(self, metrics: Metrics, stop: CancellationToken) {
         let apply = move |material: &TlsMaterial| {
             let tls = NodeTls::new(material, &self.cluster_id)?;
@@ -69,6 +70,7 @@ impl NodeCertificate {
     }
 }
 
+/// The public port's certificate, and the reloadable TLS configuration built from it.
 pub struct PublicCertificate {
     dir: PathBuf,
     client_ca: Arc<ClientCa>,
@@ -129,7 +131,7 @@ async fn reload_loop(
         let Ok(found) = tokio::task::spawn_blocking(read.clone()).await else {
             return;
         };
-        // While the directory is being replaced its files may not match; the next poll finds them consistent.
+        // While the directory is being replaced, the certificate and key may not match; the next poll reads both again.
         let reloaded = found.and_then(|found| {
             if found != current {
                 apply(&found)?;

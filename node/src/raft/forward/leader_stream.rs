@@ -53,6 +53,7 @@ pub(super) async fn run(client: PeerRpcClient, mut queue: mpsc::Receiver<QueuedW
     }
 }
 
+/// Waits for queued writes and moves them into `batch`. Returns `false` if the queue is closed or `stop` is cancelled.
 async fn receive_batch(
     queue: &mut mpsc::Receiver<QueuedWrite>,
     batch: &mut Vec<QueuedWrite>,
@@ -89,8 +90,8 @@ struct InFlightState {
 }
 
 impl InFlightWrites {
-    /// Moves up to one frame of writes from `batch` into flight, skipping cancelled ones. Returns `None` if the stream
-    /// has ended.
+    /// Builds a frame from the first writes in `batch` and marks them as in flight, skipping cancelled ones. Returns
+    /// `None` if the stream has ended.
     fn take_frame(&self, batch: &mut Vec<QueuedWrite>) -> Option<Frame> {
         let mut state = self.state.lock();
         if state.closed {

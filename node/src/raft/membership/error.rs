@@ -25,7 +25,7 @@ pub enum MembershipError {
 /// The state of the affected node after a successful change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MembershipOutcome {
-    /// A member that will be promoted once it has caught up.
+    /// The node is a learner, and will be promoted once it has caught up.
     Learner(NodeId),
     Voter(NodeId),
     Removed(NodeId),

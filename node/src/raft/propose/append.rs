@@ -29,8 +29,8 @@ enum PrepareError {
 }
 
 impl Proposer {
-    /// Validates `proposal` and queues it for the log before returning, unless validation needs a blocking thread. The
-    /// future resolves to the result.
+    /// Validates `proposal` and queues it for the log, then returns a future of its result. Both steps happen before
+    /// this function returns, unless validation needs a blocking thread.
     pub(super) fn append(
         &self,
         mut proposal: Proposal,
@@ -64,8 +64,8 @@ impl Proposer {
         }
     }
 
-    /// Validates `proposal` on a blocking thread, then queues it for the log. Only a few run at once, so writes with
-    /// expensive schemas wait for each other and delay no others.
+    /// Validates `proposal` on a blocking thread, then queues it for the log. Only a few such validations run at once,
+    /// so writes with expensive schemas wait for each other without delaying other writes.
     fn append_with_blocking_validation(
         self,
         mut proposal: Proposal,

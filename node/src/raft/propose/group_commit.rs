@@ -1,5 +1,6 @@
-//! Batches the writes of all callers into the Raft log: the next group collects while the current one is committed and
-//! applied. The busier the leader, the fewer syncs, messages and wake-ups per write, and a lone write does not wait.
+//! Batches the writes of all callers into the Raft log: writes queue up for the next group while the current one is
+//! committed and applied. A busier leader thus needs fewer syncs, messages and wake-ups per write, and a lone write
+//! does not wait.
 
 use confman_api::limits;
 use confman_replication::write::WriteAttempt;
@@ -31,7 +32,7 @@ impl GroupCommit {
     /// Queues a write immediately, and returns a future of its result. Writes enter the log in call order.
     pub(super) fn submit(&self, proposal: EncodedProposal) -> impl Future<Output = WriteAttempt> + Send + use<> {
         let (responder, receiver) = oneshot::channel();
-        // If the task has ended, the dropped responder reports that below.
+        // If the task has ended, the responder is dropped, and the returned future reports an unknown outcome.
         let _ = self.queue.send(PendingWrite { proposal, responder });
         let stopping = |_| WriteAttempt::Unknown("the node is stopping".to_owned());
         receiver.unwrap_or_else(stopping)

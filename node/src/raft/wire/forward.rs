@@ -8,7 +8,7 @@ use rustls::pki_types::CertificateDer;
 use super::ForwardItem;
 use crate::auth::credential::Credential;
 
-/// What a follower sends to the leader for one write.
+/// One write as a follower sends it to the leader.
 pub(crate) struct ForwardedWrite {
     pub(crate) proposal: Bytes,
     /// The caller's credential, which the leader authenticates again.

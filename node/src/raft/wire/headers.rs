@@ -21,6 +21,7 @@ pub struct LocalPeer {
     pub node_id: NodeId,
 }
 
+/// Client interceptor that adds the identity headers to each outgoing peer request.
 #[derive(Clone, Debug)]
 pub struct CallHeaders {
     cluster: MetadataValue<Ascii>,

@@ -26,6 +26,7 @@ const MAX_CONCURRENT_PARTS: usize = 2;
 /// A directory or bucket that stores backups. Cheap to clone.
 #[derive(Clone)]
 pub enum Destination {
+    /// A directory on a mounted volume.
     Folder(PathBuf),
     Bucket {
         store: Arc<dyn ObjectStore>,
@@ -34,7 +35,7 @@ pub enum Destination {
     },
 }
 
-/// Omits the client, whose `Debug` prints some kinds of credentials.
+/// Prints only the location, because the client's `Debug` output includes some kinds of credentials.
 impl fmt::Debug for Destination {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -155,6 +156,7 @@ impl Destination {
         }
     }
 
+    /// Copies the local file `from` to `location`, and returns its size and checksums.
     pub(super) async fn put_file(&self, location: &str, from: &Path) -> Result<StoredFile, DestinationError> {
         let mut source = fs::File::open(from).await.map_err(file_error("open", from))?;
         let mut hasher = FileHasher::default();
@@ -182,7 +184,7 @@ impl Destination {
                     upload.write(&first);
                     let sent = upload_remaining_parts(&mut upload, &mut hasher, &mut source, from, location).await;
                     if let Err(error) = sent {
-                        // Otherwise the store keeps the uploaded parts and charges for them.
+                        // Abort the upload, or the store keeps the uploaded parts and charges for them.
                         drop(upload.abort().await);
                         return Err(error);
                     }
@@ -197,6 +199,7 @@ impl Destination {
         })
     }
 
+    /// Reads a small file into memory. Returns `None` if it does not exist.
     pub(super) async fn get(&self, location: &str) -> Result<Option<Vec<u8>>, DestinationError> {
         match self {
             Self::Folder(dir) => {
@@ -276,7 +279,7 @@ impl Destination {
         Ok(names)
     }
 
-    /// A missing file is not an error.
+    /// Deletes a file. A missing file is not an error.
     pub(super) async fn delete(&self, location: &str) -> Result<(), DestinationError> {
         match self {
             Self::Folder(dir) => {
@@ -333,7 +336,7 @@ async fn upload_remaining_parts(
 pub(super) struct StoredFile {
     pub(super) bytes: u64,
     pub(super) crc32c: u32,
-    /// Hex-encoded.
+    /// The file's SHA-256, hex-encoded.
     pub(super) sha256: String,
 }
 
@@ -345,7 +348,8 @@ struct FileHasher {
 }
 
 impl FileHasher {
-    /// Only the last chunk is shorter than `CHUNK_BYTES`. Returns `None` at end of file.
+    /// Reads and hashes the next chunk, or returns `None` at end of file. Only the last chunk is shorter than
+    /// `CHUNK_BYTES`.
     async fn read_chunk(&mut self, source: &mut fs::File, path: &Path) -> Result<Option<Vec<u8>>, DestinationError> {
         let mut chunk = Vec::new();
         let limited = source.take(CHUNK_BYTES as u64).read_to_end(&mut chunk).await;
@@ -354,7 +358,7 @@ impl FileHasher {
         Ok((!chunk.is_empty()).then_some(chunk))
     }
 
-    /// Yields regularly, because the same runtime threads serve requests.
+    /// Hashes `chunk`, yielding regularly because the same runtime threads serve requests.
     async fn update(&mut self, chunk: &[u8]) {
         self.bytes += chunk.len() as u64;
         for part in chunk.chunks(HASH_STEP_BYTES) {
@@ -377,7 +381,8 @@ async fn create_parent_dir(path: &Path) -> Result<PathBuf, DestinationError> {
     Ok(parent)
 }
 
-/// Tokio performs the last write in the background, and only `flush` reports its failure.
+/// Flushes `output`, then syncs it to disk. Tokio performs the last write in the background, and only `flush` reports
+/// its failure.
 async fn flush_and_sync(mut output: fs::File, path: &Path) -> Result<(), DestinationError> {
     output.flush().await.map_err(file_error("write", path))?;
     output.sync_all().await.map_err(file_error("sync", path))

@@ -11,11 +11,12 @@ use super::manifest::{self, BackupManifest};
 use super::{LOG_FILE, SNAPSHOT_DIR};
 pub use crate::compat::tasks_backup_fetch::*;
 
+/// Selects the backup to restore from.
 #[derive(Clone, Debug, Default)]
 pub struct BackupSelector {
-    /// Required if the destination holds backups of several clusters.
+    /// The cluster whose backups are searched. Required if the destination holds several clusters and `name` is `None`.
     pub cluster_id: Option<ClusterId>,
-    /// `None` selects the newest matching backup.
+    /// The backup's name; `None` selects the newest matching backup.
     pub name: Option<String>,
     /// Log index to restore up to, which the backup must cover. `None` restores all entries.
     pub at_index: Option<u64>,
@@ -79,6 +80,7 @@ pub struct FetchedBackup {
 }
 
 impl FetchedBackup {
+    /// Reads the backup's log entries.
     pub fn entries(
         &self,
     ) -> Result<impl Iterator<Item = Result<confman_store::types::Entry, BackupError>> + use<>, BackupError> {
@@ -123,6 +125,7 @@ pub async fn find(source: &Destination, selector: &BackupSelector) -> Result<Bac
     Ok(backup.clone())
 }
 
+/// Downloads `backup` into the directory `to`, and verifies each file's SHA-256.
 pub async fn fetch(source: &Destination, backup: BackupManifest, to: &Path) -> Result<FetchedBackup, FetchError> {
     for file in &backup.files {
         let found = source

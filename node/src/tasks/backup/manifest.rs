@@ -17,7 +17,7 @@ pub struct BackupManifest {
     /// would skip the unparsable manifest and restore an older backup instead.
     pub format: u32,
     pub cluster_id: ClusterId,
-    /// Unique within the cluster.
+    /// The backup's name, unique within the cluster.
     pub name: String,
     /// When the backup started.
     pub taken_at: Timestamp,
@@ -38,14 +38,14 @@ pub struct FileRecord {
     /// `/`-separated path relative to the backup's directory.
     pub name: String,
     pub bytes: u64,
-    /// Hex-encoded.
+    /// The file's SHA-256, hex-encoded.
     pub sha256: String,
 }
 
 impl BackupManifest {
     pub const FORMAT: u32 = 1;
 
-    /// Relative to the destination.
+    /// Returns the path of this backup's file `name`, relative to the destination.
     pub(super) fn file_path(&self, name: &str) -> String {
         format!("{}/{}/{name}", self.cluster_id, self.name)
     }
@@ -74,7 +74,7 @@ impl BackupManifest {
     }
 }
 
-/// The name sorts by time and ends with the last log index.
+/// Returns a backup name that sorts by time and ends with the last log index.
 pub(super) fn backup_name(taken_at: Timestamp, last_index: u64) -> String {
     let time: String = taken_at
         .to_string()

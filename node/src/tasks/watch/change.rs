@@ -70,6 +70,7 @@ impl Change {
         }
     }
 
+    /// Returns the serialized event, without the value or the actor.
     pub fn frame(&self) -> Bytes {
         self.frame.clone()
     }

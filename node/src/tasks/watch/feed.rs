@@ -26,9 +26,9 @@ const BUFFER_SIZES: BufferSizes = BufferSizes {
 };
 const PUBLISH_BATCH_SIZE: usize = 256;
 const MAX_SCAN_ROWS: usize = 256;
-/// Bounds the memory that a stalled watcher holds.
+/// Maximum changes returned by one catch-up scan, which bounds the memory that a stalled watcher holds.
 const MAX_SCAN_CHANGES: usize = 16;
-/// Shared by all lagging watchers, so that they cannot starve other requests of disk I/O.
+/// Maximum concurrent catch-up scans across all watchers, so that they cannot starve other requests of disk I/O.
 const MAX_CONCURRENT_SCANS: usize = 4;
 
 /// Distributes applied changes to all watchers on this node. Cheap to clone.
@@ -47,7 +47,7 @@ struct Inner {
 
 /// The result of a catch-up scan of the store.
 pub(super) struct ScanResult {
-    /// At most `MAX_SCAN_CHANGES`.
+    /// The matching changes, oldest first; at most `MAX_SCAN_CHANGES`.
     pub(super) changes: VecDeque<Arc<Change>>,
     /// `changes` includes every match up to this position.
     pub(super) until: AuditPosition,
@@ -79,7 +79,7 @@ impl Feed {
         self.limits
     }
 
-    /// Fails if the node's or the principal's limit is reached.
+    /// Reserves a slot for one watch. Fails if the node's or the principal's limit is reached.
     pub fn try_acquire_permit(&self, principal: &Principal) -> Result<WatchPermit, WatchLimitExceeded> {
         self.inner.permits.try_acquire(principal, self.limits)
     }
@@ -88,7 +88,7 @@ impl Feed {
         self.inner.permits.in_use()
     }
 
-    /// `None` starts at the current position.
+    /// Decides where a watch that resumes after `requested` starts. `None` starts at the current position.
     pub async fn resolve_start(&self, requested: Option<AuditPosition>) -> Result<WatchStart, ReadError> {
         self.read_blocking(move |state| state.read(|view| WatchStart::resolve(view, requested)))
             .await

@@ -23,7 +23,7 @@ pub(super) fn read_events(
     view.audit_in_subtree(namespace, range, |_| FilterAction::Keep)
 }
 
-/// 0 if nothing has been applied.
+/// The index of the last applied log entry, or 0 if there is none.
 pub(super) fn applied_index(view: &SnapshotView<'_>) -> u64 {
     view.applied_position().map_or(0, |position| position.index)
 }

@@ -9,6 +9,7 @@ use super::feed::Feed;
 use super::permits::WatchPermit;
 use super::table::WatchScope;
 
+/// A subscription that wakes when a namespace or one of its ancestors changes.
 pub struct Listener {
     feed: Feed,
     scopes: Vec<WatchScope>,

@@ -49,7 +49,7 @@ struct WatchCounts {
 #[derive(Clone, Debug, Default)]
 pub(super) struct WatchPermits(Arc<Mutex<WatchCounts>>);
 
-/// Released on drop.
+/// A slot for one open watch, released on drop.
 #[derive(Debug)]
 pub struct WatchPermit {
     permits: WatchPermits,

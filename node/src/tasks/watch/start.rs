@@ -29,13 +29,14 @@ pub fn parse_position(text: &str) -> Option<AuditPosition> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WatchStart {
     After(AuditPosition),
-    /// Sends a reset, since changes may have been missed, then continues after this log index.
+    /// The watch sends a reset, since changes may have been missed, then continues after this log index.
     Reset(ResetReason, u64),
 }
 
 /// What the audit trail says about a requested position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct PositionInfo {
+    /// Index of the last applied log entry.
     applied: u64,
     /// A change exists at exactly this position.
     exists: bool,
@@ -46,7 +47,7 @@ struct PositionInfo {
 }
 
 impl WatchStart {
-    /// `None` starts at the current position.
+    /// Decides where a watch that resumes after `requested` starts. `None` starts at the current position.
     pub fn resolve(view: &SnapshotView<'_>, requested: Option<AuditPosition>) -> Result<Self, ReadError> {
         let applied = history::applied_index(view);
         let Some(requested) = requested else {
@@ -94,6 +95,7 @@ impl WatchStart {
     }
 }
 
+/// Returns the position after every change of log entry `index`.
 pub(super) fn end_of_entry(index: u64) -> AuditPosition {
     AuditPosition { index, seq: u32::MAX }
 }

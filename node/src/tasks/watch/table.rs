@@ -65,7 +65,7 @@ pub(super) struct SubscriptionTable {
 }
 
 impl SubscriptionTable {
-    /// Changes up to `head` are available only from the store.
+    /// Creates an empty table. Changes up to `head` are available only from the store.
     pub(super) fn new(sizes: BufferSizes, head: AuditPosition) -> Self {
         Self {
             sizes,
@@ -88,7 +88,7 @@ impl SubscriptionTable {
         self.closed.is_some()
     }
 
-    /// The returned receiver signals when to call `next` again.
+    /// Adds a watcher to `scope`. The returned receiver signals when to call `next` again.
     pub(super) fn subscribe(&mut self, scope: &WatchScope) -> watch::Receiver<()> {
         let head = self.head;
         let group = self.groups.entry(scope.clone()).or_insert_with(|| WatcherGroup {
@@ -189,7 +189,7 @@ impl SubscriptionTable {
         }
     }
 
-    /// Returns the notifiers to signal.
+    /// Closes the table, and returns the notifiers to signal after its lock is released.
     pub(super) fn close(&mut self, reason: ClosedReason) -> Vec<watch::Sender<()>> {
         self.closed.get_or_insert(reason);
         self.groups.values().map(|group| group.notifier.clone()).collect()

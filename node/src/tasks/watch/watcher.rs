@@ -17,7 +17,7 @@ use super::table::{NextChange, WatchScope};
 #[derive(Debug)]
 pub enum WatcherEvent {
     Change(Arc<Change>),
-    /// Woken without a change to deliver. The watcher's permissions may have changed.
+    /// The watcher was woken without a change to deliver. Its permissions may have changed.
     Woken,
     Closed(ClosedReason),
 }
@@ -81,7 +81,7 @@ impl Watcher {
         }
     }
 
-    /// Cancel safe: dropping the future loses no change.
+    /// Waits for the next event. Cancel safe: dropping the future loses no change.
     pub async fn next(&mut self) -> WatcherEvent {
         loop {
             if let Some(change) = self.backlog.pop_front() {

@@ -6,13 +6,14 @@ use std::net::{IpAddr, Ipv6Addr};
 
 use confman_core::webhook::{AddressClass, Network, classify_address};
 
+/// Decides which IP addresses webhooks may connect to.
 #[derive(Clone, Debug, Default)]
 pub struct AddressRules {
     /// Internal networks to allow, e.g. for receivers in the same Kubernetes cluster. Overrides `own`.
     pub allowed: Vec<Network>,
     /// Public ranges that belong to the cluster and are treated as internal, e.g. its machines' public addresses.
     pub own: Vec<Network>,
-    /// Set only in `dev` mode.
+    /// Allows loopback addresses and plain HTTP. Set only in `dev` mode.
     pub allow_loopback: bool,
 }
 
@@ -28,15 +29,16 @@ impl AddressRules {
         }
     }
 
-    /// Whether `address` is on the Internet. Only such addresses mean the same host to a proxy in another network.
+    /// Whether `address` is public and outside the cluster. Only such addresses identify the same host for a proxy in
+    /// another network.
     pub fn is_external(&self, address: IpAddr) -> bool {
         let (address, class) = classify_address(address);
         class == AddressClass::Public && !self.own.iter().any(|network| network.contains(address))
     }
 }
 
-/// The /56 around each public IPv6 address of this machine. Pods often have such addresses, so their neighbours look like the
-/// Internet; a /56 is the IPv6 range of an AWS VPC.
+/// Returns the /56 network around each public IPv6 address of this machine. Pods often have public IPv6 addresses, so
+/// neighbouring pods would otherwise count as Internet hosts. A /56 is the IPv6 range of an AWS VPC.
 pub fn local_ipv6_networks() -> Vec<Network> {
     // The file is missing without IPv6, and outside Linux.
     parse_ipv6_networks(&std::fs::read_to_string("/proc/net/if_inet6").unwrap_or_default())

@@ -40,10 +40,12 @@ pub enum OutboxError {
     Stopping,
 }
 
+/// A summary of the outbox, from one scan.
 #[derive(Default)]
 pub struct PendingDeliveries {
     /// The earliest delivery of each target. Only one is needed, since a target has one attempt in flight at a time.
     pub first: BTreeMap<TargetId, Delivery>,
+    /// Total number of deliveries in the outbox.
     pub count: u64,
     /// Time of the latest audit event. Deliveries are scheduled by that clock, which may be ahead of this node's.
     pub latest: Timestamp,
@@ -64,7 +66,7 @@ impl PendingDeliveries {
         }
     }
 
-    /// Most overdue first.
+    /// Returns each target's earliest delivery if it is due at `now`, most overdue first.
     pub fn into_due(self, now: Timestamp) -> Vec<Delivery> {
         let now = now.max(self.latest);
         let first = self.first.into_values();
@@ -98,7 +100,7 @@ impl Outbox {
         }
     }
 
-    /// Any applied entry may add a delivery.
+    /// Signals each applied log entry, since any of them may add a delivery.
     pub fn watch_applied(&self) -> watch::Receiver<Option<LogPosition>> {
         self.state.watch_applied_position()
     }

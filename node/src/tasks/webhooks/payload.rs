@@ -22,7 +22,7 @@ const LINK_TEXT: &str = "Open the request";
 pub struct EventDetails {
     pub event: WebhookEvent,
     pub event_id: String,
-    /// RFC 3339.
+    /// The time of the event, in RFC 3339 format.
     pub time: String,
     pub cluster_id: String,
     pub namespace: String,
@@ -140,7 +140,7 @@ pub(crate) fn parse_console_origin(text: &str) -> Result<String, &'static str> {
         .ok_or("expected a URL without a path, such as https://confman.example.com")
 }
 
-/// Truncates `text` to [`MAX_FIELD_CHARS`] and replaces control and bidirectional characters.
+/// Truncates `text` to [`MAX_FIELD_CHARS`] and replaces control, invisible and bidirectional characters.
 fn sanitize(text: &str) -> String {
     let replace_hidden = |character: char| {
         let is_hidden = character.is_control() || is_invisible(character);

@@ -9,12 +9,14 @@ pub use crate::compat::tasks_webhooks_resolve::*;
 use confman_core::webhook::WebhookHost;
 use tokio::sync::Semaphore;
 
-/// Bounded because a lookup that hangs in the system resolver occupies a thread regardless of any timeout.
+/// Maximum concurrent DNS lookups. A lookup that hangs in the system resolver occupies a thread regardless of any
+/// timeout.
 const MAX_CONCURRENT_LOOKUPS: usize = 16;
 
 #[derive(Clone)]
 pub enum DnsResolver {
     System(SystemResolver),
+    /// A static table of host names, for tests.
     Fixed(BTreeMap<String, Vec<IpAddr>>),
 }
 
@@ -31,7 +33,7 @@ impl DnsResolver {
         })
     }
 
-    /// An unknown name yields an error or an empty list.
+    /// Resolves `host` to its IP addresses. An unknown name yields an error or an empty list.
     pub async fn resolve(&self, host: WebhookHost<'_>) -> io::Result<Vec<IpAddr>> {
         match (host, self) {
             (WebhookHost::Address(address), _) => Ok(vec![address]),
@@ -44,7 +46,7 @@ impl DnsResolver {
 
 impl SystemResolver {
     /// Resolves `name` as a fully qualified name. In a pod, search domains would otherwise let the owner of the
-    /// Kubernetes namespace `com` answer for `example.com`.
+    /// Kubernetes namespace `com` hijack `example.com`.
     async fn resolve_absolute(&self, name: &str) -> io::Result<Vec<IpAddr>> {
         let permit = Arc::clone(&self.permits)
             .acquire_owned()

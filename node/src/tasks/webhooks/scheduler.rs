@@ -1,7 +1,7 @@
 //! Decides which due deliveries start now, so that a slow or dead receiver delays only its own messages.
 //!
-//! Each target has one attempt in flight and each namespace a few, and no top-level namespace can take every slot. A
-//! target that failed or responded slowly is backed off.
+//! Each target has at most one attempt in flight, each namespace at most `MAX_PER_NAMESPACE`, and no top-level
+//! namespace can take every slot. A target that failed or responded slowly is backed off.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -12,8 +12,8 @@ use confman_core::webhook::{Delivery, TargetName};
 
 pub const MAX_CONCURRENT_ATTEMPTS: usize = 64;
 pub const MAX_PER_NAMESPACE: usize = 8;
-/// Backoff after the first failure; doubles with each consecutive one. A success that takes at least this long is
-/// followed by a backoff of the same duration.
+/// Backoff after the first failure; doubles with each consecutive one. After a successful attempt that took at least
+/// this long, the target is backed off for as long as the attempt took.
 const INITIAL_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_mins(5);
 

@@ -26,7 +26,7 @@ use tokio::io::AsyncReadExt as _;
 pub const MAX_FILE_BYTES: u64 = 16 * 1024;
 /// Maximum number of signing keys per file.
 pub const MAX_KEYS: usize = 4;
-/// Allowed length of a signing key.
+/// Allowed length of a signing key, in bytes.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
 const MAX_TOKEN_BYTES: usize = 1024;
 
@@ -41,7 +41,7 @@ pub enum WebhookSecretError {
     TooLong,
     #[error("line {line}: {detail}")]
     Line {
-        /// 1-based.
+        /// The 1-based line number.
         line: usize,
         detail: &'static str,
     },

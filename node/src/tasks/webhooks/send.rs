@@ -35,7 +35,8 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const MAX_ADDRESSES: usize = 8;
 const MAX_RESPONSE_HEADER_BYTES: usize = 16 * 1024;
 const MAX_RESPONSE_HEADERS: usize = 64;
-/// The response body is ignored, but is drained up to this size and the timeout below so that the receiver can finish.
+/// The response body is ignored, but is drained up to this size and for up to `RESPONSE_BODY_TIMEOUT`, so that the
+/// receiver can finish sending it.
 const MAX_RESPONSE_BODY_BYTES: usize = 16 * 1024;
 const RESPONSE_BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -171,7 +172,7 @@ impl Sender {
         if !addresses.iter().all(|address| self.rules.is_allowed(*address)) {
             return Err(FailureCause::AddressForbidden);
         }
-        // `classify` undoes this network's NAT64, which the proxy may not have.
+        // `classify` extracts the IPv4 address from a NAT64 address, because the proxy's network may not have NAT64.
         let target = |address: &IpAddr| SocketAddr::new(classify_address(*address).0, url.port()).to_string();
         let is_proxied = |proxy: &&EgressProxy| {
             let mut addresses = addresses.iter();
@@ -211,7 +212,7 @@ fn tls_config(roots: RootCertStore) -> Result<Arc<ClientConfig>, TlsError> {
     Ok(Arc::new(tls))
 }
 
-/// All addresses share one `CONNECT_TIMEOUT`.
+/// Connects to the first reachable address. `CONNECT_TIMEOUT` is divided equally between the addresses tried.
 async fn connect_any(addresses: &[IpAddr], port: u16) -> Result<TcpStream, FailureCause> {
     let candidates = &addresses[..addresses.len().min(MAX_ADDRESSES)];
     let per_address_timeout = CONNECT_TIMEOUT / u32::try_from(candidates.len().max(1)).unwrap_or(1);

@@ -55,7 +55,7 @@ impl HttpMetrics {
 }
 
 impl super::Metrics {
-    /// `route` is a route pattern, never a concrete path.
+    /// Records a completed HTTP request. `route` is a route pattern, never a concrete path.
     pub fn record_request(&self, method: &'static str, route: &'static str, status: u16, elapsed: Duration) {
         self.inner.http.requests.inc([method, route, status_class(status)]);
         self.inner.http.duration.observe([method, route], elapsed);

@@ -11,7 +11,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 const PREFIX: &str = "confman";
-/// Upper bounds, in seconds.
+/// Upper bounds of the latency histogram buckets, in seconds.
 const LATENCY_BUCKETS: [f64; 16] = [
     0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0,
 ];
@@ -61,7 +61,7 @@ impl<const N: usize> CounterVec<N> {
         drop(self.family.get_or_create(&zip_labels(&self.label_names, values)));
     }
 
-    /// `values` must be in the order of the label names.
+    /// Increments the series with the label `values`, given in the order of the label names.
     pub(crate) fn inc(&self, values: [&'static str; N]) {
         self.family.get_or_create(&zip_labels(&self.label_names, values)).inc();
     }
@@ -83,12 +83,12 @@ impl<const N: usize> HistogramVec<N> {
     }
 }
 
-/// Saturates at `i64::MAX`.
+/// Sets `gauge` to `value`, saturating at `i64::MAX`.
 pub(crate) fn set(gauge: &IntGauge, value: u64) {
     gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
 }
 
-/// `None` becomes NaN, which no alert threshold matches.
+/// Sets `gauge` to `age` in seconds. `None` becomes NaN, which no alert threshold matches.
 pub(crate) fn set_age(gauge: &DurationGauge, age: Option<std::time::Duration>) {
     gauge.set(age.map_or(f64::NAN, |age| age.as_secs_f64()));
 }

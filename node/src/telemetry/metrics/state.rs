@@ -6,7 +6,7 @@ use confman_core::publish_request::RequestState;
 use super::ScrapeInputs;
 use super::register::{IntGauge, RegistryBuilder, set};
 
-/// Counting open requests stops here, to keep scrapes cheap.
+/// Maximum number of open requests counted, to keep scrapes cheap.
 const MAX_COUNTED_REQUESTS: usize = 10_000;
 
 pub(super) struct StateMetrics {

@@ -21,8 +21,8 @@ use super::{MayRead, summarise_names};
 use crate::auth::access::{inheritance_layers, lineage};
 use crate::time::now;
 
-/// Warns if `effect` changes inherited values in unprotected namespaces that are frozen or require more than
-/// `approvals` approvals.
+/// Warns if `effect` changes inherited values in descendants without `workflow.protectInherited` that are frozen or
+/// require more than `approvals` approvals.
 pub(super) fn unprotected_descendant_warning(
     state: &SnapshotView<'_>,
     effect: &Effect,
@@ -158,7 +158,7 @@ impl Validator {
     }
 
     /// Warns about keys that spell the same Spring property as an ancestor's final key. Setting the identical key is
-    /// rejected elsewhere; a different spelling is a distinct key to every client but Spring.
+    /// rejected elsewhere, but a different spelling is accepted, because only Spring treats it as the same key.
     fn final_key_warnings(
         &self,
         state: &SnapshotView<'_>,
@@ -183,7 +183,7 @@ impl Validator {
 }
 
 /// Warns if no rollout or watch can trigger `autoUndo`, or if the undo window expires while the change is still
-/// watched. Rollouts cannot trigger it for secrets, which are not projected.
+/// watched. Rollouts cannot trigger an undo of secrets, which are not projected.
 fn auto_undo_warning(request: &PublishRequest, effect: &Effect, is_projected: bool) -> Option<Warning> {
     let window = request.terms.undo_window.filter(|_| request.terms.auto_undo)?;
     let (key, namespace) = (

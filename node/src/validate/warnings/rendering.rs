@@ -39,6 +39,7 @@ struct RenderedOutput<'a> {
     layers: &'a [NamespacePath],
     /// The leading `layers` that are descendants of the changed namespace.
     descendant_layers: &'a [NamespacePath],
+    /// Whether the caller may read this output's namespace, so that messages may name it.
     is_readable: bool,
 }
 
@@ -129,8 +130,8 @@ pub(super) fn render_warnings(
     Ok(warnings.collect())
 }
 
-/// Returns the projections listed in the labels of `namespace`, plus its dotenv view. The flag is true if the output
-/// includes inherited keys.
+/// Returns the projections listed in the labels of `namespace`, plus its dotenv view, as (projection format, layout,
+/// whether inherited keys are included).
 fn rendered_formats(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<ProjectionFormat>, Layout, bool)> {
     let projections = [false, true].into_iter().flat_map(|is_effective| {
         let label = namespace.settings.labels.get(formats_label(is_effective));
@@ -156,8 +157,8 @@ fn collision_prefix(key: &ConfigKey) -> &str {
 
 impl<'a> RenderCheck<'a, '_> {
     fn check_output(&mut self, output: &RenderedOutput<'_>) -> Result<(), ReadError> {
-        // A descendant's dotenv view repeats the changed namespace's problems; only collisions with its own keys are
-        // new.
+        // A descendant's dotenv view repeats the changed namespace's problems, so check only for collisions with the
+        // descendant's own keys.
         let is_repeat = output.projection.is_none() && !output.descendant_layers.is_empty();
         let layers = if is_repeat {
             output.descendant_layers
@@ -248,7 +249,8 @@ impl<'a> RenderCheck<'a, '_> {
         let Some(prefix) = prefixes.reduce(common_prefix) else {
             return Ok(Vec::new());
         };
-        // A namespace with more keys has neither a dotenv view nor a projection.
+        // The limit loses nothing: a namespace with more than `limits::VIEW` keys has neither a dotenv view nor a
+        // projection.
         let mut keys = self.view.live_keys(layer, prefix, limits::VIEW_KEYS.value)?;
         let is_deleted = |key: &ConfigKey| layer == self.namespace && self.deleted.contains(&key);
         keys.retain(|key| self.added.contains_key(&alphanumeric_chars(key)) && !is_deleted(key));

@@ -17,11 +17,11 @@ pub struct AppliedRow {
     /// `None` for an empty state.
     pub last_applied: Option<LogId>,
     pub membership: StoredMembership,
-    /// The hash that detects divergence from other replicas.
+    /// The hash used to detect divergence from other replicas.
     pub replica_hash: ReplicaHash,
     /// IDs of removed members, which may never rejoin.
     pub removed: BTreeSet<NodeId>,
-    /// Each member's durable log index, as of the last replica comparison.
+    /// By node ID, the log index up to which each member had the log on disk at the last replica comparison.
     pub kept: BTreeMap<NodeId, u64>,
 }
 

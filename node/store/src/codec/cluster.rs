@@ -63,7 +63,8 @@ impl Record for ClusterRecord {
         })
     }
 
-    /// Prevents an older binary from opening the state, or a snapshot, of a cluster that has been upgraded.
+    /// The record needs the current cluster version, so an older binary cannot open an upgraded cluster's state or
+    /// snapshots.
     fn min_cluster_version(&self) -> u16 {
         self.version
     }

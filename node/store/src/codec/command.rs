@@ -1,4 +1,4 @@
-//! Protobuf conversions for the commands that have a dedicated message.
+//! Protobuf conversions for commands that have their own protobuf message, rather than being embedded as JSON.
 
 use confman_core::identity::Identity;
 use confman_core::proposal::{

@@ -1,7 +1,7 @@
 //! Embeds settings and infrequent commands in a protobuf message as canonical JSON.
 //!
-//! Digests are computed from this JSON and users write it, so it is as stable as protobuf tags: fields are only added,
-//! and unknown fields are rejected. Frequently written types have dedicated messages instead.
+//! Digests are computed from this JSON and users write it, so the JSON format must be as stable as protobuf tags:
+//! fields are only added, and unknown fields are rejected. Frequently written types have dedicated messages instead.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -17,7 +17,7 @@ impl DocumentBody {
         }
     }
 
-    /// `field` names the field in errors.
+    /// Deserializes the embedded JSON. `field` is the field name to report in an error.
     pub(super) fn read<T: DeserializeOwned>(&self, field: &'static str) -> Result<T, CodecError> {
         super::field::map_field_error(serde_json::from_str(&self.json), field)
     }

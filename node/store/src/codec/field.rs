@@ -57,7 +57,7 @@ pub(super) fn parse_optional_id<T: TextId>(text: Option<&str>, field: &'static s
     text.map(|text| parse_id(text, field)).transpose()
 }
 
-/// A digest must be exactly 32 bytes.
+/// Decodes a digest, which must be exactly 32 bytes.
 pub(super) fn decode_digest(bytes: &[u8], field: &'static str) -> Result<Digest, CodecError> {
     let bytes = <[u8; 32]>::try_from(bytes).map_err(|_| CodecError::Field {
         field,
@@ -78,7 +78,7 @@ pub(super) fn decode_time(millis: i64) -> Timestamp {
     Timestamp::from_millis(millis)
 }
 
-/// Protobuf carries a `u8` as `u32`.
+/// Decodes a `u8` field, which protobuf carries as `u32`.
 pub(super) fn decode_u8(value: u32, field: &'static str) -> Result<u8, CodecError> {
     map_field_error(u8::try_from(value), field)
 }

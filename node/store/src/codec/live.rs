@@ -1,4 +1,4 @@
-//! The row that stores a key's live value, and partial views of it that avoid encoding or decoding the value.
+//! The row that stores a key's live value, and variants of that row that avoid encoding or decoding the value.
 
 use bytes::Bytes;
 use confman_core::entry::{Version, VersionHead};
@@ -7,7 +7,7 @@ use super::field::{decode_optional_digest, encode_digest, required};
 use super::proto::{InlineLiveRowBody, LiveRowBody, LiveRowHeadBody, VersionHeadBody};
 use super::{CodecError, HEADER_BYTES, Kind, Record};
 
-/// The row for a key's live value: the version itself, or a pointer to it if it is large.
+/// The row for a key's live value: the version itself, or only the version number if the value is large.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LiveRow {
     /// A small version, duplicated from the history so that a read needs one lookup.
@@ -92,7 +92,8 @@ impl Record for VersionHead {
     }
 }
 
-/// A [`LiveRow`] decoded without its value: only the version number, digest and position that the rules need.
+/// A [`LiveRow`] decoded without its value. It has only the version number, digest and position, which is all that
+/// applying a command needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LiveRowHead {
     Inline(VersionHead),

@@ -27,7 +27,8 @@ impl EncodedProposal {
     /// Decodes the proposal.
     ///
     /// # Errors
-    /// If it cannot be decoded. For a committed entry this must stop the node: skipping it would make replicas diverge.
+    /// If the bytes are not a valid proposal. For a committed entry this must stop the node, because skipping the entry
+    /// would make replicas diverge.
     pub fn decode(&self) -> Result<Proposal, CodecError> {
         decode(self.as_bytes().clone())
     }
@@ -54,7 +55,8 @@ impl Record for Proposal {
     }
 
     fn from_body(body: ProposalBody) -> Result<Self, CodecError> {
-        // An unknown command decodes as a missing one. The envelope's cluster version should have caught that.
+        // Protobuf decodes an unknown command as a missing one. The envelope's cluster version check should already
+        // have rejected such a proposal.
         let command = body.command.ok_or_else(|| unknown_variant_error("command", 0))?;
         let key = decode_optional_digest(body.idempotency_key.as_deref(), "proposal.idempotencyKey")?;
         let fingerprint = decode_optional_digest(body.fingerprint.as_deref(), "proposal.fingerprint")?;
@@ -70,7 +72,8 @@ impl Record for Proposal {
     }
 
     /// A new command, or a field that changes an existing command's behaviour, needs the cluster version that
-    /// introduced it. `RaiseClusterVersion` needs its target version, which stops any member that does not support it.
+    /// introduced it. `RaiseClusterVersion` needs its target version, so a member that does not support that version
+    /// stops on the entry.
     fn min_cluster_version(&self) -> u16 {
         if let Command::RaiseClusterVersion(raise) = &self.command {
             return raise.to;

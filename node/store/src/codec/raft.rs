@@ -177,6 +177,7 @@ impl Record for Entry {
 pub struct FloorRecord {
     /// Incremented on each write. Of the file's two slots, the one with the higher sequence is current.
     pub sequence: u64,
+    /// ID of the last acknowledged log entry.
     pub last: Option<LogId>,
     pub vote: Option<Vote>,
 }

@@ -1,4 +1,4 @@
-//! Records that are stored as a JSON document or as a single number.
+//! `Record` implementations for the types that are stored as a JSON document or as a single number.
 
 use confman_core::api_key::ApiKeyRecord;
 use confman_core::entry::Draft;
@@ -9,6 +9,7 @@ use confman_core::webhook::{Delivery, TargetHealth};
 use super::proto::{DocumentBody, RevisionBody};
 use super::{CodecError, Kind, Record};
 
+/// Implements `Record` for types stored as JSON. Each type must have the same name as its `Kind` variant.
 macro_rules! documents {
     ($($type:ident, $field:literal;)+) => {$(
         impl Record for $type {

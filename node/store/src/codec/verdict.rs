@@ -1,4 +1,5 @@
-//! Protobuf conversion for the result of schema validation, which nearly every write carries into the log.
+//! Protobuf conversion for a `Verdict`, the leader's schema-validation result, which nearly every write carries into
+//! the log.
 
 use confman_core::schema::KeyRules;
 use confman_core::verdict::Verdict;

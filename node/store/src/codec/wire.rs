@@ -1,6 +1,7 @@
-//! Encodes the messages between peers, in the same envelope as on disk. Decoded byte fields share the received buffer.
+//! Encodes and decodes the messages between peers, in the same envelope as on disk. Decoded byte fields share the
+//! received buffer.
 //!
-//! Ordering and authentication are the connection's responsibility.
+//! This module does not order or authenticate messages; the connection does.
 
 use bytes::Bytes;
 use openraft::raft::StreamAppendError;
@@ -16,6 +17,7 @@ use crate::model::{
     TransferRequest, Vote, VoteRequest, VoteResponse,
 };
 
+/// Defines a public encode function and a public decode function for each peer message.
 macro_rules! wire {
     ($($what:literal $type:ty: $encode:ident, $decode:ident;)+) => {$(
         #[doc = concat!("Bytes of ", $what, ".")]

@@ -6,7 +6,7 @@ use super::LARGE_VALUE_BYTES;
 use crate::keys::Family;
 use crate::options::{Options, common_db_options};
 
-/// RocksDB's default; Zstandard ignores it.
+/// RocksDB's default window size. The options call requires it, although Zstandard ignores it.
 const ZLIB_WINDOW_BITS: i32 = -14;
 const ZSTD_LEVEL: i32 = 1;
 

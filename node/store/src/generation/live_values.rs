@@ -6,9 +6,9 @@ use std::sync::Arc;
 use confman_core::entry::Version;
 use parking_lot::RwLock;
 
-/// The whole cache is cleared when it exceeds this size.
+/// Size limit of the cache in bytes. Once it is exceeded, the next insert clears the whole cache.
 const MAX_CACHE_BYTES: usize = 16 << 20;
-/// Larger values are not cached.
+/// Size of the largest value that is cached, in bytes.
 const MAX_VALUE_BYTES: usize = 16 << 10;
 /// Approximate memory of a version, excluding its value.
 const VERSION_OVERHEAD_BYTES: usize = 512;
@@ -25,7 +25,7 @@ struct Inner {
     epoch: u64,
 }
 
-/// The write counter at the time of a cache miss. It detects a write between reading a value and caching it.
+/// The cache's write counter at the time of a miss. Used to detect a write between reading a value and caching it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CacheEpoch(u64);
 
@@ -36,13 +36,13 @@ impl CacheEpoch {
 }
 
 impl LiveValueCache {
-    /// On a miss, returns the epoch to pass to `insert`.
+    /// Returns the cached version, or on a miss the epoch to pass to `insert`.
     pub(crate) fn get(&self, key: &[u8]) -> Result<Arc<Version>, CacheEpoch> {
         let inner = self.0.read();
         inner.versions.get(key).cloned().ok_or(CacheEpoch(inner.epoch))
     }
 
-    /// Caches a version read from the database, unless a write has overlapped or followed `epoch`.
+    /// Caches a version read from the database, unless it is too large or a write has overlapped or followed `epoch`.
     pub(crate) fn insert(&self, key: Vec<u8>, version: &Arc<Version>, epoch: CacheEpoch) {
         let memory = approximate_size(version);
         if memory > VERSION_OVERHEAD_BYTES + MAX_VALUE_BYTES {

@@ -34,7 +34,7 @@ impl QueueHead {
         Ok(found)
     }
 
-    /// Lowers the bound if `rows` has an earlier key, which happens under a leader whose clock is behind.
+    /// Moves the lower bound back if `rows` has an earlier key, which happens under a leader whose clock is behind.
     pub(super) fn record_writes(&mut self, rows: &RowChanges) {
         if let Some((first, _)) = rows.range(vec![self.prefix]..).next()
             && *first < self.lower_bound

@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
-/// The whole cache is cleared when it exceeds this size.
+/// Size limit of the cache in bytes. Once it is exceeded, the next insert clears the whole cache.
 const MAX_CACHE_BYTES: usize = 8 << 20;
-/// Larger rows are not cached.
+/// Size of the largest row that is cached, in bytes.
 const MAX_ROW_BYTES: usize = 8 << 10;
 /// Approximate memory of a cached row, excluding its key and value.
 const ROW_OVERHEAD_BYTES: usize = 96;
@@ -23,7 +23,7 @@ impl RowCache {
         self.rows.get(key).map(Option::as_deref)
     }
 
-    /// A row that is too large evicts the old one instead of being cached.
+    /// Caches `row` under `key`. If the row is too large to cache, only removes the previous entry for `key`.
     pub(super) fn set(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
         let size = |row: &Option<Vec<u8>>| row.as_ref().map_or(0, Vec::len);
         let key_bytes = ROW_OVERHEAD_BYTES + key.len();

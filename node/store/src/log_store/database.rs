@@ -58,7 +58,7 @@ pub(super) struct RecoveredLog {
     pub(super) last: Option<LogId>,
 }
 
-/// `options.rs` explains these settings.
+/// Returns the RocksDB options of the log database. `options.rs` explains the choices.
 fn db_options(settings: &Options) -> rocksdb::Options {
     let mut options = common_db_options();
     options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
@@ -90,7 +90,7 @@ fn column_family_descriptors(settings: &Options, cache: &Cache) -> [ColumnFamily
     ]
 }
 
-/// Also returns the options, which hold RocksDB's statistics.
+/// Opens or creates the log database in `dir`. Also returns its options, which give access to RocksDB's statistics.
 pub(super) fn open(dir: &Path, settings: &Options, cache: &Cache) -> Result<(DB, rocksdb::Options), LogError> {
     record_headers::check_record_headers(dir)?;
     let options = db_options(settings);

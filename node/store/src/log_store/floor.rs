@@ -29,7 +29,7 @@ const FLOOR_FILE_NAME: &str = "floor";
 const SLOT_BYTES: usize = 4096;
 const SLOT_COUNT: u64 = 2;
 
-/// The last entry and the vote that the log must at least contain.
+/// The last entry and the vote that this node has acknowledged. The log must not be behind either of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DurabilityFloor {
     pub(crate) last: Option<LogId>,
@@ -87,10 +87,10 @@ impl FloorFile {
         Ok(created)
     }
 
-    /// Opens the file of an existing data directory.
+    /// Opens the floor file of an existing data directory.
     ///
     /// # Errors
-    /// If it is missing or neither slot is readable, because it is then unknown what was acknowledged.
+    /// If the file is missing or neither slot is readable, because it is then unknown what this node acknowledged.
     pub(crate) fn open(dir: &Path) -> io::Result<Self> {
         let file = OpenOptions::new()
             .read(true)

@@ -25,6 +25,7 @@ use crate::{codec, crash_point, keys};
 /// After this much idle time the commit index is synced on its own. A busy log writes it along with its appends.
 const COMMIT_INDEX_SAVE_DELAY: Duration = Duration::from_millis(250);
 
+/// A write in the flusher's queue.
 pub(super) enum LogWrite {
     Append {
         entries: Vec<Entry>,
@@ -72,7 +73,7 @@ struct WriteGroup {
     entries: usize,
     bytes: usize,
     last_sequence: u64,
-    /// The log's last ID once this group is written.
+    /// ID of the log's last entry once this group is written.
     last_log_id: Option<LogId>,
     vote: Option<Vote>,
     committed: Option<LogId>,
@@ -108,7 +109,8 @@ pub(super) struct Flusher {
     pub(super) floor_deadline: Option<Instant>,
     /// The commit index as openraft last reported it.
     pub(super) latest_committed: Arc<RwLock<Option<LogId>>>,
-    /// When to check whether the commit index has advanced; `None` if the saved one covers the whole log.
+    /// When to check whether the commit index has advanced; `None` if the saved commit index covers the whole log, or
+    /// the storage has failed.
     pub(super) commit_deadline: Option<Instant>,
 }
 
@@ -275,8 +277,8 @@ impl Flusher {
         self.counters.durable_index.store(index, Ordering::Relaxed);
     }
 
-    /// Adds the commit index to the batch if it has changed; it bounds what a restart replays. A crash may lose the
-    /// latest value, which the leader then sends again.
+    /// Adds the commit index to the batch if it has changed. The saved commit index determines how far a restart
+    /// replays the log. A crash may lose the latest value, which the leader then sends again.
     fn add_commit_index(&mut self, group: &mut WriteGroup) {
         if let Some(committed) = group.committed
             && self.saved_committed != group.committed
@@ -292,9 +294,11 @@ impl Flusher {
         self.commit_deadline = may_advance.then(|| Instant::now() + COMMIT_INDEX_SAVE_DELAY);
     }
 
-    /// Saves the commit index if it has advanced. Otherwise a node that restarts without a leader would serve older values than before.
+    /// Saves the commit index if it has advanced. Without this, a node that restarts without a leader would serve older
+    /// values than it did before the restart.
     fn save_commit_index(&mut self) {
-        // Read before the queue is checked: every append and truncation that it depends on was queued earlier.
+        // Read the commit index before checking that the queue is empty: every append and truncation that the index
+        // depends on was queued before it was set.
         let committed = *self.latest_committed.read();
         if self.saved_committed < committed && committed <= self.durable.last && self.queue.is_empty() {
             self.write_group(WriteGroup {
@@ -316,11 +320,12 @@ impl Flusher {
         }
     }
 
-    /// Must run before a truncation to `last` reaches the disk, or a crash could leave the log below the floor.
+    /// Lowers the floor to `last`. Must run before a truncation to `last` reaches the disk, or a crash could leave the
+    /// log below the floor.
     fn lower_floor(&mut self, last: Option<LogId>) {
         let floor = self.floor.get();
         if self.fault.check().is_ok() && floor.last > last {
-            // A failure raises a fault, which the next group reports.
+            // Ignore the error: a failure raises a storage fault, which the next group's write reports.
             drop(self.write_floor(DurabilityFloor { last, ..floor }));
         }
     }
@@ -328,7 +333,7 @@ impl Flusher {
     fn raise_floor(&mut self) {
         self.floor_deadline = None;
         if self.fault.check().is_ok() {
-            // A failure raises a fault, which every later write reports.
+            // Ignore the error: a failure raises a storage fault, which every later write reports.
             drop(self.write_floor(self.durable));
         }
     }

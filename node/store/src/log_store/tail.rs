@@ -50,6 +50,7 @@ pub(super) enum TailLookup {
     OnDiskUntil(u64),
     /// The entry has been purged; the log begins at the given index.
     BeginsAt(u64),
+    /// The requested index is past the end of the log.
     PastEnd,
 }
 

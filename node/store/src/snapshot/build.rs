@@ -1,4 +1,5 @@
-//! Builds a snapshot: takes a RocksDB checkpoint, writes its manifest, and renames it into place. Does not block apply.
+//! Builds a snapshot: takes a RocksDB checkpoint, writes its manifest, and renames it into place. The state machine
+//! keeps applying entries meanwhile.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -77,7 +78,7 @@ pub(super) fn promote_to_newest(
         .snapshots_dir
         .join(snapshot_dir_name(manifest.meta.last_log_id.as_ref()));
     if target.exists() {
-        // Left over from a crash before it became the newest, so nothing refers to it.
+        // A crash left this directory behind before it became the newest snapshot, so nothing refers to it.
         fs::remove_dir_all(&target).map_err(SnapshotError::file_error("remove", &target))?;
     }
     durable::rename_and_sync(dir, &target).map_err(SnapshotError::file_error("rename", dir))?;
@@ -110,7 +111,7 @@ fn create_checkpoint(
         .and_then(|checkpoint| checkpoint.create_checkpoint(&files))
         .map_err(SnapshotError::Checkpoint)?;
     crash_point::reach("build-after-checkpoint");
-    // Apply continues concurrently, so read the applied position from the checkpoint itself.
+    // The state machine keeps applying entries concurrently, so read the applied position from the checkpoint itself.
     let applied = Generation::peek_applied_row(&files)?;
     Ok(SnapshotManifest {
         meta: SnapshotMeta {
@@ -141,8 +142,8 @@ fn checksum_state_files(dir: &Path, previous: Option<&SnapshotDir>) -> Result<Ve
     Ok(found)
 }
 
-/// Returns the manifest entry of `previous` for `path`, if both are hard links to the same file. RocksDB never modifies
-/// a finished table.
+/// Returns the manifest entry in `previous` for the file `name`, if that file and `path` are hard links to the same
+/// inode. The checksum is then still valid, because RocksDB never modifies a finished table file.
 fn find_linked_file(previous: &SnapshotDir, path: &Path, name: &str) -> Option<SnapshotFile> {
     let known = previous.manifest().files.iter().find(|file| file.name == name)?;
     let (old, new) = (fs::metadata(previous.file_path(name)).ok()?, fs::metadata(path).ok()?);

@@ -24,6 +24,7 @@ use crate::snapshot_dir::{FILES_DIR_NAME, SnapshotDir, SnapshotError, write_mani
 use crate::state::{SharedState, VisibleState};
 use crate::{crash_point, durable};
 
+/// Name of the file that holds the name of the live generation.
 const CURRENT: &str = "CURRENT";
 const GENERATION_PREFIX: &str = "gen-";
 
@@ -70,7 +71,7 @@ fn mismatch_error(found: &SnapshotMeta, announced: &SnapshotMeta) -> SnapshotErr
     }
 }
 
-/// Links `snapshot` into the snapshots directory as this node's newest, unless it already is.
+/// Links `snapshot` into the snapshots directory as this node's newest, unless it is the newest already.
 fn store_as_newest(shared: &SharedState, snapshot: &SnapshotDir) -> Result<SnapshotDir, SnapshotError> {
     let current = shared.snapshot.lock().clone();
     if let Some(current) = current
@@ -119,7 +120,8 @@ fn read_current_generation(state_dir: &Path) -> Result<u64, SnapshotError> {
     number.ok_or(SnapshotError::NoCurrent { path })
 }
 
-/// Opens the live generation and the newest snapshot, and deletes any others left by a crash.
+/// Opens the live generation and the newest snapshot, and deletes any other generations and snapshots that a crash
+/// left.
 pub(crate) fn open_state(
     state_dir: &Path,
     snapshots_dir: &Path,
@@ -138,8 +140,8 @@ pub(crate) fn open_state(
         }
     }
     let state = VisibleState::load(Arc::new(Generation::open(&live, options, cache)?))?;
-    // Do this after the state has opened. An unreadable snapshot is deleted, which must not happen if a newer binary
-    // wrote both.
+    // Load the snapshot only after the state has opened. Loading deletes an unreadable snapshot, which must not happen
+    // if a newer binary wrote the state and the snapshot.
     Ok((state, load_newest_snapshot(snapshots_dir)?))
 }
 

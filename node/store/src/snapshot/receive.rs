@@ -38,7 +38,7 @@ impl SnapshotInbox {
     }
 
     /// Finds the files of `manifest` in an interrupted transfer or in the newest snapshot, which may have come from the
-    /// same member.
+    /// same sender. Returns each file's index in the manifest and its local path.
     fn find_existing(&self, manifest: &SnapshotManifest) -> Vec<(u32, PathBuf)> {
         let partial = self.shared.partial_snapshot.lock();
         let newest = self.shared.snapshot.lock().clone();
@@ -99,12 +99,13 @@ impl SnapshotInbox {
     }
 }
 
-/// Files with the same name, length and checksum are considered equal.
+/// Returns the name, length and checksum of `file`. Two files that agree on all three are considered equal.
 fn file_identity(file: &SnapshotFile) -> (&str, u64, u32) {
     (&file.name, file.length, file.crc32c)
 }
 
-/// An incoming snapshot transfer. If dropped before [`Self::finish`], its complete files are kept for the next one.
+/// An incoming snapshot transfer. If it is dropped before [`Self::finish`], its complete files are kept for the next
+/// transfer.
 pub struct SnapshotReceiver {
     shared: Arc<SharedState>,
     snapshot: SnapshotDir,
@@ -120,7 +121,8 @@ impl SnapshotReceiver {
     /// Writes the next chunk. Blocking.
     ///
     /// # Errors
-    /// If the chunk is out of order, or a file does not match the manifest. Either ends the transfer.
+    /// If the chunk is out of order, a file does not match the manifest, or on an I/O error. The caller must then
+    /// abandon the transfer.
     pub fn write(&mut self, chunk: &SnapshotChunk) -> Result<(), SnapshotError> {
         self.finish_completed_files()?;
         let file = index_to_u32(self.file_index);

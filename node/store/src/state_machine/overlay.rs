@@ -1,4 +1,5 @@
-//! Turns the rules' changes into database rows, and stages them so that later entries of a batch see earlier ones.
+//! Turns the state changes from `confman_core::apply` into database rows, and stages them so that later entries of a
+//! batch see the changes of earlier ones.
 //!
 //! Also maintains the secondary indexes and the live-value rows. Nothing is written until `commit`.
 
@@ -25,11 +26,11 @@ use crate::view::rows::{RowSource, View, descendant_namespaces};
 /// The visible state with the current batch's changes layered on top.
 pub(crate) struct Overlay {
     base: Arc<VisibleState>,
-    /// Sorted by key, because RocksDB inserts rows fastest in order.
+    /// The staged rows. Sorted by key, because RocksDB inserts rows fastest in order.
     rows: RowChanges,
     /// Total size of all staged writes, including overwritten ones.
     staged_bytes: usize,
-    /// `None` is a deletion.
+    /// The namespaces that this batch changed; `None` marks a deleted one.
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
     cluster: Option<Arc<ClusterRecord>>,
     changes_api_keys: bool,
@@ -212,7 +213,8 @@ impl View<Overlay> {
         Ok(())
     }
 
-    /// Stages a key's live row, and its `ConfigEntry` row unless that would only name the live version.
+    /// Stages a key's live row, and its `ConfigEntry` row unless that row would hold nothing but the live version
+    /// number.
     fn put_entry(&mut self, entry: &ConfigEntry) -> Result<(), ReadError> {
         let ConfigEntry {
             namespace, key, live, ..
@@ -300,7 +302,7 @@ impl View<Overlay> {
         self.stage_row(key, Some(codec::encode(record)));
     }
 
-    /// An index row has an empty value.
+    /// Stages a secondary-index row, which has a key and an empty value.
     fn put_index_row(&mut self, key: Vec<u8>) {
         self.stage_row(key, Some(Vec::new()));
     }
@@ -358,7 +360,7 @@ impl View<Overlay> {
     }
 }
 
-/// Inline if the value is small, otherwise only the version number.
+/// Builds the live row for `version`: the whole version if its value is small, otherwise only the version number.
 fn to_live_row(version: Version) -> LiveRow {
     let bytes = version.value.as_ref().map_or(0, |value| value.canonical_bytes().len());
     if bytes < LARGE_VALUE_BYTES {

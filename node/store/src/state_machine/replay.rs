@@ -67,7 +67,8 @@ impl<'s> LogReplayer<'s> {
         Ok(last)
     }
 
-    /// Applies one entry, whose index may skip ahead, and replaces the membership. Writes nothing if it is rejected.
+    /// Applies one entry, whose index may skip ahead, and replaces the membership. Writes nothing if the entry's
+    /// command is rejected.
     pub(crate) fn apply_with_membership(
         shared: &'s Arc<SharedState>,
         entry: Entry,

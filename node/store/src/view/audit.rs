@@ -22,12 +22,13 @@ pub struct AuditPosition {
     pub seq: u32,
 }
 
-/// A range of the audit log. For the next page, use [`Page::next`] as an excluded bound at the end where reading began.
+/// A range of the audit log. For the next page, replace the bound at which reading starts (`from` when oldest first,
+/// `to` when newest first) with an excluded [`Page::next`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AuditRange {
-    /// The bound at the old end.
+    /// The bound towards older events.
     pub from: Bound<AuditPosition>,
-    /// The bound at the new end.
+    /// The bound towards newer events.
     pub to: Bound<AuditPosition>,
     pub order: ScanOrder,
     pub limit: usize,
@@ -38,7 +39,9 @@ pub struct AuditRange {
 /// A filter's decision on one audit event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FilterAction {
+    /// Include the event in the page.
     Keep,
+    /// Skip the event and continue.
     PassOver,
     /// Skip the event and stop; this is the last page.
     End,
@@ -62,7 +65,8 @@ impl SnapshotView<'_> {
         })
     }
 
-    /// Like [`Self::audit_in_subtree`], but includes ancestors' events that changed the effective values of `path`.
+    /// Like [`Self::audit_events_in_subtree`], but includes ancestors' events that changed the effective values of
+    /// `path`.
     pub fn audit_events_with_inherited(
         &self,
         path: &NamespacePath,

@@ -39,8 +39,8 @@ impl Iterator for OwnKeys<'_, '_> {
 
 impl<'r> View<SnapshotRows<'r>> {
     /// Passes each effective value to `visit` in key order, until `budget` is used up. `layers` is the namespace
-    /// followed by those that it inherits from, nearest first. Returns the `after` of the next page, or `None` on the
-    /// last.
+    /// followed by those that it inherits from, nearest first. Returns the cursor to pass as `after` for the next page,
+    /// or `None` on the last page.
     pub fn visit_effective_versions(
         &self,
         layers: &[NamespacePath],

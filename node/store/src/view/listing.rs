@@ -24,10 +24,10 @@ pub struct PageBudget {
 }
 
 impl PageBudget {
-    /// The default, which bounds the memory of one page.
+    /// The default byte limit, which bounds the memory of one page.
     pub const DEFAULT_BYTES: usize = 4 << 20;
 
-    /// Uses the default byte limit.
+    /// Returns a budget for `items` items, with the default byte limit.
     pub const fn for_items(items: usize) -> Self {
         Self {
             items,
@@ -45,6 +45,7 @@ impl PageBudget {
     }
 }
 
+/// Selects the live values in `namespace` whose keys start with `prefix` and sort after `after`.
 #[derive(Clone, Copy, Debug)]
 pub struct LiveRange<'a> {
     pub namespace: &'a NamespacePath,
@@ -103,7 +104,8 @@ impl RangeScan {
 }
 
 impl View<super::SnapshotRows<'_>> {
-    /// Calls `visit`, which returns the bytes to charge, for each row within `budget`. Returns true if rows remain.
+    /// Calls `visit` for each row until `budget` is used up; `visit` returns the bytes to charge for the row. Returns
+    /// true if rows remain.
     pub(super) fn scan(
         &self,
         scan: RangeScan,
@@ -162,6 +164,7 @@ impl SnapshotView<'_> {
         self.filter_entry_keys(namespace, limit, |entry| entry.live.is_none())
     }
 
+    /// Returns the live keys in `namespace` that are marked final.
     pub fn final_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
         self.filter_entry_keys(namespace, usize::MAX, |entry| {
             entry.live.is_some() && entry.meta.is_final
@@ -184,8 +187,8 @@ impl SnapshotView<'_> {
         Ok(found)
     }
 
-    /// Passes each live version in `range` to `visit` in key order, until `budget` is used up. Returns the `after` of
-    /// the next page, or `None` on the last.
+    /// Passes each live version in `range` to `visit` in key order, until `budget` is used up. Returns the cursor to
+    /// pass as `after` for the next page, or `None` on the last page.
     pub fn visit_live_versions(
         &self,
         range: LiveRange<'_>,
@@ -252,7 +255,7 @@ impl SnapshotView<'_> {
         Ok(Page { items, next })
     }
 
-    /// Ordered by ID. Not paged, so the time grows with the number of unfinished deliveries.
+    /// Passes each unfinished webhook delivery to `visit`, in ID order. Not paged, so the time grows with their number.
     pub fn visit_deliveries(&self, mut visit: impl FnMut(Delivery)) -> Result<(), ReadError> {
         let scan = RangeScan::for_prefix(Family::State, vec![keys::DELIVERIES_PREFIX]);
         let mut budget = PageBudget {

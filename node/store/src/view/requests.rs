@@ -12,7 +12,7 @@ use crate::view::rows::RowSource as _;
 
 #[derive(Clone, Copy, Debug)]
 pub struct RequestRange<'a> {
-    /// The root of the subtree.
+    /// The namespace at the root of the subtree to list.
     pub below: &'a NamespacePath,
     pub only_open: bool,
     /// Start before this request, given as the log index of its submission and its ID.
@@ -20,7 +20,7 @@ pub struct RequestRange<'a> {
 }
 
 impl SnapshotView<'_> {
-    /// Ordered by ID.
+    /// Returns a page of the requests in `state`, ordered by ID.
     pub fn list_requests_by_state(
         &self,
         state: RequestState,
@@ -65,7 +65,7 @@ impl SnapshotView<'_> {
         Ok(rows.len())
     }
 
-    /// Ordered by ID.
+    /// Returns up to `limit` open requests in `namespace`, ordered by ID.
     pub fn list_open_requests(
         &self,
         namespace: &NamespacePath,

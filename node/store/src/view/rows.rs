@@ -1,4 +1,5 @@
-//! Implements the rules' `StateView` over any source of rows: a database snapshot, the latest rows, or a staged batch.
+//! Implements `confman_core`'s `StateView` over any source of rows: a database snapshot, the latest rows, or a staged
+//! batch.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -27,7 +28,7 @@ pub trait RowSource {
     /// Namespaces strictly below `path`, in path order.
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>>;
     fn cluster(&self) -> Option<Arc<ClusterRecord>>;
-    /// `None` before the first event.
+    /// Returns the head of the audit chain, or `None` before the first event.
     fn audit_head(&self) -> Result<Option<AuditHead>, ReadError> {
         self.get_record(Family::State, keys::AUDIT_HEAD_KEY)
     }
@@ -59,7 +60,8 @@ pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> 
 pub struct View<R>(pub(crate) R);
 
 impl<R: RowSource> View<R> {
-    /// `None` if the key is deleted or never existed. One lookup, or two for a large value.
+    /// Returns a key's live version, or `None` if the key is deleted or never existed. Costs one lookup, or two for a
+    /// large value.
     pub fn get_live_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, ReadError> {
         let row: Option<LiveRow> = self
             .0
@@ -92,7 +94,7 @@ impl<R: RowSource> View<R> {
         }
     }
 
-    /// Includes expired and revoked keys.
+    /// Returns the API key whose token has the digest `hash`, even if it is expired or revoked.
     pub fn api_key_by_hash(&self, hash: Digest) -> Result<Option<ApiKeyRecord>, ReadError> {
         match self.first_key_suffix(&keys::api_key_hash_index_prefix(hash))? {
             Some(name) => self.api_key(&name),
@@ -100,7 +102,7 @@ impl<R: RowSource> View<R> {
         }
     }
 
-    /// Returns the rest of the first row key that starts with `prefix`.
+    /// Finds the first row key that starts with `prefix`, and returns the part after the prefix.
     fn first_key_suffix(&self, prefix: &[u8]) -> Result<Option<String>, ReadError> {
         let first = self.0.list_row_keys(Family::State, prefix, 1)?;
         let rest = first.first().and_then(|key| key.get(prefix.len()..));

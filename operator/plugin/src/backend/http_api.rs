@@ -31,7 +31,7 @@ pub(crate) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<Pu
     })
 }
 
-/// Oldest first.
+/// Lists the open requests that match `filter`, oldest first.
 pub(crate) async fn list_open(
     nodes: &NodeConnection,
     mut filter: RequestFilter,
@@ -64,7 +64,7 @@ pub(crate) async fn report_submission(
     opened: PublishRequestView,
     wait: WaitArgs,
 ) -> Result<(), Failure> {
-    // Only a read returns the eligible approvers. The request is open even if this read fails.
+    // The eligible approvers are only in the response to a GET. If the GET fails, the request was still submitted.
     let mut request = get_request(nodes, opened.id.as_str()).await.unwrap_or(opened);
     print_effective_changes(&inheritance::effective_lines(&request));
     warnings::print_all(&warnings::from_response(&request.warnings));
@@ -84,8 +84,8 @@ pub(crate) async fn report_submission(
     print_outcome(options, &request, None)
 }
 
-/// Prints the status line. Fails if the request ended unpublished or was undone, unless the caller's `decision` caused
-/// that.
+/// Prints the request's status line. Returns it as an error instead if the request ended unpublished or was undone,
+/// unless the caller's `decision` was to reject, withdraw or undo.
 fn print_outcome(options: &Options, request: &PublishRequestView, decision: Option<Decision>) -> Result<(), Failure> {
     let is_live = request.state == RequestState::Published && request.undone.is_none();
     let has_failed = request.state.is_final() && !is_live;
@@ -113,12 +113,13 @@ pub(crate) async fn send_decision(
     };
     let mut decided = decided.map_err(|error| nodes.to_failure(&format!("{} {id}", decision.verb()), &error))?;
     if !decided.state.is_final() {
-        // Only a read returns what the request still waits for.
+        // Only the response to a GET says what the request still waits for.
         decided = get_request(nodes, id.as_str()).await.unwrap_or(decided);
     }
     print_outcome(options, &decided, Some(decision))
 }
 
+/// Returns the ID of the one open request on which the caller can make `decision`. Fails if there are none or several.
 pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decision) -> Result<String, Failure> {
     if decision == Decision::Undo {
         return Err(FailureKind::Usage.with_message("without Kubernetes, name the request to undo, such as pr-12"));

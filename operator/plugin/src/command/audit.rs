@@ -18,7 +18,7 @@ use crate::text::excerpt;
 /// Arguments of `audit`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Audit {
-    /// A key, or a namespace with its descendants. Default: the only `ConfigNamespace`.
+    /// A key, or a namespace with its descendants. Default: the topmost `ConfigNamespace`, else /.
     #[arg(id = "place", value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
     location: Option<String>,
     /// Maximum number of events, newest first.
@@ -38,8 +38,8 @@ pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Fai
     let limit = usize::from(args.limit);
     let mut events = fetch_newest_events(&nodes, &location.namespace, location.key.as_ref(), limit).await?;
     if let (true, Some(_), Ok(namespace)) = (events.is_empty(), &location.key, location.as_namespace()) {
-        // The apparent key may be a namespace without a `ConfigNamespace` here. If it is neither, the nodes report
-        // that.
+        // The last path segment, parsed as a key, may really be a namespace that has no `ConfigNamespace` here. If it
+        // is neither, the nodes return an error.
         events = fetch_newest_events(&nodes, &namespace, None, limit).await?;
     }
     if events.is_empty() {
@@ -85,7 +85,7 @@ async fn fetch_newest_events(
     Ok(events)
 }
 
-/// Verifies the hash chain on the client, so a lying node would have to break SHA-256.
+/// Verifies the audit log's hash chain on the client, so that a dishonest node would have to break SHA-256 to forge it.
 async fn verify_chain(
     connection: &Connection,
     nodes: &NodeConnection,

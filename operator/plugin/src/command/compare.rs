@@ -15,16 +15,16 @@ use crate::view::EffectiveView;
 /// Arguments of `compare`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Compare {
-    /// A namespace, whose values are shown with -.
+    /// The first namespace, whose values are shown with -.
     a: String,
-    /// Another, whose values are shown with +.
+    /// The second namespace, whose values are shown with +.
     b: String,
-    /// Exit with 7 if they differ.
+    /// Exit with 7 if any value differs.
     #[arg(long)]
     exit_code: bool,
 }
 
-/// For a sensitive key, only says that the values differ.
+/// Prints a diff for each key that differs between the two namespaces. The values of a sensitive key are not shown.
 pub(crate) async fn run(connection: &Connection, args: &Compare) -> Result<(), Failure> {
     let first = EffectiveView::read(connection, &args.a).await?;
     let second = EffectiveView::read(connection, &args.b).await?;

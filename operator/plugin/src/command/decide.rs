@@ -1,6 +1,6 @@
-//! `approve`, `reject`, `publish`, `withdraw` and `undo`: show a request, ask for confirmation, and submit a review
+//! `approve`, `reject`, `publish`, `withdraw` and `undo`: show a request, prompt for confirmation, and submit a review
 //! bound to the digest of exactly what was shown. With Kubernetes the review is written to the object's status, and the
-//! operator relays it to the nodes; in direct mode it is sent to them.
+//! operator relays it to the nodes; in direct mode it is sent straight to the nodes.
 
 mod governance;
 pub(super) mod undo;
@@ -96,8 +96,9 @@ impl DecisionInput<'_> {
         }
     }
 
-    /// Asks the caller to confirm the change just shown. Nobody may approve content they were not shown, so after a
-    /// truncated diff this takes `--digest`; `truncation_hint` then says how to read the rest.
+    /// Prompts the caller to confirm the change just shown. Nobody may approve content they were not shown, so
+    /// approving or publishing after a truncated diff requires `--digest`; `truncation_hint` then says how to read the
+    /// rest.
     fn confirm(&self, name: &str, digest: &str, truncation_hint: Option<String>) -> Result<(), Failure> {
         let publishes = matches!(self.decision, Decision::Approve | Decision::Publish);
         if let Some(hint) = truncation_hint.filter(|_| publishes && self.digest.is_none()) {
@@ -197,7 +198,7 @@ fn closed_error(name: &str, state: &str) -> Failure {
     FailureKind::Rejected.with_message(format!("{name} is {state}: it can no longer be reviewed"))
 }
 
-/// Asks a yes-or-no question. Fails if standard input is not a terminal.
+/// Prompts for a yes-or-no confirmation of `decision`. Fails if standard input is not a terminal.
 fn prompt_yes_no(decision: Decision, name: &str, digest: &str) -> Result<bool, Failure> {
     let verb = decision.verb();
     if !io::stdin().is_terminal() {

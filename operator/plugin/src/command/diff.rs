@@ -67,7 +67,8 @@ async fn diff_manifests(connection: &Connection, args: &Diff) -> Result<(), Fail
     }
 }
 
-/// Prints the diff. An argument that contains `/` is a key; anything else is a request name.
+/// Prints the diff of the `-f` manifests or of the target. A target that contains `/` is a key; anything else is a
+/// request name.
 pub(crate) async fn run(connection: &Connection, args: &Diff) -> Result<(), Failure> {
     let output = connection.options.output;
     let Some(target) = &args.target else {

@@ -1,5 +1,5 @@
-//! `doctor`: checks the installation, the caller's RBAC, admission, identity and inheritance, and says how to fix what is wrong.
-//! It changes nothing apart from logging in.
+//! `doctor`: checks the installation, the caller's RBAC, admission, identity and inheritance, and suggests a fix for
+//! each problem. It changes nothing apart from logging in.
 
 mod admission;
 mod finding;
@@ -58,7 +58,7 @@ async fn check_admission(
     }
 }
 
-/// Runs the identity and inheritance checks, which share one login.
+/// Runs the identity and inheritance checks, which share one login to the nodes. Returns their findings in that order.
 async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> (Vec<Finding>, Vec<Finding>) {
     let Some(cluster) = cluster else {
         return (skipped_without_cluster(), skipped_without_cluster());

@@ -27,7 +27,7 @@ pub(crate) struct Edit {
 
 type Values = BTreeMap<ConfigKey, ConfigValue>;
 
-/// Keeps the edited file if the submission fails.
+/// Opens the namespace's own values in an editor and submits the changes. Keeps the edited file if that fails.
 pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Failure> {
     let view = EffectiveView::read(connection, &args.name).await?;
     view.require_object_name()?;
@@ -81,7 +81,7 @@ fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> R
     ))
 }
 
-/// Only the caller can read the file.
+/// Writes `text` to a new temporary file that only the current user can read, and returns its path.
 fn write_temp_file(text: &str) -> Result<PathBuf, Failure> {
     let file = tempfile::Builder::new()
         .prefix("confman-edit-")
@@ -92,7 +92,8 @@ fn write_temp_file(text: &str) -> Result<PathBuf, Failure> {
     written.map_err(|error| FailureKind::Runtime.with_message(format!("cannot write a temporary file: {error}")))
 }
 
-/// As in kubectl, the editor may have arguments, such as `code --wait`.
+/// Opens `file` in `KUBE_EDITOR` or `EDITOR` and waits for it to exit. As in kubectl, the editor command may have
+/// arguments, such as `code --wait`.
 fn open_editor(file: &Path) -> Result<(), Failure> {
     let named = ["KUBE_EDITOR", "EDITOR"]
         .into_iter()

@@ -168,7 +168,8 @@ fn history_lines(status: &PublishRequestStatus) -> Vec<String> {
 
 fn render(explanation: &Explanation) -> String {
     let Explanation { why, facts, next } = explanation;
-    // `explain` ends the sentence with a full stop, which is redundant after a quoted message that has its own.
+    // `build_explanation` ends the sentence with a full stop, which is redundant after a quoted message that has its
+    // own.
     let why = why.strip_suffix('.').filter(|rest| rest.ends_with('.')).unwrap_or(why);
     let mut text = format!("{BOLD}{}{BOLD:#}\n", sanitize(why));
     for fact in facts {

@@ -1,4 +1,4 @@
-//! `export`: the keys of a namespace as a file or a directory, the inverse of `import`.
+//! `export`: writes the keys of a namespace to a file, a directory or standard output. The inverse of `import`.
 
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ pub(crate) struct Export {
     /// Name of the `ConfigNamespace`, or the path of a namespace.
     #[arg(value_name = "NAMESPACE")]
     name: String,
-    /// The format. Default: that of --to-file, else yaml.
+    /// Format of the export. Default: inferred from the name of --to-file, else yaml.
     #[arg(long, value_parser = enum_parser::<Format>())]
     format: Option<Format>,
     /// Write this file instead of standard output.
@@ -39,16 +39,16 @@ pub(crate) struct Export {
     /// Export the value of this key as the whole file.
     #[arg(long, value_parser = ConfigKey::parse, conflicts_with = "flatten")]
     key: Option<ConfigKey>,
-    /// The separator that the keys were flattened with: they are nested again.
+    /// Split the keys at this separator and nest them, reversing the --flatten of an import.
     #[arg(long, value_name = "SEPARATOR", value_parser = parse_separator)]
     flatten: Option<String>,
-    /// How arrays were flattened.
+    /// How arrays were flattened when the keys were imported.
     #[arg(long, value_parser = enum_parser::<ArrayStyle>(), requires = "flatten")]
     arrays: Option<ArrayStyle>,
     /// The Consul folder to put the keys in.
     #[arg(long, value_name = "FOLDER")]
     prefix: Option<String>,
-    /// Who reads a dotenv file. Default: sh.
+    /// The consumer of a dotenv file, which determines how values are quoted. Default: sh.
     #[arg(long, value_parser = enum_parser::<Dialect>())]
     dialect: Option<Dialect>,
     /// Include inherited values.
@@ -190,7 +190,7 @@ fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePat
 }
 
 fn write_directory(directory: &Path, values: &Values, is_sensitive: bool) -> Result<(), Failure> {
-    // On Windows, a key may look like a path.
+    // On Windows, a valid key can still be parsed as a path with several components.
     let is_file_name = |key: &str| Path::new(key).file_name().is_some_and(|name| name == key);
     if let Some(key) = values.keys().find(|key| !is_file_name(key.as_str())) {
         return Err(FailureKind::Rejected.with_message(format!("the key {key} cannot be a file name")));
@@ -202,7 +202,7 @@ fn write_directory(directory: &Path, values: &Values, is_sensitive: bool) -> Res
     values.iter().try_for_each(write)
 }
 
-/// A new file with sensitive values is readable only by its owner.
+/// Writes `bytes` to `path`. On Unix, a newly created file is readable only by its owner if `is_sensitive`.
 fn write_file(path: &Path, bytes: &[u8], is_sensitive: bool) -> Result<(), Failure> {
     let mut options = std::fs::OpenOptions::new();
     #[cfg(unix)]

@@ -25,12 +25,13 @@ use crate::text::{excerpt, sanitize};
 /// Arguments of `get`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Get {
-    /// A key, or a namespace for its effective view. Default: the only `ConfigNamespace`.
+    /// A key, or a namespace for its effective view. Default: the topmost `ConfigNamespace`, else /.
     #[arg(id = "place", value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
     location: Option<String>,
 }
 
-/// Prints only the value, so that scripts can use it. `-o wide` also shows its origin.
+/// Prints a key's bare value, so that scripts can use it, or a table for a namespace. `-o wide` also shows a key's
+/// origin.
 pub(crate) async fn run(options: &Options, args: &Get) -> Result<(), Failure> {
     let path = args.location.as_deref();
     if backend::is_direct_mode(options, path.map_or(Target::Any, Target::Location)).await {

@@ -23,7 +23,7 @@ use crate::text::excerpt;
 /// Arguments of `history`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct History {
-    /// The key.
+    /// The key whose versions to list.
     #[arg(add = ArgValueCandidates::new(candidates::keys))]
     key: String,
 }

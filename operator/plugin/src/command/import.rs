@@ -42,7 +42,7 @@ pub(crate) struct Import {
     change_set: ChangeSetArgs,
 }
 
-/// `None` deletes the key.
+/// The new value of each changed key; `None` deletes the key.
 type Changes = BTreeMap<ConfigKey, Option<ConfigValue>>;
 
 pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure> {
@@ -135,7 +135,7 @@ async fn preview_effective(view: &EffectiveView, imported: &ImportResult, change
     }
 }
 
-/// Refuses values that do not fit into a `PublishRequest` object, and says how else to submit them.
+/// Rejects values that do not fit into a `PublishRequest` object, with advice on how else to submit them.
 fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
     let sizes = changes
         .iter()
@@ -159,7 +159,8 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
     )))
 }
 
-/// Prints the changes, and returns them if they are to be submitted.
+/// Computes the changes against the live values and prints them. Returns `None` if nothing is to be submitted: in a dry
+/// run, or if nothing changes.
 async fn plan_changes(
     options: &Options,
     args: &Import,
@@ -199,7 +200,7 @@ async fn plan_changes(
         keys.entry(kind).or_default().push(key);
     }
     let is_submitted = !args.dry_run && !changes.is_empty();
-    // A request that is submitted reports them itself.
+    // Preview the inherited values only in a dry run; a submitted request reports them itself.
     let effective = if args.dry_run {
         preview_effective(view, imported, &changes).await
     } else {

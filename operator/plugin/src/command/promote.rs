@@ -18,7 +18,7 @@ pub(crate) struct Promote {
     from: String,
     /// The `ConfigNamespace` to copy to. Nothing is deleted there.
     to: String,
-    /// The keys. Default: all that FROM does not inherit.
+    /// The keys to copy. Default: all of FROM's own keys, without inherited ones.
     #[arg(value_parser = ConfigKey::parse)]
     keys: Vec<ConfigKey>,
     #[command(flatten)]

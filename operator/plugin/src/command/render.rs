@@ -30,12 +30,13 @@ pub(crate) struct Render {
     change: ChangeArgs,
     #[command(flatten)]
     files: Files,
-    /// Name of the `ConfigSet`. Default: that of the `ConfigNamespace`.
+    /// Name of the `ConfigSet`. Default: the name of the `ConfigNamespace`.
     #[arg(long, requires = "Files")]
     name: Option<String>,
 }
 
-/// Contacts Kubernetes only to resolve an absolute path or read a `ConfigMap`.
+/// Prints a `ConfigSet` for imported files, or else a `PublishRequest`. Contacts Kubernetes only to resolve an absolute
+/// path or read a `ConfigMap`.
 pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure> {
     if args.files.has_source() {
         return print_manifest(options, &build_config_set(options, args).await?);

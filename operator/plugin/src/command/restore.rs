@@ -46,7 +46,7 @@ pub(crate) async fn revert(connection: &Connection, args: &Revert) -> Result<(),
         body.reverts = Some(id);
     })
     .await
-    // The nodes know a request only by its UID.
+    // The nodes' messages name the request by its UID, so substitute the name that the user gave.
     .map_err(|failure| failure.kind.with_message(failure.message.replace(&uid, &args.request)))
 }
 
@@ -66,7 +66,7 @@ pub(crate) async fn restore(connection: &Connection, args: &Restore) -> Result<(
     .await
 }
 
-/// Has the nodes compute the changes in a dry run, then submits them through Kubernetes like any other request.
+/// Computes the changes in a dry run on the nodes, then submits them through Kubernetes like any other request.
 async fn plan_and_submit(
     connection: &Connection,
     namespace: &ConfigNamespace,

@@ -104,7 +104,8 @@ async fn show_request(connection: &Connection, name: &str) -> Result<(), Failure
     }
 }
 
-/// Returns whether the request awaits this user's approval or publication. Only a hint: the cluster decides.
+/// Returns whether the request awaits this user's approval or publication. This only filters listings; the cluster
+/// decides who may review.
 pub(crate) fn awaits_user(request: &PublishRequest, user: &KubernetesUser) -> bool {
     let Some(status) = &request.status else {
         return false;

@@ -14,7 +14,7 @@ use crate::value::{RequestArgs, object_name_and_key};
 /// Arguments of `rollback`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Rollback {
-    /// The key.
+    /// The key to roll back.
     #[arg(add = ArgValueCandidates::new(candidates::keys))]
     key: String,
     /// The version to roll back to; `kubectl confman history KEY` lists them.

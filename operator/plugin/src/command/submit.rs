@@ -1,5 +1,5 @@
 //! `submit`: creates a request for one key and reports what it waits for. The other commands that create
-//! `PublishRequest` objects share `submit` and `open`.
+//! `PublishRequest` objects share `submit` and `create_and_await_acceptance`.
 
 use std::time::Duration;
 
@@ -21,9 +21,9 @@ use crate::terms::TermOptions;
 use crate::value::{ChangeArgs, RequestArgs};
 use crate::{delivery, draft, warnings};
 
-/// How long to wait for the cluster to accept or reject a new request. Normally this takes a moment.
+/// How long to wait for the cluster to accept or reject a new request.
 const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
-/// How often the same change can be submitted while its earlier request objects still exist.
+/// Limit on the numbered names tried for one change while its earlier request objects still exist.
 const MAX_IDENTICAL_REQUESTS: u32 = 100;
 
 /// Arguments of `submit`.
@@ -134,7 +134,8 @@ pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wai
     connection.print(&outcome.object, || outcome.message.clone() + "\n")
 }
 
-/// Creates the `PublishRequest` and waits until the cluster accepts it. A new object that is rejected is deleted again.
+/// Creates the `PublishRequest` and waits until the cluster accepts it. If the cluster rejects a newly created object,
+/// the object is deleted.
 pub(super) async fn create_and_await_acceptance(
     connection: &Connection,
     request: PublishRequest,
@@ -183,8 +184,8 @@ async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<Wait
     .await
 }
 
-/// Deletes a request that the cluster rejected. Otherwise the operator would retry it, and it might be accepted when
-/// nobody expects that any more.
+/// Deletes request `name` if the cluster rejected its submission. Otherwise the operator would keep retrying, and the
+/// request might unexpectedly be accepted later.
 async fn delete_if_rejected(connection: &Connection, name: &str) {
     let deleted = match connection.get_request(name).await {
         Ok(object) if is_submission_rejected(&object) => connection.delete_request(&object).await,

@@ -18,7 +18,7 @@ use crate::table::{BOLD, DIM};
 /// Arguments of `tree`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Tree {
-    /// The namespace to start from. Default: the only `ConfigNamespace`.
+    /// The namespace to start from. Default: the topmost `ConfigNamespace`, else /.
     #[arg(id = "top", value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
     root: Option<String>,
 }
@@ -49,7 +49,7 @@ pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Fail
     connection.print(&data, || render_tree(root.as_str(), &branches))
 }
 
-/// Draws namespace `root`: its keys first, then its child namespaces.
+/// Renders the tree below namespace `root`: its keys first, then its child namespaces.
 fn render_tree(root: &str, branches: &BTreeMap<String, Vec<&KeyView>>) -> String {
     let mut text = format!("{BOLD}{root}{BOLD:#}\n");
     render_subtree(root, "", branches, &mut text);

@@ -39,7 +39,8 @@ use crate::failure::{Failure, FailureKind};
 use crate::kubeconfig;
 use crate::output::{print_notice, write};
 
-/// Route that lists the `ConfigSet` objects of a config namespace. The nodes do not know about them.
+/// Route that lists the `ConfigSet` objects of a config namespace. The plugin serves it, because the nodes do not know
+/// these objects.
 const CONFIG_SETS_PATH: &str = "/ui/config-sets";
 
 /// Arguments of `ui`.
@@ -48,7 +49,7 @@ pub(crate) struct Ui {
     /// Port on 127.0.0.1. Default: any free one.
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     port: u16,
-    /// Only print the link.
+    /// Print the console's link without opening a browser.
     #[arg(long)]
     no_browser: bool,
 }
@@ -89,7 +90,7 @@ pub(crate) async fn run(connection: Connection, args: &Ui) -> Result<(), Failure
     LocalSet::new().run_until(accept_connections(listener, server)).await
 }
 
-/// Errors are ignored, because the printed link still works.
+/// Opens `url` in the default browser. Errors are ignored, because the user can still open the printed link.
 fn open_browser(url: &str) {
     let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     let mut command = Command::new(opener);

@@ -17,7 +17,7 @@ use crate::text::{excerpt, sanitize};
 /// Arguments of `watch`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Watch {
-    /// The namespace to watch, with its descendants. Default: the only `ConfigNamespace`.
+    /// The namespace to watch, with its descendants. Default: the topmost `ConfigNamespace`, else /.
     #[arg(id = "top", value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
     root: Option<String>,
     /// Show only published values, without requests and governance changes.

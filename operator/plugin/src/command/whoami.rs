@@ -10,7 +10,8 @@ use crate::request::format_fields;
 use crate::table::Table;
 use crate::text::sanitize;
 
-/// Prints subject, kind and roles, or with `-o json` or `-o yaml` the node's response.
+/// Prints the caller's subject, whether they count as a person, and their roles. With `-o json` or `-o yaml`, prints
+/// the node's response instead.
 pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
     let nodes = if backend::is_direct_mode(options, Target::Any).await {
         NodeConnection::connect_direct(options)?

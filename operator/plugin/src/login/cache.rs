@@ -1,4 +1,5 @@
-//! Keeps logins between commands, in files that only their owner can read. The cache is optional: errors cost a new login.
+//! Caches logins between commands, in files that only their owner can read. Cache errors are ignored; they only cause a
+//! new login.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, BufReader};
@@ -11,7 +12,7 @@ use tempfile::NamedTempFile;
 
 /// The cache entry of one API server, user and cluster.
 pub(super) struct Cache {
-    /// `None` if there is no home directory.
+    /// Path of the cache file; `None` if there is neither `KUBECACHEDIR` nor a home directory.
     file: Option<PathBuf>,
 }
 
@@ -55,7 +56,8 @@ fn read(path: &Path) -> Option<Login> {
 fn write(path: &Path, login: &Login) -> io::Result<()> {
     let directory = path.parent().ok_or(io::ErrorKind::NotFound)?;
     DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
-    // Created with mode 0600, and renamed so that concurrent commands never read half of it.
+    // The file is created with mode 0600, and renamed into place so that concurrent commands never read a partial
+    // write.
     let file = NamedTempFile::new_in(directory)?;
     fs::write(file.path(), serde_json::to_vec(login)?)?;
     file.persist(path)?;

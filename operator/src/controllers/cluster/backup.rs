@@ -17,12 +17,15 @@ const BACKUP_SUCCEEDED: &str = "BackupSucceeded";
 /// How overdue a scheduled backup may be before it is reported. Allows for a slow backup, or a retry.
 const OVERDUE_TOLERANCE: Duration = Duration::from_hours(1);
 
-/// Annotation that requests an on-demand backup. Its value is a time; a backup at least that recent satisfies it.
+/// Annotation that requests an on-demand backup. Its value is a timestamp; any backup taken at or after it satisfies
+/// the request.
 const BACKUP_AFTER_ANNOTATION: &str = "confman.io/backup-after";
-/// Older requests are ignored: nodes forget their backups on restart, which would otherwise trigger another one.
+/// A backup request older than this is ignored. Nodes forget their backups on restart, so an old request would
+/// otherwise trigger another backup.
 const BACKUP_REQUEST_TTL: Duration = Duration::from_hours(1);
 
-/// Tolerance for clock skew: a backup this recent may be newer than its timestamp says, so no other is started yet.
+/// No on-demand backup starts this soon after the previous attempt, which may be newer than its timestamp says because
+/// of clock skew. Also the skew that is tolerated in the requested time.
 const MIN_BACKUP_INTERVAL: Duration = Duration::from_mins(2);
 
 /// Asks the leader to start a backup if the annotation requests one. `BackupSucceeded` later reports the result.
@@ -105,18 +108,19 @@ pub(super) fn succeeded_condition(
     condition("True", Reason::Taken, format!("the newest backup is of {newest}"))
 }
 
-/// Whether a backup request for the time `after` is still open. The requester's clock may be slightly ahead.
+/// Whether a request for a backup after `requested_after` is still open. The requester's clock may be slightly ahead.
 fn is_backup_request_open(requested_after: Timestamp, now: Timestamp) -> bool {
     let time_difference = Duration::from_millis(now.as_millis().abs_diff(requested_after.as_millis()));
     time_difference < MIN_BACKUP_INTERVAL || (requested_after <= now && time_difference < BACKUP_REQUEST_TTL)
 }
 
-/// `BackupsPruned=False` while old backups cannot be deleted. Never `True`, as 0.1.0 nodes do not report pruning.
+/// Returns `BackupsPruned=False` while old backups cannot be deleted, and otherwise `None`. The condition is never
+/// `True`, because nodes of version 0.1.0 do not report pruning.
 pub(super) fn pruning_condition(statuses: &[Option<NodeStatus>]) -> Option<ConditionSpec> {
     let reported = || statuses.iter().flatten().map(|status| &status.backup);
     let failures = reported().filter_map(|backup| backup.prune_failed.as_ref());
     let failed = failures.max_by_key(|failed| failed.at)?;
-    // A former leader still reports its failure after another node has taken a backup and pruned.
+    // Ignore a stale failure: a former leader still reports its own after another node has taken a backup and pruned.
     let is_latest = reported().all(|backup| backup.last_at <= Some(failed.at));
     let message = format!("{}; pruning is tried again with the next backup", failed.error);
     is_latest.then(|| Reason::PruningFailed.with(message).condition("BackupsPruned", "False"))

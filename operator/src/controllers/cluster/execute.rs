@@ -29,7 +29,7 @@ use crate::uid_map::Forget as _;
 const CA_KEY_ENTRY: &str = "ca.key";
 const TOKEN_BYTES: usize = 32;
 
-/// Stops at the first error.
+/// Performs the steps of `plan` in order, and stops at the first error.
 pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context) -> Result<ExecutionResult, Error> {
     let mut result = ExecutionResult::default();
     let secrets = ClusterSecrets::new(observed, context);
@@ -90,7 +90,7 @@ async fn bootstrap(
     Ok(())
 }
 
-/// A rejection is only logged; the next reconcile retries.
+/// Tells the nodes to stop accepting a stamp key. A failed call is only logged; the next reconcile retries it.
 async fn retire_stamp_key(
     order: &Signed<KeyRetirementStatement>,
     observed: &Observed,
@@ -108,7 +108,8 @@ async fn retire_stamp_key(
     Ok(())
 }
 
-/// A rejection is only logged: keys are registered well ahead, and a condition warns before the last one expires.
+/// Registers a new stamp key with the nodes. A failed call is only logged, because keys are registered well ahead of
+/// use and the `StampKeyExpires` condition warns before the last one expires.
 async fn register_stamp_key(
     key: &Signed<StampKeyStatement>,
     observed: &Observed,
@@ -127,6 +128,7 @@ async fn register_stamp_key(
     Ok(())
 }
 
+/// Creates and updates the Secrets that the operator manages for one cluster.
 struct ClusterSecrets {
     api: Api<Secret>,
     names: ClusterNames,
@@ -219,7 +221,8 @@ impl ClusterSecrets {
         change::ignore_already_deleted(self.api.delete(&name, &DeleteParams::default()).await.map(drop))
     }
 
-    /// Records on the CA Secret that the cluster is recovered from a surviving volume and continues with the ID `next`.
+    /// Records on the CA Secret that the cluster is recovered from a surviving volume, and continues as
+    /// `new_cluster_id`.
     async fn record_recovery(&self, recovery: &Recovery, new_cluster_id: &str) -> Result<(), Error> {
         let annotations = json!({CLUSTER_ID_ANNOTATION: new_cluster_id, LOST_CLUSTER_ID_ANNOTATION: recovery.lost_cluster_id, RECOVERED_FROM_ANNOTATION: recovery.pod});
         let patch = Patch::Merge(json!({"metadata": {"annotations": annotations}}));

@@ -32,11 +32,12 @@ pub(super) const GOVERNANCE_PENDING: &str = "GovernancePending";
 /// Condition type: the governance in effect differs from the spec.
 pub(super) const GOVERNANCE_DIFFERS: &str = "GovernanceDiffers";
 
+/// What to do about the governance fields of the spec.
 #[derive(Clone, Debug, PartialEq)]
 enum Plan {
     /// The spec is already in effect, or is invalid.
     NoChange,
-    /// These fields differ from the spec, and there is no new stamp to submit.
+    /// The named fields differ from the live governance, and there is no new stamp to submit.
     Drifted(String),
     /// The spec needs a higher cluster version than the nodes have.
     NeedsNewerVersion(Rejection),
@@ -44,8 +45,10 @@ enum Plan {
     Submit(Box<GovernCluster>),
 }
 
+/// The outcome of reconciling cluster-wide governance, from which conditions, status fields and Events are built.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct GovernanceResult {
+    /// The governance in effect on the nodes, and any change that awaits approval.
     live: ClusterGovernanceStatus,
     refused_reviews: Vec<RefusedReview>,
     /// The approvers of the pending change, as verified by the nodes.
@@ -58,8 +61,8 @@ pub(super) struct GovernanceResult {
     signing_failure: Option<Cause>,
 }
 
-/// Submits the spec's governance if it is newly stamped, and relays reviews. Returns `None` if the cluster is
-/// unavailable or admission is not enforced.
+/// Submits the spec's governance if it is newly stamped, and relays reviews. Returns `None` if the cluster has no
+/// quorum or is being deleted, if admission is not enforced, or after an error, which is logged.
 pub(super) async fn reconcile_governance(observed: &Observed, context: &Context) -> Option<GovernanceResult> {
     let is_deleting = observed.cluster.metadata.deletion_timestamp.is_some();
     let is_reachable = observed.is_bootstrapped() && has_quorum(&observed.node_statuses) && !is_deleting;
@@ -155,7 +158,8 @@ async fn relay_spec_and_reviews(
     Ok(())
 }
 
-/// Returns who approves `pending` after all `reviews` were relayed, leaving out the rejected ones.
+/// Returns the approvers of `pending`: those that the nodes had already counted, plus the authors of the approvals in
+/// `reviews` that were not `rejected`.
 fn collect_approvers(
     pending: &PendingGovernance,
     reviews: &[Review],
@@ -188,6 +192,7 @@ fn plan(cluster: &ConfmanCluster, live: &ClusterGovernanceStatus) -> Plan {
     }
 }
 
+/// Returns the comma-separated names of the fields that differ, for a condition message.
 fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> String {
     let admins: Vec<_> = live.root_admins.iter().map(ToString::to_string).collect();
     let admins = format!("rootAdmins ({} in force)", admins.join(", "));
@@ -203,7 +208,8 @@ fn differing_fields(desired: &ClusterGovernance, live: &ClusterGovernance) -> St
 
 impl GovernanceResult {
     fn record_rejection(&mut self, command: &GovernCluster, cause: Cause) {
-        // A stamp that follows the active one can be stale only because governance was changed elsewhere since.
+        // If the stamp chains to the active one and is still rejected as stale, governance was changed elsewhere after
+        // the stamp was made. Report that as drift.
         let chains_to_active_stamp = command.stamp.statement.previous == self.live.governance_stamp;
         if cause.reason == Reason::StaleGovernanceStamp && chains_to_active_stamp {
             self.drifted_fields = Some(differing_fields(&command.governance, &self.live.governance));
@@ -229,7 +235,8 @@ impl GovernanceResult {
         }
     }
 
-    /// Returns Events for what the stored status lacks: a newly pending loosening, or a change that took effect.
+    /// Returns an Event for each change that the stored status does not show yet: a loosening that now awaits approval,
+    /// or a governance change that took effect.
     pub(super) fn new_events(&self, cluster: &ConfmanCluster) -> Vec<EventSpec> {
         let old = cluster.status.clone().unwrap_or_default();
         let reported_digest = old.governance.map(|before| before.digest);

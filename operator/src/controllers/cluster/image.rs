@@ -1,7 +1,7 @@
-//! The node image of a cluster that omits `spec.image`.
+//! Chooses the node image of a cluster that omits `spec.image`.
 //!
-//! The default applies once, and `status.image` pins it. The spec is never mutated, so Argo CD and Flux see no drift and creating
-//! a cluster does not depend on the admission webhook.
+//! The operator's default image is used only when the cluster is created; after that, `status.image` pins it. The spec
+//! is never mutated, so Argo CD and Flux see no drift, and creating a cluster does not depend on the admission webhook.
 
 use confman_crds::ConfmanCluster;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -17,7 +17,7 @@ pub(super) fn with_resolved_image(
 ) -> ConfmanCluster {
     let mut resolved = cluster.clone();
     if resolved.spec.image.is_empty() {
-        // The status comes first: a mutating webhook may have rewritten the registry in the pod template.
+        // Prefer the status to the pod template, in which a mutating webhook may have rewritten the registry.
         let image = recorded_image(cluster).or_else(|| deployed_image(cluster, set?));
         resolved.spec.image = image.unwrap_or_else(|| default.to_owned());
     }

@@ -7,7 +7,8 @@ use super::model::Observed;
 /// A member within this many log entries of the leader counts as caught up; under load the lag never reaches zero.
 const MAX_REPLICATION_LAG: u64 = 1000;
 
-/// The membership as reported by a leader that a quorum follows. Membership changes and rolling updates require one.
+/// The Raft membership, as reported by a leader that a quorum follows. Membership changes and rolling updates are
+/// planned only while there is such a leader.
 pub(crate) struct Membership<'a> {
     leader: &'a NodeStatus,
     observed: &'a Observed,
@@ -84,7 +85,7 @@ pub(crate) fn voters(status: &NodeStatus) -> impl Iterator<Item = &MemberStatus>
     members.filter(|member| member.role != MemberRole::Learner)
 }
 
-/// Whether a majority of the voters in `view` report `leader` as their leader.
+/// Whether a majority of the voters that `view` lists report `leader` as their leader.
 fn is_followed_by_quorum(statuses: &[Option<NodeStatus>], view: &NodeStatus, leader: &str) -> bool {
     let follows_leader = |member: &&MemberStatus| {
         let mut reports = statuses.iter().flatten();
@@ -104,7 +105,8 @@ pub(crate) fn has_quorum(statuses: &[Option<NodeStatus>]) -> bool {
         .is_some_and(|leader| is_followed_by_quorum(statuses, most_current, leader))
 }
 
-/// Returns the member status with the most recent view: highest term, then the leader, then most entries applied.
+/// Returns the node status with the most recent view of the cluster. Prefers the highest term, then the leader, then a
+/// node that knows a leader, then the most entries applied.
 pub(crate) fn most_current_status(statuses: &[Option<NodeStatus>]) -> Option<&NodeStatus> {
     let recency = |status: &&NodeStatus| {
         let is_leader = status.role == MemberRole::Leader;
@@ -121,7 +123,7 @@ pub(crate) fn desired_member_count(observed: &Observed) -> usize {
     replicas.min(observed.nodes.len())
 }
 
-/// Returns the replicas of the `StatefulSet`: `spec.replicas`, or more while surplus pods are still members.
+/// Returns the replica count for the `StatefulSet`: `spec.replicas`, or more while surplus pods are still members.
 pub(crate) fn required_pod_count(observed: &Observed) -> i32 {
     let desired = desired_member_count(observed);
     if !observed.is_bootstrapped() && observed.recovery.is_none() {

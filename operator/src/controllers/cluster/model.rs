@@ -35,11 +35,11 @@ const DEFAULT_VOLUME_LOSS_TIMEOUT: Duration = Duration::from_mins(10);
 pub(crate) struct Observed {
     /// The object, with `spec.image` resolved. While a TLS change is deferred, `spec.tls` is that of the pods.
     pub cluster: ConfmanCluster,
-    /// The cluster ID, as recorded in the Raft log.
+    /// The cluster ID: the one on the CA Secret, or else the one that follows from the object's status, spec or UID.
     pub id: String,
     /// Set if this cluster was recovered from one that lost quorum.
     pub recovery: Option<Recovery>,
-    /// By pod ordinal.
+    /// The addresses of the nodes, by pod ordinal.
     pub nodes: Vec<NodeAddress>,
     pub ca_secret: SecretState,
     pub node_certificates: SecretState,
@@ -56,21 +56,23 @@ pub(crate) struct Observed {
     pub bootstrap_stamp_key: Option<Result<StampKey, String>>,
     /// When the cluster's newest stamp key expires; `None` if the nodes could not be queried.
     pub stamp_keys_expiry: Option<Timestamp>,
-    /// Vouchers for admission's new stamp keys that the cluster has not registered yet.
+    /// Admission's new stamp keys that the cluster has not registered yet, each signed by another stamp key.
     pub new_stamp_keys: Vec<Signed<StampKeyStatement>>,
     /// Signed orders to retire keys that the cluster still accepts.
     pub stamp_keys_to_retire: Vec<Signed<KeyRetirementStatement>>,
-    /// Whether admission is enforced, or why not; `None` if that is not checked.
+    /// `Ok` if the admission policies and webhook are enforced, else the reason; `None` if that is not checked.
     pub admission_enforcement: Option<Result<(), String>>,
+    /// Whether Kubernetes is Amazon EKS, as detected from the issuer of `ServiceAccount` tokens.
     pub is_eks: bool,
+    /// Secrets that the spec references but that do not exist.
     pub missing_secrets: Vec<MissingSecret>,
     pub serving_certificate: ServingCertificate,
     /// A new `spec.tls` that is deferred until its certificate exists, and the state of that certificate.
     pub deferred_tls: Option<(Tls, ServingCertificate)>,
     pub stateful_set: Option<StatefulSet>,
-    /// By pod ordinal.
+    /// The pods, by ordinal; `None` if a pod does not exist.
     pub pods: Vec<Option<ObservedPod>>,
-    /// By pod ordinal.
+    /// The `PersistentVolumeClaim`s, by pod ordinal; `None` if a claim does not exist.
     pub claims: Vec<Option<ObservedClaim>>,
     /// How long each node has been unreachable, by pod ordinal; `None` if it responds.
     pub unreachable_for: Vec<Option<Duration>>,
@@ -118,15 +120,16 @@ impl Observed {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SecretState {
     Missing,
-    /// Belongs to this cluster and needs no change.
+    /// The Secret belongs to this cluster and needs no change.
     Current,
-    /// Belongs to this cluster and must be reissued: it expires soon, or the nodes, hosts or cluster ID changed.
+    /// The Secret belongs to this cluster, but must be reissued: renewal is due, or the nodes, hosts or cluster ID
+    /// changed.
     RenewalDue,
-    /// Belongs to this cluster, but was issued by a different CA than the current one.
+    /// The Secret belongs to this cluster, but was issued by a different CA than the current one.
     WrongCa,
-    /// Belongs to another cluster, with this ID.
+    /// The Secret belongs to another cluster, which has this ID.
     OtherCluster(String),
-    /// Has no cluster ID annotation, so the operator did not create it.
+    /// The Secret has no cluster ID annotation, so the operator did not create it.
     Unmanaged,
 }
 
@@ -135,11 +138,11 @@ pub(crate) enum SecretState {
 pub(crate) enum ServingCertificate {
     /// TLS is off; the nodes serve plain HTTP.
     Disabled,
-    /// The certificate exists. Holds its CA in PEM, unless that is a publicly trusted one.
+    /// The certificate exists. Holds the PEM of its CA; `None` if the Secret has no CA, as with a publicly trusted one.
     Available(Option<String>),
     /// The Secret with this name does not exist yet, or has no certificate.
     Missing(String),
-    /// The spec asks for cert-manager, which is not installed.
+    /// The spec requires cert-manager, which is not installed.
     NoCertManager,
 }
 
@@ -202,7 +205,7 @@ pub(crate) struct StartupProblem {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ObservedClaim {
-    /// A Kubernetes quantity.
+    /// The requested size, as a Kubernetes quantity such as `10Gi`.
     pub requested_size: String,
     pub storage_class: Option<String>,
     /// The provisioned size; `None` until the claim is bound.
@@ -220,9 +223,9 @@ pub(crate) struct ObservedClaim {
 pub(crate) enum NodeLoss {
     /// The node's volume no longer exists, or its host has been missing for too long.
     VolumeLost,
-    /// The volume is local to this host, which is currently not a Kubernetes node.
+    /// The volume is local to the named host, which is currently not a Kubernetes node.
     HostMissing(String),
-    /// This Kubernetes node is not ready, and the pod cannot be rescheduled while it might return.
+    /// The named Kubernetes node is not ready. The pod cannot be rescheduled, because that node might still return.
     HostNotReady(String),
 }
 
@@ -245,7 +248,7 @@ pub(crate) struct ResourceInputs<'a> {
     pub storage: &'a Storage,
     /// Kubernetes namespace of the operator, which the `NetworkPolicy` allows to reach the nodes.
     pub operator_namespace: &'a str,
-    /// The CA that clients verify the nodes with, unless it is a publicly trusted one.
+    /// PEM of the CA with which clients verify the nodes; `None` without TLS, or if the CA is publicly trusted.
     pub server_ca: Option<&'a str>,
     /// The issuer of `ServiceAccount` tokens. If `None`, the existing `ConfigMap` is left unchanged.
     pub token_issuer: Option<&'a TokenIssuer>,
@@ -273,6 +276,7 @@ pub(crate) enum Step {
     ProtectFromPruning(PrunableObject),
     /// Server-side apply these child resources.
     Apply(Vec<DynamicObject>),
+    /// Bootstrap the cluster by sending this request to the nodes.
     Initialise(Box<InitialiseRequest>),
     /// Register a new stamp key, vouched for by a key that the cluster already trusts.
     RegisterStampKey(Signed<StampKeyStatement>),
@@ -280,7 +284,7 @@ pub(crate) enum Step {
     RetireStampKey(Signed<KeyRetirementStatement>),
     /// Delete the bootstrap Secret, once the status records that the token was used.
     DeleteBootstrapToken,
-    /// Begin a quorum recovery, which creates the cluster with the ID `next` from a surviving volume.
+    /// Begin a quorum recovery, which creates a cluster with the ID `new_cluster_id` from a surviving volume.
     Recover {
         recovery: Recovery,
         new_cluster_id: String,
@@ -298,9 +302,10 @@ pub(crate) enum ClusterPhase {
     Forming(Cause),
     /// The cluster is bootstrapped and converging on the spec.
     Changing(Cause),
-    /// `spec.paused` is set: status and credentials are kept current, and nothing else is changed.
+    /// `spec.paused` is set, so members, pods and volumes are not changed. Certificates, keys, prune protection and the
+    /// status are still maintained.
     Paused,
-    /// The cluster is bootstrapped, and no change is pending.
+    /// The steady state: the cluster is bootstrapped, and no change is pending.
     Exists,
 }
 
@@ -313,19 +318,22 @@ pub(crate) enum Operation {
     RemoveMember { pod: String, node_id: String },
     /// Have the leader, which runs in `pod`, hand over to another voter.
     TransferLeadership { pod: String },
-    /// Delete a pod, so that it is recreated from the current template. `uid` protects a newer pod of the same name.
+    /// Delete a pod, so that it is recreated from the current template. `uid` is a precondition, so that a newer pod of
+    /// the same name is not deleted.
     ReplacePod { pod: String, uid: String },
     /// Delete a pod and its claim, so that the node restarts with an empty volume.
     RenewVolume {
         pod: String,
         uid: String,
         claim: String,
-        /// The node ID on the volume if it belongs to a removed member, which is re-checked before deleting.
+        /// If the volume belongs to a removed member, that member's node ID. Before deleting, the leader must confirm
+        /// the removal.
         removed_node_id: Option<String>,
     },
     /// Raise the storage request of `claim` to `size`.
     GrowVolume { claim: String, size: String },
-    /// Delete the `StatefulSet` but orphan its pods, so that it can be recreated with a new, immutable claim template.
+    /// Delete the `StatefulSet` but orphan its pods, so that it can be recreated with another claim template, which is
+    /// immutable.
     RecreateStatefulSet,
 }
 

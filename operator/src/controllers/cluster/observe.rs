@@ -34,10 +34,11 @@ use crate::runtime::service_accounts::TokenIssuer;
 use crate::uid_map::Forget as _;
 use crate::{secret, stamp_keys};
 
-/// Short, because a node serves its status from memory.
+/// Time limit for querying a node. It is short, because a node serves its status from memory.
 const NODE_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Unreachable nodes are part of the result, not an error.
+/// Reads the state of `cluster` from Kubernetes and from its nodes. An unreachable node is recorded in the result
+/// rather than returned as an error.
 pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Result<Observed, Error> {
     let names = ClusterNames::for_cluster(cluster);
     let secrets = context.namespaced_api::<Secret>(&names.namespace);
@@ -117,7 +118,8 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
     Ok(observed)
 }
 
-/// Returns the cluster ID, preferring the one on the CA Secret, which lasts as long as any part of the cluster.
+/// Returns the cluster ID. Prefers the one on the CA Secret, because that Secret outlives the `ConfmanCluster` and its
+/// status.
 fn resolve_cluster_id(cluster: &ConfmanCluster, ca_secret: Option<&Secret>) -> String {
     let original_uid = names::original_uid(cluster);
     let recorded = ca_secret.and_then(|secret| secret.annotations().get(CLUSTER_ID_ANNOTATION));
@@ -125,7 +127,8 @@ fn resolve_cluster_id(cluster: &ConfmanCluster, ca_secret: Option<&Secret>) -> S
     recorded.cloned().unwrap_or_else(|| names::cluster_id(cluster))
 }
 
-/// Builds the desired child resources. `None` if the same ones were applied recently, or none may be applied now.
+/// Builds the desired child resources; while paused, only the token issuer `ConfigMap`. Returns `None` if there are
+/// none, if the same ones were applied recently, or while the `StatefulSet` is terminating.
 fn resources_to_apply(
     observed: &Observed,
     token_issuer: Option<&TokenIssuer>,
@@ -182,6 +185,7 @@ fn secret_state(secret: Option<&Secret>, ca_secret: Option<&Secret>, original_ui
     }
 }
 
+/// Returns those `secrets` that exist but were not created by the operator, each as `Secret NAME`.
 fn conflicting_secrets(secrets: [&Option<Secret>; 4]) -> Vec<String> {
     let existing = secrets.into_iter().flatten();
     existing
@@ -256,7 +260,7 @@ async fn get_stateful_set(names: &ClusterNames, context: &Context) -> Result<Opt
 /// Queries all nodes concurrently. An unreachable node yields `None` rather than an error, as it may be starting.
 async fn fetch_node_statuses(observed: &Observed, context: &Context) -> Result<Vec<Option<NodeStatus>>, Error> {
     match observed.client_certificate {
-        // Running nodes may still trust the CA of an outdated certificate.
+        // Try an outdated client certificate too, since running nodes may still trust its CA.
         SecretState::Current | SecretState::RenewalDue | SecretState::WrongCa => {}
         SecretState::Missing | SecretState::OtherCluster(_) | SecretState::Unmanaged => {
             return Ok(vec![None; observed.nodes.len()]);

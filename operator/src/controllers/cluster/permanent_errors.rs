@@ -7,9 +7,9 @@ use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
 use crate::runtime::context::{CLUSTER_HOST_ROLE, missing_rbac_message};
 
-/// Returns the cause for `error`, or `None` if a retry may resolve it.
+/// Returns the cause of the `Stalled` condition for `error`, or `None` if a retry may resolve the error.
 pub(super) fn stall_cause(error: &Error, cluster: &ConfmanCluster, operator_namespace: &str) -> Option<Cause> {
-    // `Error::Courier`, a released name, means that no client for the nodes could be built.
+    // `Error::Courier` means that no client for the nodes could be built. The variant keeps its name for compatibility.
     match error {
         Error::Kubernetes { doing: _, source } | Error::Courier(NodeClientError::Read(source)) => {
             let kube::Error::Api(status) = source.as_ref() else {
@@ -47,7 +47,7 @@ pub(super) fn stall_cause(error: &Error, cluster: &ConfmanCluster, operator_name
 }
 
 fn forbidden_message(detail: &str, cluster: &ConfmanCluster, operator_namespace: &str) -> String {
-    // An exceeded quota is also a 403, and granting a role would not fix that.
+    // Suggest a role only for an RBAC denial. An exceeded quota is also a 403, but no role would fix that.
     if !detail.contains(" cannot ") {
         return detail.to_owned();
     }

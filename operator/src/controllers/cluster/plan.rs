@@ -1,7 +1,8 @@
 //! The plan step: a pure function from the observed state to the steps to execute and the cluster's phase.
 //!
-//! Conditions that stall the cluster are checked first. Otherwise the plan maintains Secrets and child resources, and
-//! then either bootstraps the cluster, continues a quorum recovery, or makes the next change in `change`.
+//! Problems that stall the cluster are checked first. Otherwise the plan maintains Secrets and child resources, and
+//! then either bootstraps the cluster, continues a quorum recovery, or makes the next membership, pod or volume change
+//! (see `change`).
 
 pub(crate) mod change;
 mod node_loss;
@@ -34,7 +35,8 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     if let Some(message) = other_cluster_secrets_message(observed) {
         return no_steps(ClusterPhase::Stalled(Reason::SecretsOfAnotherCluster.with(message)));
     }
-    // Certificates and stamp keys expire, so they are renewed even while the cluster is stalled.
+    // Certificates and stamp keys expire, so they are still renewed when an invalid spec or a name conflict stalls the
+    // cluster. They are not renewed during a stall on the CA or on another cluster's Secrets.
     let stamp_key_steps = observed.new_stamp_keys.iter().cloned().map(Step::RegisterStampKey);
     let stamp_key_steps =
         stamp_key_steps.chain(observed.stamp_keys_to_retire.iter().cloned().map(Step::RetireStampKey));
@@ -62,7 +64,8 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     let mut steps = secret_steps(observed);
     steps.extend(prunable_objects(observed).into_iter().map(Step::ProtectFromPruning));
     steps.extend(stamp_key_steps);
-    // Wait for the token: a node that starts without it would skip the restore.
+    // During a restore, create no pods until the stamp key is available for the bootstrap Secret: a node that starts
+    // without that Secret would skip the restore.
     if can_create_pods(observed) {
         steps.extend(observed.resources_to_apply.clone().map(Step::Apply));
     }
@@ -83,7 +86,8 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     Plan { steps, phase }
 }
 
-/// Returns the step that refreshes the `ServiceAccount` issuer's keys, which a stalled cluster needs too.
+/// Returns the step that refreshes the `ConfigMap` with the keys of the `ServiceAccount` token issuer. A stalled
+/// cluster needs current keys too.
 fn token_issuer_refresh_step(observed: &Observed) -> Option<Step> {
     let name = ClusterNames::for_cluster(&observed.cluster).token_issuer_config_map();
     let mut resources = observed.resources_to_apply.iter().flatten();
@@ -92,7 +96,7 @@ fn token_issuer_refresh_step(observed: &Observed) -> Option<Step> {
     (observed.is_bootstrapped() && !has_name_conflict).then(|| Step::Apply(vec![config_map.clone()]))
 }
 
-/// Returns the steps that reissue certificates which are due, provided that the CA is in order.
+/// Returns the steps that reissue the certificates that are due for renewal, provided that the CA Secret is valid.
 fn certificate_renewal_steps(observed: &Observed) -> Vec<Step> {
     let mut steps = Vec::new();
     if observed.ca_secret == SecretState::Current && observed.node_certificates == SecretState::RenewalDue {
@@ -104,8 +108,8 @@ fn certificate_renewal_steps(observed: &Observed) -> Vec<Step> {
     steps
 }
 
-/// Returns the stall message if the Secrets belong to an earlier cluster of the same name. Like volumes, they outlive
-/// their object, and a new one must not take them over implicitly.
+/// Returns the stall message if the Secrets belong to an earlier cluster of the same name. Secrets and volumes outlive
+/// their `ConfmanCluster`, and a new one must not take them over implicitly.
 fn other_cluster_secrets_message(observed: &Observed) -> Option<String> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     let ((SecretState::OtherCluster(other_id), _) | (_, SecretState::OtherCluster(other_id))) =
@@ -134,7 +138,8 @@ fn name_conflict_message(observed: &Observed) -> String {
     )
 }
 
-/// Stalls a bootstrapped cluster whose CA is missing or replaced: running nodes would not trust new certificates.
+/// Returns a `Stalled` phase if a bootstrapped cluster's CA is missing or was replaced, because running nodes would not
+/// trust certificates from a new CA.
 fn check_ca(observed: &Observed) -> Option<ClusterPhase> {
     if !observed.is_bootstrapped() {
         return None;
@@ -188,8 +193,8 @@ fn secret_steps(observed: &Observed) -> Vec<Step> {
     steps
 }
 
-/// Whether the pods may be created. A restore must wait for this installation's stamp key, since the backup has only
-/// those of its origin.
+/// Whether the pods may be created. A restore must wait for this installation's stamp key, because the backup contains
+/// only the keys of the installation that made it.
 fn can_create_pods(observed: &Observed) -> bool {
     observed.is_bootstrapped()
         || observed.bootstrap_token.is_some()
@@ -238,10 +243,11 @@ fn plan_new_cluster(
     if observed.cluster.spec.restore_from.is_some() {
         let names = ClusterNames::for_cluster(&observed.cluster);
         let (namespace, pod) = (&names.namespace, names.pod(0));
-        // The backup may not fit into the current volume.
+        // Allow volume expansion during the restore, since the backup may not fit into the current volume.
         let expansion = volumes::plan_expansion(observed);
         steps.extend(expansion.into_iter().flat_map(PendingChange::into_steps));
-        // The node started before the spec named a backup, and never restores into a used volume, so replace that.
+        // An empty first node that responds started before the spec named a backup. A node never restores into a volume
+        // that it has already used, so replace the volume.
         if matches!(observed.node_statuses.first(), Some(Some(status)) if status.cluster_id.is_none()) {
             steps.extend(volumes::recreate_volume(observed, 0).map(Step::Change));
         }
@@ -287,6 +293,7 @@ fn adoption_phase(observed: &Observed) -> Option<ClusterPhase> {
     Some(ClusterPhase::Stalled(Reason::NothingToAdopt.with(message)))
 }
 
+/// Builds the bootstrap request from the bootstrap token and the first stamp key.
 type BootstrapRequestBuilder = Box<dyn FnOnce(String, confman_api::internal::StampKey) -> InitialiseRequest>;
 
 /// Validates the spec, and returns a function that builds the bootstrap command from the token and the stamp key.

@@ -27,7 +27,7 @@ use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::service_accounts::TokenIssuer;
 
-/// Excludes Secrets.
+/// Builds all child resources of `cluster` except its Secrets.
 pub(crate) fn desired_resources(
     cluster: &ConfmanCluster,
     inputs: &ResourceInputs<'_>,
@@ -73,7 +73,8 @@ pub(crate) fn api_for(object: &DynamicObject, client: &Client) -> Result<Api<Dyn
     Ok(Api::namespaced_with(client.clone(), &namespace, &resource))
 }
 
-/// Builds the token issuer `ConfigMap`, which is applied even while paused: with stale keys, pods cannot log in.
+/// Builds the token issuer `ConfigMap` by itself. It is applied even while the cluster is paused, because with stale
+/// keys the nodes would reject the `ServiceAccount` tokens of clients.
 pub(crate) fn token_issuer_resource(cluster: &ConfmanCluster, issuer: &TokenIssuer) -> Result<DynamicObject, Error> {
     let names = ClusterNames::for_cluster(cluster);
     let config_map = convert(&token_issuer_config_map(&names, issuer))?;

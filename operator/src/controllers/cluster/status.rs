@@ -24,9 +24,9 @@ use crate::runtime::patch;
 
 /// Condition type: the cluster's newest stamp key expires soon, or has expired.
 const STAMP_KEY_EXPIRES: &str = "StampKeyExpires";
-/// How long before the expiry the condition appears.
+/// How long before the newest stamp key expires the `StampKeyExpires` condition appears, in milliseconds.
 const STAMP_KEY_WARNING_MS: i64 = 14 * 24 * 3_600_000;
-/// The conditions that summarise a reconcile. All others are preserved when a reconcile fails.
+/// The conditions that summarise a reconcile. Only these are replaced when a reconcile fails; all others are preserved.
 const SUMMARY_CONDITIONS: [&str; 3] = ["Ready", "Reconciling", "Stalled"];
 
 /// Returns the previous status, marked `Stalled`, for a reconcile that failed with an error that a user must fix.
@@ -95,7 +95,7 @@ pub(super) fn compute_status(
     next
 }
 
-/// Skipped if `status` equals the stored one.
+/// Patches the status of `cluster`, unless `status` equals the stored one.
 pub(super) async fn write(
     cluster: &ConfmanCluster,
     status: &ConfmanClusterStatus,
@@ -130,7 +130,7 @@ fn desired_conditions(
             None => readiness_conditions(observed),
         },
     };
-    // A stall of the whole cluster, such as quorum loss, takes precedence over a stalled step.
+    // A step that stalled sets `Stalled`, unless the whole cluster is stalled already, as by quorum loss.
     if let Some(cause) = &result.stalled
         && !matches!(plan.phase, ClusterPhase::Stalled(..))
     {
@@ -190,7 +190,8 @@ fn admission_condition(observed: &Observed) -> Option<ConditionSpec> {
     })
 }
 
-/// `StampKeyExpires`, from two weeks before the newest key expires. Keeps the old condition if the expiry is unknown.
+/// Returns the `StampKeyExpires` condition from two weeks before the newest key expires. If `expiry` is unknown, keeps
+/// the old condition.
 fn stamp_key_condition(expiry: Option<Timestamp>, old: &ConfmanClusterStatus, now: &Time) -> Option<ConditionSpec> {
     let Some(expiry) = expiry else {
         let mut conditions = old.conditions.iter();
@@ -243,8 +244,9 @@ fn role_name(role: MemberRole) -> &'static str {
     }
 }
 
-/// Builds `status.members` from the most current node status, with each node's own version. `matchedIndex` changes with
-/// every write, so it is refreshed only when the child resources are reapplied.
+/// Builds `status.members` from the most current node status, and each node's self-reported version. `matchedIndex`
+/// changes with every Raft write, so to limit status updates it is refreshed only when the child resources are
+/// reapplied.
 fn member_statuses(observed: &Observed, old: &[Member]) -> Vec<Member> {
     let Some(most_current) = most_current_status(&observed.node_statuses) else {
         let status = observed.cluster.status.as_ref();

@@ -51,7 +51,8 @@ pub(in crate::controllers) fn plan_write(
         return Ok(ConfigMapWrite::Create(Box::new(desired)));
     };
     check_ownership(owner, existing)?;
-    // Skip the write if only the revision is newer, or every unrelated change would trigger this object's watchers.
+    // Compare before adding the revision annotation. Otherwise every unrelated publish would rewrite the `ConfigMap`
+    // and trigger its watchers.
     let has_same_files = (&desired.data, &desired.binary_data) == (&existing.data, &existing.binary_data);
     let is_same = desired.metadata.annotations == existing.metadata.annotations
         && desired.metadata.labels == existing.metadata.labels
@@ -92,7 +93,8 @@ pub(in crate::controllers) fn to_projection(map: &ConfigMap) -> Projection {
     }
 }
 
-/// Builds a `ConfigMap` with exactly the published files, keeping others' labels and annotations on `existing`.
+/// Builds a `ConfigMap` with exactly the published files. Labels and annotations that other tools put on `existing` are
+/// kept.
 fn desired_config_map(
     owner: &ConfigNamespace,
     name: &str,
@@ -122,9 +124,12 @@ fn desired_config_map(
     Ok(map)
 }
 
-/// Fails unless `owner` may overwrite `existing`. A `ConfigMap` belongs to its controller, else to the
-/// `ConfigNamespace` in its annotation. With neither, it must have been written by the operator and have the projection
-/// label, because the operator also writes `ConfigMap`s that are not projections.
+/// Fails unless `owner` may overwrite `existing`:
+///
+/// - A `ConfigMap` with a controller owner reference belongs to that controller.
+/// - Otherwise it belongs to the `ConfigNamespace` that its owner annotation names.
+/// - With neither, it must have been written by the operator and have the projection label. The label is required
+///   because the operator also writes `ConfigMap`s that are not projections.
 fn check_ownership(owner: &ConfigNamespace, existing: &ConfigMap) -> Result<(), Cause> {
     let name = existing.name_any();
     let name_taken = |message: String| Err(Reason::NameTaken.with(message));

@@ -9,7 +9,8 @@ use confman_translate as translate;
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
 
-/// Fetches the files. The inner error is a permanent failure to report in the status; the outer one is retried.
+/// Fetches the rendered files of `projection`. The inner error is a permanent failure to report in the status; the
+/// outer one is retried.
 pub(in crate::controllers) async fn fetch_files(
     object: &ConfigNamespace,
     projection: &Spec,

@@ -36,7 +36,7 @@ pub(super) async fn execute(
     if let (EditState::NeedsRequest, Some(desired)) = (&plan.edit_state, &observed.desired_request) {
         let mut request = desired.clone();
         request.metadata.owner_references = observed.set.controller_owner_ref(&()).map(|owner| vec![owner]);
-        // Label with the UID, since a name may be too long for a label value.
+        // Label the request with the set's UID, since the set's name may be too long for a label value.
         let uid = observed.set.uid().unwrap_or_default();
         request.labels_mut().insert(CONFIG_SET_LABEL.to_owned(), uid);
         let created = api.create(&PostParams::default(), &request).await;
@@ -51,7 +51,8 @@ async fn withdraw(request_ref: &RequestRef, client: &OperatorClient) -> Result<O
         request_id: RequestId::parse(&request_ref.uid).map_err(|_| Error::Incomplete("usable uid"))?,
         cause: WithdrawCause::ObjectDeleted,
     };
-    // A rejection means that the cluster never received the request.
+    // Treat any rejection as "not published", so that the caller deletes the object. The usual cause is that the
+    // cluster never received the request.
     let CommandResult::Accepted(recorded) = classify_response(client.withdraw(&command).await, "withdraw a request")?
     else {
         return Ok(None);

@@ -22,13 +22,14 @@ pub(super) struct Observed {
     pub(super) keys: Result<BTreeSet<ConfigKey>, FieldError>,
     /// The desired request for the latest edit; `None` if the spec has no stamped edit.
     pub(super) desired_request: Option<PublishRequest>,
-    /// The stored request for the latest edit, if it exists.
+    /// The `PublishRequest` for the latest edit, if it exists.
     pub(super) current_request: Option<PublishRequest>,
     /// The request of an earlier edit that `status.request` still names.
     pub(super) previous_request: Option<PublishRequest>,
     /// The cached requests of all earlier edits, newest first.
     pub(super) earlier_requests: Vec<Arc<RequestSummary>>,
-    /// Which listed or previously published keys differ from the spec, or why that is unknown.
+    /// The keys, listed now or published earlier by this set, whose live values differ from the spec; or why the
+    /// comparison failed.
     pub(super) comparison: Result<CompareResponse, Cause>,
     /// Maps each key that another `ConfigSet` lists for the same namespace to the name of one such set.
     pub(super) keys_of_other_sets: BTreeMap<String, String>,
@@ -42,11 +43,12 @@ impl Observed {
     }
 }
 
+/// How far the latest edit of a `ConfigSet` has progressed.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum EditState {
-    /// Waiting for another object.
+    /// The set is waiting for its `ConfigNamespace` or cluster.
     Wait(Cause),
-    /// A user must change this object.
+    /// The set is invalid or has no stamp, so a user must change it.
     Stall(Cause),
     /// The live values equal the spec.
     Live,
@@ -87,12 +89,14 @@ pub(super) fn is_published(request: &PublishRequest) -> bool {
     request_state::is_published(stored_state(request))
 }
 
-/// Whether `request` is in a terminal state. An unknown state counts as one, so that the request is not withdrawn.
+/// Whether `request` is in a terminal state. A state that this release does not know counts as terminal, so that the
+/// request is not withdrawn.
 pub(super) fn is_final(request: &PublishRequest) -> bool {
     let stored = stored_state(request);
     stored.is_some() && request_state::parse(stored).is_none_or(RequestState::is_final)
 }
 
+/// Returns the keys that the published `request` changed; empty if its values were already live.
 pub(super) fn changed_keys(request: &PublishRequest) -> Vec<String> {
     match request.status.as_ref().and_then(|status| status.base_versions.as_ref()) {
         Some(changed) => changed.keys().cloned().collect(),

@@ -34,7 +34,8 @@ pub(super) async fn observe(
     let status_request = set.status.as_ref().and_then(|status| status.request.clone());
     let previous_name = status_request.filter(|name| Some(name) != desired_name.as_ref());
     let previous_request = get_request(previous_name, &set, context).await?;
-    // Read the request before the live values, so that those are never older than a `Published` state seen here.
+    // Read the request before the live values, so that if it is `Published`, the comparison already includes its
+    // change.
     let current_request = get_request(desired_name.clone(), &set, context).await?;
     let mut earlier_requests = context.stores().requests.state_filter(|request| {
         let is_of_set = request.spec.config_set_ref.as_ref().is_some_and(|set| set.name == name);
@@ -84,11 +85,13 @@ async fn get_request(
     let api = context.namespaced_api::<PublishRequest>(&set.namespace().unwrap_or_default());
     let found = api.get_opt(&name).await;
     let found = found.map_err(Error::kubernetes("read the PublishRequest"))?;
-    // Anyone can take the name, but only the operator can set `configSetRef`.
+    // Ignore a request that does not refer to this set. Anyone can create a request with this name, but only the
+    // operator can set `configSetRef`.
     Ok(found.filter(|found| found.spec.config_set_ref.as_ref().map(|set| &set.name) == set.metadata.name.as_ref()))
 }
 
-/// Compares value digests with the cluster. A key that the set published but no longer lists differs while it is live.
+/// Has the cluster compare the digests of the `desired` values with the live ones. A key that the set published earlier
+/// but no longer lists is expected to be absent, so it differs for as long as it is live.
 async fn compare_live_values(
     set: &ConfigSet,
     previous_request: Option<&PublishRequest>,

@@ -6,7 +6,8 @@ use kube::ResourceExt;
 use super::model::{EditState, Observed, Plan, RequestRef, is_final, is_published, stored_state};
 use crate::reason::Reason;
 
-/// How many finished requests of earlier edits are kept, in addition to undoable ones. The audit log keeps them all.
+/// How many finished requests of earlier edits are kept, in addition to those that can still be undone. Older ones
+/// remain only in the audit log.
 const REQUEST_HISTORY_LIMIT: usize = 3;
 
 pub(super) fn plan(observed: &Observed) -> Plan {
@@ -63,8 +64,8 @@ fn edit_state(observed: &Observed) -> EditState {
         .filter(|key| observed.keys_of_other_sets.contains_key(*key))
         .cloned()
         .collect();
-    // Require that a node accepted the request, which checks the editor's role. Otherwise `Ready` would confirm a
-    // guessed value.
+    // Matching values count as `Live` only if a node accepted the request, which checks the editor's role. Otherwise
+    // someone without read access could guess values and watch `Ready` to confirm them.
     let was_accepted = observed.current_request.as_ref().and_then(stored_state).is_some()
         || (status.request == desired.metadata.name && status.request_state.is_some());
     if differing.is_empty() && (was_live || was_accepted) {

@@ -16,10 +16,11 @@ use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::EventSpec;
 
 const MAX_KEYS_IN_MESSAGE: usize = 20;
-/// Limit on the quoted undo message, so that the advice after it is not truncated.
+/// Limit on the undo message that a condition quotes, so that the advice after it is not truncated.
 const MAX_UNDO_MESSAGE_BYTES: usize = 1024;
 
-/// Computes the new status. `published` has the keys of requests that were published before they could be withdrawn.
+/// Computes the new status. `published_before_withdrawal` has the keys of requests that were published before they
+/// could be withdrawn.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -46,7 +47,8 @@ pub(super) fn compute_status(
             .map(|status| status.effective.clone())
             .unwrap_or_default();
         next.published_keys = published_keys(observed, &old, published_before_withdrawal);
-        // Keep drifted keys listed while a request for them is open, because the next edit's reason names them.
+        // Keep a drifted key listed for as long as it differs, even after a new edit, because the next edit's reason
+        // names the drifted keys.
         let differing = observed.comparison.iter().flat_map(|comparison| &comparison.differing);
         let differing: BTreeSet<_> = differing
             .map(ConfigKey::as_str)
@@ -67,6 +69,8 @@ pub(super) fn compute_status(
     next
 }
 
+/// Returns `status.publishedKeys`: the keys that this set has published, as long as it lists them or they are still
+/// live and no other set lists them.
 fn published_keys(observed: &Observed, old: &ConfigSetStatus, published_before_withdrawal: Vec<String>) -> Vec<String> {
     let mismatched = observed.comparison.iter().flat_map(|mismatched| &mismatched.differing);
     let mismatched: BTreeSet<&str> = mismatched.map(ConfigKey::as_str).collect();
@@ -74,7 +78,7 @@ fn published_keys(observed: &Observed, old: &ConfigSetStatus, published_before_w
         observed.has_key(key) || (mismatched.contains(key.as_str()) && !observed.keys_of_other_sets.contains_key(*key))
     };
     let mut keys: BTreeSet<String> = old.published_keys.iter().filter(is_retained).cloned().collect();
-    // Count each request only once, so that a key that was deleted since does not reappear.
+    // Add the keys of each published request only once, so that a key that was deleted since does not reappear.
     let is_recorded = |request: &PublishRequest| {
         old.request == request.metadata.name && request_state::is_published(old.request_state.as_deref())
     };
@@ -151,6 +155,7 @@ fn drifted_conditions(cause: &Cause) -> Vec<ConditionSpec> {
     desired
 }
 
+/// Derives the set's conditions from those of its unpublished `request`; `None` if the request has none yet.
 fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<Vec<ConditionSpec>> {
     let describe = |condition: &Condition| format!("request {}: {}", request.name_any(), condition.message);
     let approved = find_condition(request, "Approved");
@@ -170,7 +175,7 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
         return find_condition(request, "Reconciling")
             .map(|reconciling| Cause::from_code(&reconciling.reason, describe(reconciling)).reconciling());
     };
-    // Waiting for approval is deliberately not reported as `Reconciling`.
+    // Do not report waiting for approval as `Reconciling`, because tools that wait on that condition would time out.
     let status = if approved.status == "True" { "True" } else { "Unknown" };
     let cause = Cause::from_code(&approved.reason, describe(approved));
     Some(vec![

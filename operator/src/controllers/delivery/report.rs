@@ -52,6 +52,7 @@ pub(crate) struct PublishedChange {
 /// Whether a request wrote its values itself, or found them already published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ValueOrigin {
+    /// The request wrote the values itself.
     Own,
     /// An earlier request wrote the values, and they are still live.
     Earlier,
@@ -60,6 +61,8 @@ pub(crate) enum ValueOrigin {
 }
 
 impl PublishedChange {
+    /// Whether a later publish replaced this change before its rollout finished. `replaced` has the log indexes of the
+    /// changes that the status records as replaced.
     fn is_replaced(self, replaced: &[i64], is_finished: bool) -> bool {
         match self.origin {
             ValueOrigin::Own => replaced.contains(&self.revision),
@@ -74,7 +77,7 @@ pub(crate) fn namespace_report(status: &ConfigNamespaceStatus) -> Option<Deliver
     build_report(status, None)
 }
 
-/// Reports on `change`; `None` if no rollout or watch applies to it.
+/// Reports on the delivery of `change`; `None` if no rollout or watch applies to it.
 pub(crate) fn change_report(status: &ConfigNamespaceStatus, change: PublishedChange) -> Option<DeliveryReport> {
     build_report(status, Some(change))
 }
@@ -91,7 +94,7 @@ fn build_report(status: &ConfigNamespaceStatus, change: Option<PublishedChange>)
     let is_reported = |found: DeliveryReason| {
         found == reason || (found == DeliveryReason::Delivered && reason != DeliveryReason::Replaced)
     };
-    // List the worst findings first, then the workloads that the change has reached.
+    // List the worst entries first, then the workloads that the change has reached.
     builder.entries.sort_by_key(|(found, _)| std::cmp::Reverse(*found));
     let reported = builder.entries.iter().filter(|(found, _)| is_reported(*found));
     let mut messages: Vec<_> = reported.map(|(_, message)| message.as_str()).collect();
@@ -103,7 +106,8 @@ fn build_report(status: &ConfigNamespaceStatus, change: Option<PublishedChange>)
     })
 }
 
-/// Collects a reason and message for each rollout, stage and workload; the worst reason becomes the condition's.
+/// Builds a `DeliveryReport`. Collects a reason and message for each rollout, stage and workload; the worst reason
+/// becomes that of the `Delivered` condition.
 #[derive(Default)]
 struct ReportBuilder {
     entries: Vec<(DeliveryReason, String)>,
@@ -154,7 +158,7 @@ impl ReportBuilder {
         if lists_change(&rollout.partly_withheld) {
             self.add_message(DeliveryReason::PartlyProjected, SOME_SECRETS_MESSAGE);
         }
-        // The stages describe only the newest rollout.
+        // Stage details describe only the newest rollout, so report them only for a change that is part of it.
         if change.is_none() || lists_change(&rollout.changes) {
             let untested = rollout.stages.iter().filter(|stage| stage.untested);
             let untested = untested.map(|stage| format!("stage {} ran no pod", stage.name));
@@ -215,7 +219,8 @@ impl ReportBuilder {
         self.add(DeliveryReason::CrashLooping, prefix, crashes);
     }
 
-    /// `monitoring_reason` is the reason to report while pods run the change and are still monitored.
+    /// Adds `workloads`, each with the name of its stage. `monitoring_reason` (`Soaking` or `Baking`) is the reason to
+    /// report while pods run the change and are still being monitored.
     fn add_workloads(&mut self, workloads: Vec<(&str, WorkloadStatus)>, monitoring_reason: DeliveryReason) {
         let in_state = |state| {
             let found = workloads.iter().filter(move |(_, workload)| workload.state == state);
@@ -254,7 +259,7 @@ fn with_state(workload: &WorkloadStatus, state: State, updated: i32, message: Op
     }
 }
 
-/// Shows `workload` as delivered, for a change whose rollout is over, regardless of any later rollout.
+/// Returns `workload` marked as delivered. Used for a change whose rollout is over, whatever a later rollout is doing.
 fn as_delivered(workload: &WorkloadStatus) -> WorkloadStatus {
     let message = workload.message.clone().filter(|_| workload.desired == 0);
     with_state(workload, State::Delivered, workload.desired, message)
@@ -264,7 +269,8 @@ fn as_waiting(workload: &WorkloadStatus) -> WorkloadStatus {
     with_state(workload, State::Waiting, 0, None)
 }
 
-/// Shows `workload` from the viewpoint of the content that is being rolled out.
+/// Returns the state of `workload` with respect to the content that is being rolled out: waiting if its stage does not
+/// have that content yet, and failed if the stage was reverted.
 fn status_for_current_content(
     rollout: &RolloutStatus,
     stage: &StageStatus,

@@ -53,7 +53,8 @@ pub(super) async fn execute(
     Ok(DeclareResult::Declared(revision))
 }
 
-/// Returns the set field that needs the highest cluster version, and that version. Older nodes cannot parse the field.
+/// Among the fields that `spec` sets, returns the one that needs the highest cluster version, with that version. Older
+/// nodes cannot parse the field.
 fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
     let workflow_has = |is_set: fn(&Workflow) -> bool| spec.workflow.as_ref().is_some_and(is_set);
     let has_values = spec.webhooks.iter().any(|webhook| webhook.values.is_some());

@@ -31,6 +31,6 @@ pub(super) fn frozen_condition(live: &NamespaceStatus) -> Option<ConditionSpec> 
 pub(super) fn next_transition_delay(live: &NamespaceStatus, now: jiff::Timestamp) -> Option<Duration> {
     let end = live.freeze.as_ref().and_then(|freeze| freeze.until);
     let next = end.into_iter().chain(live.next_freeze).min()?;
-    // If the time has passed, the nodes' clocks lag by more than expected, so poll.
+    // If that time has already passed, the nodes' clocks are further behind than expected, so poll until they catch up.
     Some(delay_until(next, now).unwrap_or(Duration::from_secs(5)))
 }

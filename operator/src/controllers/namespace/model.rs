@@ -7,6 +7,7 @@ use confman_api::stamp::{GovernanceStatement, Signed};
 use confman_crds::ConfigNamespace;
 use confman_translate::mac::signed_digest;
 
+/// The input of the planner: a `ConfigNamespace` and what the cluster has for it.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
     pub object: ConfigNamespace,
@@ -14,11 +15,13 @@ pub(crate) struct Observed {
     pub view: ClusterView,
     /// The schema from `spec.schema.configMapRef`.
     pub schema: SchemaText,
-    /// 1 while the cluster cannot be reached, when nothing is sent to it.
+    /// The cluster version. It is 1 while the cluster is unreachable, which is harmless because nothing is sent then.
     pub cluster_version: u16,
 }
 
 impl Observed {
+    /// Whether the cluster version is high enough for the nodes to store rollout and watch settings (safeguards) as
+    /// governance.
     pub(crate) fn cluster_supports_safeguards(&self) -> bool {
         self.cluster_version >= SAFEGUARDS_MIN_CLUSTER_VERSION
     }
@@ -34,7 +37,7 @@ pub(crate) enum ClusterView {
 }
 
 impl ClusterView {
-    /// Whether `stamp` is already the active one, which means that a change does not touch governance.
+    /// Whether `stamp` is already the active governance stamp. If so, the declaration changes no governance field.
     pub(crate) fn has_active_stamp(&self, stamp: &Signed<GovernanceStatement>) -> bool {
         let digest = Some(signed_digest(stamp));
         match self {
@@ -57,9 +60,9 @@ pub(crate) enum SchemaText {
 pub(crate) enum Plan {
     /// The object is terminating; the sweep task releases its path afterwards.
     Deleting,
-    /// Waiting for another object.
+    /// The object is waiting for its cluster, an ancestor namespace or its schema `ConfigMap`.
     Wait(Cause),
-    /// A user must change this object.
+    /// The object is invalid or has no valid stamp, so a user must change it.
     Stall(Cause),
     /// The cluster's namespace already matches the spec.
     UpToDate(Box<Declared>),
@@ -69,6 +72,7 @@ pub(crate) enum Plan {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DeclareResult {
+    /// The plan had nothing to declare, or the cluster is unreachable.
     NotSent,
     /// The namespace is declared, at this revision.
     Declared(u64),

@@ -16,7 +16,8 @@ use crate::runtime::conditions::is_true;
 use crate::runtime::connect;
 use crate::runtime::context::Context;
 
-/// The client is `None` if the cluster cannot be reached yet.
+/// Reads the planner's input for `object`. Also returns a client for its cluster, or `None` if that cannot be reached
+/// yet.
 pub(super) async fn observe(
     object: &ConfigNamespace,
     context: &Context,
@@ -58,8 +59,9 @@ pub(super) async fn observe(
     Ok((observed, client))
 }
 
-/// Returns a wait message if a new namespace has an ancestor object that is not declared yet. A tree must be declared
-/// top down: an ancestor added later would loosen its descendants' governance, and be rejected.
+/// If `object` is a new namespace and the `ConfigNamespace` of an ancestor is not declared yet, returns a message that
+/// says so. A tree must be declared top down: an ancestor added later would loosen its descendants' governance, and be
+/// rejected.
 async fn pending_ancestor_message(
     object: &ConfigNamespace,
     declared: &[Declared],

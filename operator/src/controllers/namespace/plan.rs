@@ -38,8 +38,8 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     }
 }
 
-/// Returns release commands for other paths claimed under this object's name. Claims are looked up by name, so these
-/// must go first.
+/// Returns the commands that release other paths claimed under this object's name. Claims are looked up by name, so the
+/// stale ones must be released before the new path is declared.
 fn stale_claim_releases(namespaces: &[Declared], command: &DeclareNamespace) -> Vec<ReleaseNamespace> {
     let own_claim = &command.claim;
     let release_if_stale = |declared: &Declared| {
@@ -54,6 +54,7 @@ fn stale_claim_releases(namespaces: &[Declared], command: &DeclareNamespace) -> 
     namespaces.iter().filter_map(release_if_stale).collect()
 }
 
+/// Builds the declaration from the spec. The error is the plan to follow instead.
 fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
     let object = &observed.object;
     let invalid = |error: translate::FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));

@@ -1,5 +1,5 @@
-//! Keeps a namespace's projected `ConfigMap`s equal to the published values, except those that the rollout controller
-//! writes.
+//! Keeps a namespace's projected `ConfigMap`s equal to the published values. Projections with a rollout are only
+//! reported on here; the rollout controller writes their `ConfigMap`s.
 
 use std::collections::BTreeSet;
 
@@ -15,10 +15,11 @@ use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
 
 pub(super) const PROJECTED: &str = "Projected";
-/// Per `ConfigMap`; further omitted keys are only counted.
+/// How many omitted keys of one `ConfigMap` a message names; any further ones are only counted.
 const MAX_KEYS_IN_MESSAGE: usize = 10;
 
-/// Returns the `Projected` condition; `None` if there are no projections.
+/// Writes the projected `ConfigMap`s of `object`, and returns the `Projected` condition; `None` if there are no
+/// projections.
 pub(super) async fn sync_projections(
     object: &ConfigNamespace,
     client: &OperatorClient,
@@ -37,7 +38,8 @@ pub(super) async fn sync_projections(
         })
 }
 
-/// Like `sync_projections`, but with the projections recorded in the status, for a spec that is not in effect.
+/// Like `sync_projections`, but uses the last accepted projections, from the status. For use while the spec is rejected
+/// or awaits approval.
 pub(super) async fn sync_accepted_projections(
     object: &ConfigNamespace,
     client: &OperatorClient,
@@ -110,7 +112,7 @@ async fn write_projections(
     })
 }
 
-/// Returns what keeps `rollout` from writing its `ConfigMap`s or restarting a workload, if anything.
+/// Returns the problem that keeps `rollout` from writing its `ConfigMap`s or restarting a workload, if there is one.
 fn rollout_problem(rollout: &RolloutStatus) -> Option<Cause> {
     let mut workloads = rollout.stages.iter().flat_map(|stage| &stage.workloads);
     let denied = workloads.find_map(|workload| Some(Reason::RestartDenied.with(workload.denial.clone()?)));

@@ -34,7 +34,8 @@ pub(super) async fn read(object: &ConfigNamespace, context: &Context) -> Result<
     Ok(text.map_or(SchemaText::Missing, SchemaText::Found))
 }
 
-/// Inlines the referenced schema. The error is the plan to follow if it is missing or has another digest.
+/// Copies the schema from the referenced `ConfigMap` into `settings`. If the schema is missing, unreadable or has
+/// another digest than the spec pins, the error is the plan to follow instead.
 pub(super) fn inline_schema(mut settings: NamespaceSettings, observed: &Observed) -> Result<NamespaceSettings, Plan> {
     let invalid = |error: FieldError| Plan::Stall(Reason::InvalidSpec.with(error.to_string()));
     let Some((reference, pinned_digest)) = translate::schema_in_config_map(&observed.object.spec).map_err(invalid)?

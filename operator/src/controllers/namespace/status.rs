@@ -18,7 +18,7 @@ use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
 
-/// `None` if the stored status should be left unchanged.
+/// Computes the new status, or returns `None` if the stored one should be left unchanged.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -102,7 +102,7 @@ fn apply_sync_result(
 ) {
     let is_rejected = matches!(result, DeclareResult::Rejected(..));
     let Some(live) = &synced.live else {
-        // Clear the pending change after a rejection, such as of a request to claim the path.
+        // After a rejection, clear any pending governance change, such as a request to claim the path.
         status.governance.take_if(|_| is_rejected);
         return;
     };
@@ -176,8 +176,8 @@ fn active_stamp(observed: &Observed, namespaces: &[Declared]) -> Option<Digest> 
     declared.governance_stamp.filter(|_| !is_claimed_by_other)
 }
 
-/// Whether only the counts of keys and open requests changed. They change with every request, so such writes are rate
-/// limited.
+/// Whether only the counts of keys and open requests changed. Those change with every request, so such status writes
+/// are rate limited.
 pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespaceStatus) -> bool {
     observed.object.status.as_ref().is_some_and(|old| {
         let with_new_counts = ConfigNamespaceStatus {
@@ -189,7 +189,7 @@ pub(super) fn differs_in_counts_only(observed: &Observed, status: &ConfigNamespa
     })
 }
 
-/// Skipped if `status` equals the stored one.
+/// Patches the status of the `ConfigNamespace`, unless `status` equals the stored one.
 pub(super) async fn write(observed: &Observed, status: &ConfigNamespaceStatus, context: &Context) -> Result<(), Error> {
     let namespace = observed.object.namespace().unwrap_or_default();
     let api = context.namespaced_api::<ConfigNamespace>(&namespace);

@@ -21,6 +21,7 @@ use crate::runtime::conditions::{ConditionSpec, DeliveryReason, SCHEMA_VALID};
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
 
+/// The condition types that the sync step computes.
 pub(super) const SYNC_CONDITIONS: [&str; 7] = [
     PROJECTED,
     DELIVERED,
@@ -30,10 +31,12 @@ pub(super) const SYNC_CONDITIONS: [&str; 7] = [
     DELEGATED,
     FROZEN,
 ];
-/// Condition types that keep their value while the cluster rejects the spec, because their subject is not synced then.
+/// Condition types that keep their previous value while the cluster rejects the spec, because the sync step skips them
+/// then.
 pub(super) const CONDITIONS_KEPT_ON_REJECTION: [&str; 1] = [WEBHOOKS_READY];
 const ROTATION_DUE: &str = "RotationDue";
-/// Condition type; present only after the namespace's delegation was removed.
+/// Condition type: `False` once the cluster's `spec.delegations` no longer lets this Kubernetes namespace declare the
+/// path, and absent otherwise.
 const DELEGATED: &str = "Delegated";
 const MAX_KEYS_IN_MESSAGE: usize = 10;
 
@@ -43,11 +46,11 @@ pub(super) struct SyncResult {
     pub live: Option<NamespaceStatus>,
     /// Whether the object awaits approval to claim an existing path. Until then `live` has only the pending change.
     pub is_adopting: bool,
-    /// Whether the spec's projections and watch are in effect, rather than earlier ones.
+    /// Whether the spec's projections and watch are in effect. If not, the last accepted ones from the status apply.
     pub is_spec_in_effect: bool,
-    /// `None` without projections.
+    /// The `Projected` condition; `None` if there are no projections.
     pub projected: Option<ConditionSpec>,
-    /// `None` without rollouts or a watch.
+    /// The `Delivered` condition; `None` if there are no rollouts and no watch.
     pub delivered: Option<ConditionSpec>,
     /// The `WebhooksReady` condition; `None` without webhooks.
     pub webhooks: Option<ConditionSpec>,
@@ -58,7 +61,7 @@ pub(super) struct SyncResult {
     pub has_unsigned_reviews: bool,
 }
 
-/// Does nothing unless the object has claimed its path or is waiting for approval to do so.
+/// Runs the sync step. Does nothing unless the object has claimed its path or is waiting for approval to do so.
 pub(super) async fn sync_namespace(
     observed: &Observed,
     result: &DeclareResult,
@@ -97,7 +100,8 @@ pub(super) async fn sync_namespace(
         let (cache, signer) = (context.result_cache(), StampSigner::new(object, client, context));
         let relayed = governance::relay_reviews(&uid, revision, reviews, pending, client, cache, Some(&signer));
         refused_reviews = match relayed.await {
-            // The object is retried anyway, and its projections must not wait for admission.
+            // Ignore the signing failure: after a rejection the object is retried anyway, and its projections must not
+            // wait for admission.
             Err(Error::Unsigned { .. }) if matches!(result, DeclareResult::Rejected(..)) => {
                 has_unsigned_reviews = true;
                 status.map(|status| status.refused_reviews.clone()).unwrap_or_default()
@@ -147,8 +151,8 @@ pub(super) async fn sync_namespace(
     })
 }
 
-/// Whether the nodes have accepted the spec's rollout and watch settings. A spec that is still waiting, for approval or
-/// anything else, must not bypass the accepted ones.
+/// Whether the nodes have accepted the spec's safeguards, that is, its rollout and watch settings. While the spec is
+/// still waiting, for approval or anything else, the previously accepted safeguards must stay in effect.
 fn has_accepted_safeguards(observed: &Observed) -> bool {
     let (spec, ClusterView::Namespaces(namespaces, _)) = (&observed.object.spec, &observed.view) else {
         return false;
@@ -160,7 +164,8 @@ fn has_accepted_safeguards(observed: &Observed) -> bool {
     let Ok(desired) = translate::rollout::convert_safeguards(&spec.projections, spec.watch.as_ref()) else {
         return false;
     };
-    // Until the nodes record rollout settings, stages that are already in effect remain so.
+    // Stages from before cluster version 3 are not recorded by the nodes. They count as accepted if they are already in
+    // effect, or while the nodes cannot record them.
     let status = observed.object.status.as_ref();
     let is_in_effect =
         status.is_some_and(|it| translate::rollout::convert_safeguards(&it.projections, None).as_ref() == Ok(&desired));
@@ -176,6 +181,7 @@ pub(super) fn is_stalling_condition(condition: &Condition) -> bool {
 }
 
 impl SyncResult {
+    /// The result for an object that awaits approval to claim an existing path.
     fn for_pending_adoption(governance: Option<PendingGovernance>, refused_reviews: Vec<RefusedReview>) -> Self {
         Self {
             live: Some(NamespaceStatus {
@@ -188,7 +194,8 @@ impl SyncResult {
         }
     }
 
-    /// Whether a projection or webhook condition is false. The fix is in a `ConfigMap` or Secret that is not watched.
+    /// Whether the `Projected` or `WebhooksReady` condition is false. The caller then polls, because the fix is usually
+    /// made in a `ConfigMap` or Secret that is not watched.
     pub(super) fn has_failed_condition(&self) -> bool {
         let mut conditions = [&self.projected, &self.webhooks].into_iter().flatten();
         conditions.any(|condition| condition.status == "False")

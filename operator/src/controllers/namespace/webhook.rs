@@ -26,8 +26,8 @@ pub(super) const WEBHOOKS_READY: &str = "WebhooksReady";
 /// The label that a Secret must have to be used for webhooks, so that naming an unrelated Secret cannot leak it.
 const OPT_IN_LABEL: (&str, &str) = ("confman.io/use", "webhook");
 
-/// Syncs the webhook secrets of `object` and returns `WebhooksReady`, which also reports the `failing` deliveries.
-/// Returns `None` if there are no webhooks.
+/// Syncs the webhook Secrets of `object`, and returns the `WebhooksReady` condition, which also reports the `failing`
+/// deliveries. Returns `None` if there are no webhooks.
 pub(super) async fn sync_webhook_secrets(
     object: &ConfigNamespace,
     failing: &[FailingWebhook],
@@ -141,7 +141,8 @@ fn render_secret_file(
     }
 }
 
-/// Applies `files` with a field manager unique to `object`, so that files it no longer lists are removed.
+/// Server-side applies `files` to the cluster's webhooks Secret. The field manager is unique to `object`, so that files
+/// which `object` no longer lists are removed and those of other namespaces stay.
 async fn apply_secret_files(
     object: &ConfigNamespace,
     files: BTreeMap<String, ByteString>,

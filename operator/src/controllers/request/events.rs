@@ -10,7 +10,7 @@ use crate::request_state::parse_step;
 use crate::runtime::conditions;
 use crate::runtime::context::EventSpec;
 
-/// Returns an Event for everything that `new` has and `old` lacks.
+/// Returns an Event for each step, undo and rejected review that is in `new` but not in `old`.
 pub(super) fn new_events(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Vec<EventSpec> {
     let steps = new.recorded.iter().filter(|step| !old.recorded.contains(step));
     let rejected = new.refused_reviews.iter();
@@ -53,7 +53,8 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
             "AlreadyPublished",
             format!("{actor} requested deletion of a key that does not exist: nothing has changed"),
         ),
-        // Published without approval only because the value was already live, so do not suggest a bypassed review.
+        // Without an approval, the request was published only because its value was already live. Say so, lest the
+        // Event suggest that review was bypassed.
         Some(StepKind::Published) => (
             "AlreadyPublished",
             format!("{actor} requested the value that version {version} already has: nothing has changed"),
@@ -62,7 +63,8 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
             "AlreadyApplied",
             format!("{actor} resubmitted what was published as version {version}: {NOT_LIVE_MESSAGE}"),
         ),
-        // The leader superseded the request when it was due to be published.
+        // A step by the operator principal means that the Raft leader superseded the request when it was due to be
+        // published.
         Some(StepKind::Superseded) if *actor == Principal::operator().to_string() => {
             let stalled = status.conditions.iter().find(|found| found.type_ == "Stalled");
             let message = stalled.map(|found| found.message.clone());

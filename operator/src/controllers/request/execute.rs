@@ -1,4 +1,5 @@
-//! The execute step: signs stamps and sends the plan's commands. They are idempotent by UID, so retries are safe.
+//! The execute step: signs stamps and sends the plan's commands. The commands are idempotent by the request's UID, so
+//! they can be retried.
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::{Rejection, WithdrawCause};
@@ -14,8 +15,9 @@ use crate::reason::Cause;
 use crate::runtime::context::Context;
 use crate::runtime::signing::StampSigner;
 
-/// Limits on the number of schema violations in a status, and on the length of each text.
+/// Maximum number of schema violations in a status.
 const MAX_VIOLATIONS: usize = 50;
+/// Maximum length of a violation's pointer or message.
 const MAX_VIOLATION_TEXT_BYTES: usize = 1024;
 
 /// Sends the commands, and re-reads the request from the cluster if any was accepted.

@@ -8,6 +8,7 @@ use confman_crds::{PublishRequest, RefusedReview, Review, Violation};
 use crate::node_client::result_cache::CachedResults;
 use crate::reason::Cause;
 
+/// The input of the planner: a `PublishRequest` and the cluster's view of it.
 #[derive(Clone, Debug)]
 pub(crate) struct Observed {
     pub object: PublishRequest,
@@ -15,8 +16,9 @@ pub(crate) struct Observed {
     pub id: RequestId,
     /// The cluster's view of the request, or why it is unavailable.
     pub view: RequestLookup,
-    /// Revision of the config namespace, from its status.
+    /// The config namespace's `status.revision`. A cached review result is valid only while this is unchanged.
     pub namespace_revision: Option<i64>,
+    /// The cached results of reviews that were already relayed.
     pub cached_results: CachedResults,
 }
 
@@ -34,7 +36,7 @@ pub(crate) enum RequestLookup {
 pub(crate) enum Plan {
     /// The object is terminating; the sweep task withdraws the request afterwards.
     Deleting,
-    /// Waiting for another object.
+    /// The request is waiting for its `ConfigNamespace` or cluster.
     Wait(Cause),
     /// The request can never be submitted.
     Stall(Cause),
@@ -49,10 +51,11 @@ pub(crate) enum ReviewAction {
     /// Send an approval, rejection, publish or undo to the cluster.
     Review(Review, Box<ReviewRequest>),
     Withdraw(Review, Box<WithdrawRequest>),
-    /// Only report the review: it was rejected before, or has no valid stamp.
+    /// Send nothing, and only report this rejection: the review was rejected before, or has no valid stamp.
     Rejected(RefusedReview),
 }
 
+/// The result of sending a plan's commands to the nodes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RelayResult {
     /// The cluster's view of the request after the commands.

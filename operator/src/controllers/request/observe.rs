@@ -78,7 +78,8 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
     Ok(Observation::Complete(Box::new(observed), client))
 }
 
-/// The object cached from the watch, unless it is older than the operator's last write or the request is in backoff.
+/// Returns the full object from the watch cache. Returns `None`, so that the caller reads it from the API server, if
+/// the cached copy is older than the operator's last write or the request is in backoff.
 fn cached_object(summary: &RequestSummary, context: &Context) -> Option<PublishRequest> {
     let uid = summary.uid()?;
     let version = summary.resource_version()?;

@@ -72,9 +72,11 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
                 (Some(CommandResult::Refused(reason, message)), _) => {
                     ReviewAction::Rejected(to_refused_review(review, reason, message))
                 }
-                // Keep the original rejection, which says more than a new "too late" would.
+                // The request is closed, so keep the original rejection. Resending would only replace it with a less
+                // useful "too late".
                 (_, Some(reported)) if view.state.is_final() => ReviewAction::Rejected(reported.clone()),
-                // Resending after the freeze would publish at a time that nobody chose.
+                // Do not resend a review that a freeze rejected: after the freeze it would publish at a time that
+                // nobody chose.
                 (_, Some(reported)) if reported.reason == Reason::Frozen => ReviewAction::Rejected(reported.clone()),
                 (Some(CommandResult::Accepted(())) | None, _) => review_action(observed, review),
             }
@@ -82,8 +84,8 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
         .collect()
 }
 
-/// Whether `refused` is the rejection of `review`. A rejected undo, or a rejection for a freeze, applies only to that
-/// exact stamp, so the reviewer can try again.
+/// Whether `refused` records the rejection of `review`. A rejected undo, or a rejection because of a freeze, matches
+/// only the review with the same timestamp, so that the reviewer can try again.
 fn is_rejection_of(refused: &RefusedReview, review: &Review) -> bool {
     let is_undo = matches!(translate::parse_decision(&review.decision), Ok(Decision::Undo));
     let is_same_stamp = refused.reviewed_at.as_ref() == review.stamp.as_ref().map(|stamp| &stamp.time);
@@ -110,8 +112,9 @@ fn is_recorded(view: &PublishRequestView, review: &Review) -> bool {
     })
 }
 
-/// Whether the reviewer's recorded approval is still sufficient. False if it stopped counting, as after a lost role,
-/// and also if enough approvals count again but the request is still pending: only a new approval can complete it.
+/// Whether the reviewer's recorded approval still counts, so that a newer one need not be relayed. False if it stopped
+/// counting, as after a lost role. Also false if the request has enough approvals but is still pending, because only a
+/// new approval makes the cluster complete it.
 fn approval_still_counts(view: &PublishRequestView, reviewer: &Principal) -> bool {
     let Some(review) = &view.review else {
         return false;

@@ -19,17 +19,18 @@ use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
 
-/// The CRD's limit. A request has at most 16 approvals and a few other steps.
+/// The CRD's limit on `status.recorded`. It is ample: a request has at most 16 approvals and a few other steps.
 const MAX_STEPS: usize = 64;
-/// The CRD's limits on `eligibleApprovers` and `violations`.
+/// The CRD's limit on `status.eligibleApprovers`.
 const MAX_APPROVERS: usize = 64;
+/// The CRD's limit on `status.violations`.
 const MAX_VIOLATIONS: usize = 50;
 
 /// Message for an `AlreadyApplied` request, which by definition has values that are no longer live.
 pub(super) const NOT_LIVE_MESSAGE: &str = "its value was changed since and is not live. Reverting a PublishRequest in Git publishes nothing; \
                                    keep the value in a ConfigSet";
 
-/// `None` if the stored status should be left unchanged.
+/// Computes the new status, or returns `None` if the stored one should be left unchanged.
 pub(super) fn compute_status(
     observed: &Observed,
     plan: &Plan,
@@ -96,7 +97,8 @@ fn clear_except_reviews(status: &mut PublishRequestStatus) {
     };
 }
 
-/// Returns the schema violations, keeping the old ones while a cached rejection means that they were not rechecked.
+/// Returns the schema violations for the status. Keeps the old ones if a review's `ValidationFailed` rejection came
+/// from the cache, which does not store violations.
 fn current_violations(old: &PublishRequestStatus, result: &RelayResult) -> Vec<Violation> {
     let is_validation_failure = |refused: &RefusedReview| refused.reason == Reason::ValidationFailed;
     let violations = if result.violations.is_empty() && result.refused_reviews.iter().any(is_validation_failure) {
@@ -137,7 +139,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     let base_versions = changed.map(|change| (change.key.to_string(), saturating_i64(change.base_version)));
     status.base_versions = (!request.changes.is_empty()).then(|| base_versions.collect());
     let review = request.review.as_ref();
-    // Keep the last diff once the version that it was computed against is no longer retained.
+    // The cluster omits the diff once its base version is no longer retained; keep the last one then.
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
         status.diff = Some(changes::render_for_status(diff, &request.id));
         status.effective = inheritance::truncate_for_status(&inheritance::effective_lines(request));
@@ -159,7 +161,8 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     status.recorded = request.steps.iter().take(MAX_STEPS).map(step).collect();
 }
 
-/// Returns the counted and required approvals: under the current rules while open, else as of the decision.
+/// Returns the counted and the required approvals. An open request is counted under the current rules; a decided one
+/// shows the numbers at the time of the decision.
 fn approval_counts(request: &PublishRequestView) -> (usize, u8) {
     match &request.review {
         Some(review) if !request.state.is_final() => (review.approvals_counted.len(), review.approvals_needed),
@@ -167,7 +170,8 @@ fn approval_counts(request: &PublishRequestView) -> (usize, u8) {
     }
 }
 
-/// Maps the request's state to conditions. Waiting for approval is not `Reconciling`, which would make tools time out.
+/// Maps the request's state to conditions. Waiting for approval is not `Reconciling`, because tools that wait on that
+/// condition would time out.
 fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
     let submitted = Reason::Submitted.with("the cluster has it");
     let accepted = submitted.condition("Accepted", "True");
@@ -194,14 +198,16 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
         }
         RequestState::Rejected => Reason::Rejected.with(closed_by("rejected by")).stalled(),
         RequestState::Withdrawn => Reason::Withdrawn.with(closed_by("withdrawn by")).stalled(),
-        // Manifests in Git are reapplied repeatedly, so this is `Ready` rather than an error.
+        // GitOps tools reapply a manifest repeatedly, so a request that was published before is `Ready` rather than an
+        // error.
         RequestState::Superseded if request.is_already_applied() => {
             let mut desired = Reason::AlreadyApplied.with(already_applied_message(request)).ready();
             let not_live = Reason::ValueChangedSince.with(NOT_LIVE_MESSAGE);
             desired.push(not_live.condition("Live", "False"));
             desired
         }
-        // The leader superseded the request when it was due to be published.
+        // A step by the operator principal means that the Raft leader superseded the request when it was due to be
+        // published.
         RequestState::Superseded
             if let Some(last_step) = last_step.filter(|last_step| last_step.actor == Principal::operator()) =>
         {
@@ -306,8 +312,8 @@ fn already_applied_message(request: &PublishRequestView) -> String {
     )
 }
 
-/// Writes `status` if it changed. Returns the new resource version, or `None` if another writer modified the object
-/// after `read_version`.
+/// Writes `status` if it changed. Returns the resource version at which the object has that status, or `None` if the
+/// object was deleted or another writer modified it after `read_version`.
 pub(super) async fn write(
     summary: &RequestSummary,
     read_version: Option<String>,

@@ -6,9 +6,10 @@ use confman_crds::{DeliveryState, WorkloadStatus};
 use super::facts::{Step, Workload};
 use super::health::find_other_cause;
 
-/// Why nothing is undone when an earlier change already failed here and is still in effect.
+/// The reason given for undoing nothing when an earlier change already failed here and is still in effect.
 pub(super) const EARLIER_FAILURE_MESSAGE: &str = "an earlier change has failed here and was not undone";
 
+/// A failed workload or check, and whether the change is to blame for it.
 pub(super) struct HealthFailure {
     pub(super) message: String,
     /// An explanation other than the change. If set, the failure is not blamed on the change.
@@ -35,7 +36,8 @@ pub(super) fn find_failure(
         ),
         other_cause: find_other_cause(status, workload),
     });
-    // A metric cannot distinguish the change from a new image in any of the workloads.
+    // A failed check is not blamed on the change if any workload has another explanation, since a metric cannot tell
+    // the change from, say, a new image.
     let check = failed_check.map(|message| HealthFailure {
         message,
         other_cause: pairs
@@ -46,7 +48,7 @@ pub(super) fn find_failure(
 }
 
 /// Returns the failure message and the IDs of the requests to undo, newest first. `suspects` must be oldest first. Only
-/// those of the namespace `own_path` are undone, and none if there is an `exemption`.
+/// requests with `autoUndo` in the namespace `own_path` are undone, and none if `skip_reason` is given.
 pub(super) fn select_undos<'a>(
     cause: String,
     skip_reason: Option<&str>,

@@ -17,11 +17,12 @@ use crate::runtime::prometheus::Query;
 const EVALUATION_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
 /// A check fails after this many consecutive breaches.
 const MAX_BREACHES: i32 = 3;
-/// A check that recovers from this many interruptions without ever failing is reported as blocking.
+/// A check is reported as blocking once it has interrupted the soak and recovered this many times without failing.
 const FLAPPING_THRESHOLD: i32 = 3;
 /// A breach within this window before a change means that the check was already failing.
 const BASELINE_WINDOW: SignedDuration = SignedDuration::from_mins(1);
-/// How long a check may have no result before the soak restarts, and an error before it is reported as blocking.
+/// How long a check may return no data or an error before the soak restarts. An error is then also reported as
+/// blocking.
 const NO_RESULT_GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(20);
 /// A longer gap between two evaluations, as when the operator was down, restarts the soak.
 const MAX_EVALUATION_GAP: SignedDuration = SignedDuration::from_mins(1);
@@ -34,7 +35,7 @@ pub(super) struct ChecksOutcome {
     pub(super) blocked: Option<String>,
 }
 
-/// Evaluates the `rules` that are due, for a change that reached the pods at `started`.
+/// Evaluates the `rules` that are due and updates their `statuses`, for a change that reached the pods at `started`.
 pub(super) fn assess_checks(
     statuses: &mut Vec<CheckStatus>,
     rules: &BTreeMap<String, CheckRule>,
@@ -73,7 +74,8 @@ pub(super) fn assess_checks(
     outcome
 }
 
-/// Whether any of `rules` is breached in the baseline window for a change made now. True until the samples are read.
+/// Whether any of `rules` was breached within the last `BASELINE_WINDOW`, and so would count as already failing for a
+/// change made now. Also true while the samples have not been read.
 pub(super) fn is_baseline_failing(rules: &BTreeMap<String, CheckRule>, facts: &Facts, actions: &mut Actions) -> bool {
     let mut is_failing = false;
     for rule in rules.values() {
@@ -120,7 +122,8 @@ fn stored_or_new_status(all: &[CheckStatus], name: &str, rule: &CheckRule) -> Ch
     })
 }
 
-/// Evaluates the check if it is due. The returned signal says whether evaluation was continuous, not whether it passed.
+/// Evaluates the check if it is due. The returned signal does not say whether the check passed: it is `Unconfirmed`
+/// while samples are missing, `Unhealthy` after a gap in evaluations, and otherwise `Healthy`.
 fn evaluate_if_due(
     status: &mut CheckStatus,
     rule: &CheckRule,

@@ -1,5 +1,5 @@
-//! Plans the `ConfigMap` writes that give each stage the content recorded in the status, and keep snapshots to restore
-//! from.
+//! Plans the `ConfigMap` writes of a rollout. Each stage's `ConfigMap` gets the content (the rendered files) that the
+//! status assigns to it, and each content in use is kept in a snapshot `ConfigMap` to restore from.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,6 +23,7 @@ fn referenced_contents(status: &RolloutStatus) -> BTreeMap<&String, i64> {
         .collect()
 }
 
+/// Returns the names of the snapshot `ConfigMap`s that `status` needs.
 pub(super) fn required_snapshots(status: &RolloutStatus) -> BTreeSet<String> {
     let digests = referenced_contents(status).into_keys();
     digests
@@ -30,15 +31,16 @@ pub(super) fn required_snapshots(status: &RolloutStatus) -> BTreeSet<String> {
         .collect()
 }
 
-/// Indexes the live and stored contents by computed digest, so that an edited `ConfigMap` is never taken for a copy.
+/// Returns the published content and that of every existing `ConfigMap`, by digest. The digest is computed rather than
+/// read from an annotation, so that an edited `ConfigMap` is never mistaken for an intact copy.
 pub(super) fn available_contents(observed: &Observed<'_>) -> BTreeMap<String, Files> {
     let stored = observed.config_maps.values().map(to_projection);
     let all = stored.chain([observed.live_content.clone()]);
     all.map(|files| (content_digest(&files), files)).collect()
 }
 
-/// Plans the writes that give each `ConfigMap` its content from `status`. Snapshots come first, since a stage's
-/// `ConfigMap` may hold the only copy.
+/// Plans the writes that give each `ConfigMap` its content from `status`, and returns them with the reasons for any
+/// that are impossible. Snapshots are written first, since a stage's `ConfigMap` may hold the only copy of its content.
 pub(super) fn plan_writes(
     observed: &Observed<'_>,
     status: &RolloutStatus,

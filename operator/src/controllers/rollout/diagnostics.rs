@@ -16,10 +16,11 @@ const STARTUP_FAILURE_REASONS: [&str; 5] = [
     "NetworkNotReady",
 ];
 
-/// Adds causes for one waiting pod, one exited pod and any missing pods. A failure to list Events is ignored.
+/// Adds causes from Events to the newest waiting pod, to the newest unready pod with an exited container, and to the
+/// workload if it lacks pods. A failure to list Events is ignored.
 pub(super) async fn add_causes_from_events(workload: &mut Workload, events: &Api<Event>) {
     let pods = workload.pods.as_deref_mut().unwrap_or_default();
-    // Newest first, since that pod has the content that is being rolled out.
+    // Sort newest first, since the newest pod has the content that is being rolled out.
     pods.sort_by_key(|pod| std::cmp::Reverse(pod.created_at));
     if let Some(pod) = pods.iter_mut().find(|pod| pod.state == PodState::Waiting) {
         explain_waiting(pod, &list_events(events, &pod.uid).await);
@@ -39,7 +40,7 @@ pub(super) async fn add_causes_from_events(workload: &mut Workload, events: &Api
     }
 }
 
-/// Oldest first.
+/// Lists the Events about the object with `uid`, oldest first; empty if they cannot be listed.
 async fn list_events(events: &Api<Event>, uid: &str) -> Vec<Event> {
     let params = ListParams::default().fields(&format!("involvedObject.uid={uid}"));
     let found = events.list(&params).await;
@@ -57,14 +58,16 @@ fn explain_waiting(pod: &mut Pod, events: &[Event]) {
     if let Some(event) = events.iter().rfind(|event| has_reason(event, &STARTUP_FAILURE_REASONS)) {
         let cause = with_detail(event.reason.as_deref().unwrap_or_default(), event.message.as_deref());
         pod.message = format!("{}: {cause}", pod.message);
-        // A key missing from a volume's `items` is the change's fault, just like a key missing from `env`.
+        // A key missing from a volume's `items` is caused by the change, just like a key missing from `env`, so count
+        // it as a crash.
         if cause.contains("configmap references non-existent config key") {
             pod.state = PodState::Crashing;
         }
     }
 }
 
-/// Notes which probe killed the container. Probe output is omitted: it may quote secrets, and this is audit logged.
+/// Adds to the pod's messages which probe killed its container. The probe's output is omitted, because it may contain
+/// secrets and these messages reach the audit log.
 fn explain_exit(pod: &mut Pod, events: &[Event]) {
     let kills = events.iter().filter(|event| has_reason(event, &["Killing"]));
     let messages: Vec<_> = kills.filter_map(|event| event.message.as_deref()).collect();

@@ -28,7 +28,7 @@ use crate::runtime::context::{Context, EventSpec, ROLLOUT_ROLE};
 
 /// A field manager that owns only the restart annotation.
 const RESTART_FIELD_MANAGER: &str = "confman-rollout";
-/// The nodes accept at most 2 KiB.
+/// Limit on the failure message that is sent with an undo. The nodes accept at most 2 KiB.
 const MAX_CAUSE_BYTES: usize = 2000;
 
 /// Stores `status` and performs the `steps` of a rollout, storing the status again after each.
@@ -51,7 +51,8 @@ pub(super) async fn execute_rollout(
     let mut is_denied = false;
     for step in steps {
         match step {
-            // After a denied write, pods would restart with the wrong content. An undo can still proceed.
+            // After a denied `ConfigMap` write, skip further writes and restarts: pods would restart with the wrong
+            // content. Undos still proceed.
             Step::Write(_) | Step::Restart { .. } | Step::DeletePod { .. } if is_denied => {}
             Step::Write(write) => {
                 if let Err(error) = config_map::write(owner.object, write, context).await {
@@ -83,8 +84,8 @@ pub(super) async fn execute_rollout(
     Ok(())
 }
 
-/// Deletes the snapshots and stage `ConfigMap`s that the rollouts used `before`, and that neither those `after` nor a
-/// plain projection uses.
+/// Deletes the snapshots and stage `ConfigMap`s that the rollouts in `before` used, unless a rollout in `after` or a
+/// projection in the spec still uses them.
 pub(super) async fn delete_unused(
     owner: &RolloutOwner<'_>,
     before: &[RolloutStatus],
@@ -104,7 +105,8 @@ pub(super) async fn delete_unused(
     if previous.is_subset(&in_use) {
         return Ok(());
     }
-    // Also delete snapshots that were left behind when the operator stopped at this point.
+    // Also delete older snapshots, which are left behind if the operator stops after storing the status but before this
+    // cleanup.
     let is_stale = |name: &str| before.iter().any(|it| is_snapshot_name(&it.config_map_name, name));
     let is_unused = |name: &str| !in_use.contains(name) && (previous.contains(name) || is_stale(name));
     config_map::delete_unused(owner.object, is_unused, owner.context).await
@@ -133,7 +135,8 @@ pub(super) async fn execute_watch(
     Ok(())
 }
 
-/// Returns a message if restarting `target` was denied. That is no error, so other workloads and undos proceed.
+/// Returns a message if the API server denied restarting `target`. A denial is not returned as an error, so that other
+/// workloads and undos proceed.
 fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<String>, Error> {
     match response {
         Ok(()) => Ok(None),

@@ -24,14 +24,15 @@ pub(super) struct Facts {
     pub(super) now: Timestamp,
 }
 
+/// A `Deployment`, `StatefulSet` or `DaemonSet`, reduced to what the planners need.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Workload {
     pub(super) uid: String,
-    /// The `ConfigNamespace` that the opt-in annotation allows to restart this workload.
+    /// Name of the `ConfigNamespace` that may restart this workload, from the opt-in annotation.
     pub(super) opted_in_to: Option<String>,
     /// The `ConfigMap`s that the pod template references.
     pub(super) config_maps: BTreeSet<String>,
-    /// The restart annotation of the pod template.
+    /// The restart annotation (`confman.io/config-revision`) of the pod template. Changing it restarts the pods.
     pub(super) restart_annotation: Option<String>,
     /// Digest of the pod template, excluding annotations and variables that only force a restart.
     pub(super) template_digest: String,
@@ -39,16 +40,22 @@ pub(super) struct Workload {
     pub(super) update_blocker: Option<&'static str>,
     /// Why the workload's controller cannot create pods.
     pub(super) create_error: Option<String>,
-    /// Seconds until the liveness probe would have killed a hung container twice; 0 without a probe.
+    /// Lower limit on a default soak: the seconds that the liveness probe needs to kill a hung container twice; 0
+    /// without a probe.
     pub(super) min_default_soak_seconds: u32,
     /// Whether the workload's controller has observed the current generation, so that the counts are valid.
     pub(super) is_generation_observed: bool,
+    /// Number of pods that the workload should have.
     pub(super) desired: i32,
+    /// Number of pods that exist, with any template.
     pub(super) total: i32,
+    /// Number of pods that have the current template.
     pub(super) updated: i32,
+    /// Number of available pods.
     pub(super) available: i32,
+    /// The label selector for the workload's pods.
     pub(super) selector: String,
-    /// `None` until a plan has asked for the pods and they were listed.
+    /// The workload's pods; `None` until a plan has requested them and they have been listed.
     pub(super) pods: Option<Vec<Pod>>,
     /// The pods in the state [`PodState::Evicted`], which are not included in `pods`.
     pub(super) evicted: Vec<Pod>,
@@ -69,10 +76,11 @@ pub(super) struct Pod {
     pub(super) state: PodState,
     /// Explains `state`; empty if the pod is ready.
     pub(super) message: String,
-    /// The `Ready` condition, which is intermittently true even for a crash-looping pod.
+    /// Whether the `Ready` condition is true, which it intermittently is even for a crash-looping pod.
     pub(super) is_ready: bool,
     pub(super) created_at: Timestamp,
-    /// The latest readiness change, container start or container exit, or the start of deletion.
+    /// Time of the latest readiness change, container start or container exit; for a terminating pod, when its deletion
+    /// began.
     pub(super) changed_at: Timestamp,
     /// The most recent exit of any container.
     pub(super) last_exit: Option<ContainerExit>,
@@ -97,7 +105,7 @@ pub(super) enum PodState {
 
 #[derive(Clone, Debug)]
 pub(super) struct ContainerExit {
-    /// When that run started, and therefore read its configuration.
+    /// When the container that exited had started, which is when it read its configuration.
     pub(super) started_at: Timestamp,
     pub(super) message: String,
 }
@@ -109,12 +117,12 @@ pub(super) struct MissingFacts {
     pub(super) queries: BTreeSet<Query>,
 }
 
-/// What a plan asks the controller to do, apart from storing the new status.
+/// The work that a plan gives the controller, apart from storing the new status.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Actions {
-    /// Performed in order, after the status is stored.
+    /// The writes to perform, in order, after the status is stored.
     pub(super) steps: Vec<Step>,
-    /// If this is not empty, the plan is discarded and computed again with these facts.
+    /// Facts that the plan lacked. If there are any, the controller discards the plan, reads them and plans again.
     pub(super) missing: MissingFacts,
     /// Delay until the next reconcile. Workloads, pods and metrics are polled rather than watched.
     pub(super) requeue: Option<Duration>,
@@ -144,7 +152,8 @@ pub(super) enum Step {
         uid: String,
         restart_annotation: String,
     },
-    /// Delete an unready pod that has abandoned content, which its `StatefulSet` would otherwise wait for forever.
+    /// Delete an unready pod that was created for an abandoned rollout. Its `StatefulSet` would otherwise wait forever
+    /// for it to become ready.
     DeletePod {
         workload: WorkloadRef,
         name: String,

@@ -1,7 +1,7 @@
-//! Assesses from a workload's pods whether a change is healthy there.
+//! Assesses from a workload's pods whether a change is healthy in that workload.
 //!
-//! A workload fails only on evidence from a pod that ran the change. Anything that keeps pods from running blocks it
-//! instead.
+//! A workload fails only on evidence from a pod that ran the change. Anything that keeps pods from running blocks the
+//! workload instead.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -16,7 +16,8 @@ use super::facts::{Actions, Pod, PodState, Workload, elapsed_or_start, parse_tim
 const MAX_INTERRUPTIONS: i32 = 3;
 /// Pods that lose readiness within this window count as one interruption.
 const INTERRUPTION_WINDOW: SignedDuration = SignedDuration::from_secs(30);
-/// How long pods may be unable to run before that is reported as blocking. Adding a node takes about this long.
+/// How long pods may be unable to run before that is reported as blocking. Adding a Kubernetes node takes about this
+/// long.
 const BLOCKED_GRACE_PERIOD: Period = Period::from_secs(120);
 /// A pod may be unready for this long without making its workload unhealthy.
 const UNREADY_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(1);
@@ -26,8 +27,8 @@ pub(super) const SOAK_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a failure must stay absent before it is cleared, since a crash-looping pod is intermittently ready.
 pub(super) const RECOVERY_PERIOD: Period = Period::from_secs(60);
 
-/// Placeholder for every workload while none of them exists. The rollout must pass then, because Argo CD and Flux
-/// install an application only once its configuration is healthy.
+/// An empty, healthy workload that stands in for every listed workload while none of them exists yet. The rollout must
+/// pass in that case, because Argo CD and Flux install an application only once its configuration is healthy.
 pub(super) static NOT_INSTALLED_WORKLOAD: LazyLock<Workload> = LazyLock::new(|| Workload {
     is_generation_observed: true,
     pods: Some(Vec::new()),
@@ -37,6 +38,7 @@ pub(super) static NOT_INSTALLED_WORKLOAD: LazyLock<Workload> = LazyLock::new(|| 
 /// The effect of one observation on the timer of a soak or bake. Ordered so that `max` yields the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum HealthSignal {
+    /// The timer starts, continues or completes.
     Healthy,
     /// A running timer continues, but cannot start or complete.
     Unconfirmed,
@@ -45,7 +47,8 @@ pub(super) enum HealthSignal {
 }
 
 impl HealthSignal {
-    /// Updates the timer that started at `since`, and returns whether it has now run for `period`.
+    /// Applies this signal to the soak or bake timer whose start time is `since`, and returns whether the timer has now
+    /// run for `period`.
     pub(super) fn advance_timer(
         self,
         period: Period,
@@ -68,11 +71,12 @@ impl HealthSignal {
     }
 }
 
-/// Selects the pods that run a change, and sets their readiness deadline.
+/// Identifies the pods that run a change, and how long they may take to become ready.
 pub(super) struct ChangeScope<'a> {
     /// The restart annotation of the pods that run the change; `None` if all pods do.
     pub(super) restart_annotation: Option<&'a str>,
-    /// Whether a pod without that annotation has run the change too, because one of its containers restarted.
+    /// Whether a pod without that annotation has run the change too, because one of its containers restarted and
+    /// re-read the `ConfigMap`.
     pub(super) has_reloaded: &'a dyn Fn(&Pod) -> bool,
     pub(super) deadline: Period,
     pub(super) now: Timestamp,
@@ -89,6 +93,7 @@ impl ChangeScope<'_> {
         self.restart_annotation.is_none() || pod.restart_annotation.as_deref() == self.restart_annotation
     }
 
+    /// Whether the pod template of `workload` already has the change's restart annotation.
     fn is_restarted(&self, workload: &Workload) -> bool {
         self.restart_annotation.is_none() || workload.restart_annotation.as_deref() == self.restart_annotation
     }
@@ -131,7 +136,8 @@ pub(super) fn is_failing(pod: &Pod, now: Timestamp) -> bool {
     pod.state == PodState::Crashing || (is_unready(pod) && now.duration_since(pod.changed_at) > UNREADY_GRACE_PERIOD)
 }
 
-/// Whether `workload` is fully updated, up and has no failing pod, so that a later failure would be new.
+/// Whether `workload` is fully updated, has a ready pod (unless it is scaled to zero) and has no failing pod. Only then
+/// can a later failure be blamed on a change.
 pub(super) fn is_healthy(workload: &Workload, now: Timestamp) -> bool {
     is_fully_updated(workload) && !is_down(workload) && !workload.pods().iter().any(|pod| is_failing(pod, now))
 }
@@ -140,6 +146,7 @@ pub(super) fn is_fully_updated(workload: &Workload) -> bool {
     workload.is_generation_observed && workload.updated >= workload.total
 }
 
+/// Whether `workload` should have pods, but none is ready.
 pub(super) fn is_down(workload: &Workload) -> bool {
     workload.desired > 0 && !workload.pods().iter().any(|pod| pod.state == PodState::Ready)
 }
@@ -155,7 +162,8 @@ pub(super) fn find_other_cause(status: &WorkloadStatus, workload: &Workload) -> 
     }
 }
 
-/// Updates `status` for a workload in which no change is being monitored.
+/// Sets `status` to its idle state, for a workload in which no change is being monitored. A crash loop is still
+/// reported.
 pub(super) fn set_idle_status(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
     let crash_loop = status.crash_loop.take();
     reset_pod_history(status);
@@ -174,7 +182,8 @@ pub(super) fn set_idle_status(status: &mut WorkloadStatus, workload: Result<&Wor
     (status.template, status.denial) = (None, None);
 }
 
-/// Updates `status` from the pods of `workload`, or from why it is unusable, and returns the signal for the soak timer.
+/// Updates `status` from the pods of `workload`, and returns the signal for the soak timer. If `workload` is an error,
+/// which says why it cannot be used, the status becomes `Waiting`.
 pub(super) fn assess_workload(
     status: &mut WorkloadStatus,
     workload: Result<&Workload, &String>,
@@ -224,7 +233,8 @@ pub(super) fn assess_workload(
     (status.state, status.unready_since) = (State::Soaking, None);
     status.message = no_replicas_message(workload).or(interruption_message);
     if !was_soaking && !pods.is_empty() {
-        // Start the timer at the next observation, so that it never spans the interruption.
+        // All pods have only just become ready. Start the timer at the next observation, so that it never includes the
+        // time before.
         actions.requeue_within(Duration::ZERO);
         HealthSignal::Unhealthy
     } else if pods.iter().any(|pod| is_unready(pod)) {
@@ -308,8 +318,8 @@ fn count_interruption(
                 })
         }
     };
-    // Evicted pods stay listed, so count each once. Without a restart annotation, only the time shows that it ran the
-    // change.
+    // Evicted pods stay listed, so count only evictions after the last counted time. Without a restart annotation, that
+    // time is also the only evidence that an evicted pod ran the change.
     let counted_until = last_interruption.max(soak_timestamps.map(|(_, latest_changed_at)| latest_changed_at));
     let is_new = |pod: &&Pod| {
         scope.has_change(pod) && counted_until.map_or(scope.restart_annotation.is_some(), |at| pod.changed_at > at)
@@ -337,6 +347,7 @@ fn count_interruption(
     ))
 }
 
+/// Returns the newest creation and change times among `pods`, against which later interruptions are detected.
 fn ready_pod_timestamps(pods: &[&Pod]) -> Option<ReadyPods> {
     Some(ReadyPods {
         created_at: pods.iter().map(|pod| pod.created_at).max()?.to_string(),
@@ -344,7 +355,8 @@ fn ready_pod_timestamps(pods: &[&Pod]) -> Option<ReadyPods> {
     })
 }
 
-/// Classifies a workload whose pods are not all ready with the change as rolling out or blocked, with a message.
+/// Returns the state and message for a workload whose pods are not all ready with the change: `RollingOut`, or
+/// `Waiting` if it is blocked.
 fn classify_unready_workload(
     status: &mut WorkloadStatus,
     workload: &Workload,
@@ -352,7 +364,7 @@ fn classify_unready_workload(
     has_replaced_pods: bool,
     scope: &ChangeScope<'_>,
 ) -> (State, Option<String>) {
-    // The deadline does not run before the restart, since the operator may have been down.
+    // The deadline starts only once the workload has been restarted, since the operator may have been down until then.
     if !scope.is_restarted(workload) {
         return (State::RollingOut, None);
     }

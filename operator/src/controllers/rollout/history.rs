@@ -30,8 +30,9 @@ impl<'a> History<'a> {
         self.0.iter().copied()
     }
 
-    /// Whether the range contains both the change of `publication`'s request and its undo. `is_undone` is unsuitable:
-    /// it also counts an undo after the range, which the content at the range's end does not reflect.
+    /// Whether the range contains both the change of `publication`'s request and its undo. `Publication::is_undone`
+    /// cannot be used for this: it also counts an undo after the range, which the content at the end of the range does
+    /// not reflect.
     fn has_change_and_undo(&self, publication: &Publication) -> bool {
         let is_counterpart =
             |other: &Publication| other.is_undo != publication.is_undo && other.request_id == publication.request_id;

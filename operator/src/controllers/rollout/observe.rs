@@ -24,8 +24,10 @@ use crate::reason::Cause;
 use crate::rollout_phase::last_good_revision;
 use crate::runtime::context::{Context, ROLLOUT_ROLE, role_binding_command};
 
+/// The `ConfigNamespace` whose rollouts and watch are being reconciled, with the clients that the I/O steps need.
 pub(super) struct RolloutOwner<'a> {
-    /// The object, with the settings in effect substituted into its spec.
+    /// The object. Its spec's `projections`, `watch` and `deletionPolicy` are replaced with the accepted ones from its
+    /// status.
     pub(super) object: &'a ConfigNamespace,
     pub(super) path: NamespacePath,
     pub(super) cluster: &'a ConfmanCluster,
@@ -38,8 +40,8 @@ impl<'a> RolloutOwner<'a> {
         self.object.namespace().unwrap_or_default()
     }
 
-    /// Reads the content and `ConfigMap`s for the rollout of `projection`. The inner error is a permanent error from
-    /// the nodes.
+    /// Reads the content, publications and `ConfigMap`s for the rollout of `projection`. The inner error is a permanent
+    /// error from the nodes, to report in the status; the outer one is retried.
     pub(super) async fn observe_rollout(
         &self,
         projection: &'a Projection,
@@ -147,8 +149,8 @@ impl<'a> RolloutOwner<'a> {
                 found.map(workload::from_deployment)
             }
             WorkloadKind::StatefulSet => {
-                // The operator may read `StatefulSet`s everywhere, so read a `Deployment` to find out whether the role
-                // is bound here.
+                // Check that the rollout role is bound in this namespace by reading a `Deployment`. Reading the
+                // `StatefulSet` would not show that, since the operator may read those everywhere.
                 let deployments = context.namespaced_api::<Deployment>(namespace);
                 deployments.get_metadata_opt(&name.name).await?;
                 let found = context.namespaced_api(namespace).get_opt(&name.name).await?;

@@ -18,10 +18,12 @@ pub(super) struct Observed<'a> {
     pub(super) bake: Period,
     /// The currently published content.
     pub(super) live_content: Files,
-    /// Why the nodes cannot render the published content. `live` is then empty, and the rollout keeps its content.
+    /// Why the nodes cannot render the published content. `live_content` is then empty, and the rollout keeps its
+    /// current content.
     pub(super) render_failure: Option<Cause>,
+    /// The stored progress of this rollout; `None` for a new one.
     pub(super) stored_status: Option<RolloutStatus>,
-    /// The publications after the last good content. Read after `live`, so they may be newer.
+    /// The publications after the last good content. They are read after `live_content`, so some may be newer than it.
     pub(super) publications: Vec<Publication>,
     /// The stages' `ConfigMap`s and the snapshots, by name.
     pub(super) config_maps: BTreeMap<String, ConfigMap>,

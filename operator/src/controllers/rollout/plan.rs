@@ -19,7 +19,7 @@ use crate::controllers::config_map::DENIAL_REASONS;
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase};
 
-/// Limit on the soak of a new change that is rolled out together with an undo.
+/// Limit on the soak of a new change that is rolled out together with an undo, so that later stages get the undo soon.
 const MAX_SOAK_WITH_UNDO: Period = Period::from_secs(30);
 /// Poll interval for a rollout that has failed or is blocked.
 pub(super) const STALLED_POLL_INTERVAL: Duration = Duration::from_secs(15);
@@ -34,7 +34,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     {
         actions.steps.clear();
         plan_stages(observed, facts, &mut status, &mut actions);
-        // A queued publish may be able to start now.
+        // Reconcile again at once, since a queued publish may be able to start now.
         actions.requeue_within(Duration::ZERO);
     }
     let (writes, mut failures) = contents::plan_writes(observed, &status, &contents);
@@ -55,10 +55,11 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     (status, actions)
 }
 
-/// Whether the content being rolled out only reverts changes.
+/// Whether the content that is being rolled out results only from undos, with no new change.
 fn is_pure_undo(observed: &Observed<'_>, status: &RolloutStatus) -> bool {
     let history = History::between(&observed.publications, last_good_revision(status), status.revision);
-    // Changes and their undos cancel out. Any remaining difference has another cause, such as a key that became final.
+    // If the range holds only changes and their own undos, the content must equal the last good one. Any difference has
+    // another cause, such as a key that became final, and is a new change.
     history.has_only_undos() && (history.undoes_earlier_change() || status.digest == last_good_content(status).digest)
 }
 
@@ -83,7 +84,7 @@ fn plan_stages(
         let (stage_status, later_stages) = (&stages[index], &stages[index + 1..]);
         let shortens_soak =
             later_stages.iter().any(has_undone_change) || (is_undo_only && !later_stages.iter().any(is_behind));
-        // An undo does not wait for earlier stages, unless a new change comes with it.
+        // An undo does not wait for earlier stages to pass, unless a new change comes with it.
         let is_undone = status.digest == last_good.digest
             || (is_undo_only && (has_undone_change(stage_status) || !is_behind(stage_status)));
         let target = StageTarget {
@@ -104,8 +105,9 @@ fn plan_stages(
     signal
 }
 
-/// Reverts stages to the last good content after a failure: all of them if the change is to blame, otherwise only the
-/// active stage or one whose abandoned content crashes. Returns whether any was reverted.
+/// After a failure, reverts stages to the last good content, and returns whether any was reverted. If the change is to
+/// blame, all stages are reverted. Otherwise only a stage that failed while active is, or one whose pods crash on
+/// content that has since been superseded.
 fn revert_failed_stages(
     observed: &Observed<'_>,
     facts: &Facts,
@@ -113,7 +115,8 @@ fn revert_failed_stages(
     status: &mut RolloutStatus,
 ) -> bool {
     let last_good = last_good_content(status);
-    // Reverting an undo would bring back the change that was undone.
+    // Nothing can be reverted without a copy of the last good content. An undo is never reverted, as that would bring
+    // back the change that was undone.
     if !contents.contains_key(&last_good.digest) || is_pure_undo(observed, status) {
         return false;
     }

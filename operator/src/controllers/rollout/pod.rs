@@ -1,4 +1,5 @@
-//! Classifies a Kubernetes pod by whether it has run its configuration, and with what result.
+//! Converts a Kubernetes pod to the planners' `Pod`, classifying it by whether it has run with its configuration, and
+//! with what result.
 
 use confman_crds::{ROLLOUT_RESTART_ANNOTATION, WorkloadKind, WorkloadRef};
 use confman_translate::text::truncate;
@@ -16,11 +17,11 @@ const BACKOFF_RESET_UPTIME: SignedDuration = SignedDuration::from_mins(10);
 const MIN_RECOVERY_UPTIME: SignedDuration = SignedDuration::from_mins(1);
 /// Exit reasons for which the container is not at fault, such as a reboot of its node.
 const NODE_FAULT_REASONS: [&str; 2] = ["Unknown", "ContainerStatusUnknown"];
-/// Applies to messages from the kubelet, the scheduler or a controller.
+/// Limit on a message from the kubelet, the scheduler or a controller that is quoted in the status.
 const MAX_DETAIL_BYTES: usize = 400;
 
-/// Converts `pod`. Returns `None` if it terminated for an external reason, or if `workload` does not own it: a main
-/// `Deployment`'s selector often matches the canary's pods too.
+/// Converts `pod`. Returns `None` if it terminated for an external reason, or if `workload` does not own it. The owner
+/// is checked because the selector of a main `Deployment` often matches its canary's pods too.
 pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) -> Option<Pod> {
     let (kind, name) = match workload.kind {
         WorkloadKind::Deployment => {
@@ -74,7 +75,7 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
     })
 }
 
-/// Formats `what`, followed by the truncated `detail` from Kubernetes in parentheses.
+/// Formats `summary`, followed by the truncated `detail` from Kubernetes in parentheses.
 pub(super) fn with_detail(summary: &str, detail: Option<&str>) -> String {
     match detail {
         Some(detail) => format!("{summary} ({})", truncate(detail, MAX_DETAIL_BYTES)),
@@ -110,7 +111,8 @@ fn classify_pod(status: &PodStatus, ready_changed_at: Option<Timestamp>, now: Ti
     let main_containers = || status.container_statuses.iter().flatten();
     let earlier_runs = main_containers().filter_map(|container| run_started_at(last_exit(container, status)?));
     let first_start = main_containers().filter_map(running_since).chain(earlier_runs).min();
-    // If the pod was never ready, its `Ready` condition last changed before its containers started.
+    // A `Ready` transition after the first container start means that the pod was ready once. If it never was, the
+    // condition last changed before its containers started.
     if first_start.is_some_and(|start| ready_changed_at > Some(start)) {
         (PodState::LostReadiness, "it has lost readiness".to_owned())
     } else {
@@ -118,7 +120,8 @@ fn classify_pod(status: &PodStatus, ready_changed_at: Option<Timestamp>, now: Ti
     }
 }
 
-/// Returns what keeps an unready pod from becoming ready, other than the behaviour of its own containers.
+/// Returns the reason why an unready pod cannot become ready, if that is something other than the behaviour of its own
+/// containers.
 fn external_blocker(status: &PodStatus) -> Option<String> {
     if let Some(scheduled) = condition(status, "PodScheduled").filter(|it| it.status == "False") {
         return Some(with_detail("not scheduled", scheduled.message.as_deref()));
@@ -132,7 +135,8 @@ fn external_blocker(status: &PodStatus) -> Option<String> {
     let waiting = containers(status).filter(|container| last_exit(container, status).is_none());
     let mut waiting = waiting.filter_map(|container| Some((container, container.state.as_ref()?.waiting.as_ref()?)));
     let has_started = |container| running_since(container).is_some() || last_exit(container, status).is_some();
-    // `PodInitializing` can mean waiting for an init container, or for the container's own image.
+    // `PodInitializing` is no blocker while an init container runs. Otherwise it means that the container is waiting
+    // for its own image.
     let is_initializing = status.init_container_statuses.iter().flatten().any(has_started);
     let is_blocking = |reason: Option<&str>| !is_initializing || reason != Some("PodInitializing");
     if let Some((container, waiting)) = waiting.find(|(_, it)| is_blocking(it.reason.as_deref())) {
@@ -143,8 +147,8 @@ fn external_blocker(status: &PodStatus) -> Option<String> {
     (!containers(status).any(has_started)).then(|| "no container has started".to_owned())
 }
 
-/// Describes a crash loop or a missing `ConfigMap` key. Omits the termination message: it may quote secrets, and this
-/// text is audit logged.
+/// Describes a crash loop or a missing `ConfigMap` key. Omits the container's termination message, because it may
+/// contain secrets and this text reaches the audit log.
 fn crash_message(container: &ContainerStatus, status: &PodStatus, now: Timestamp) -> Option<String> {
     let (name, state) = (&container.name, container.state.as_ref()?);
     let reason = state.waiting.as_ref().and_then(|waiting| waiting.reason.as_deref());
@@ -216,7 +220,8 @@ fn running_since(container: &ContainerStatus) -> Option<Timestamp> {
     Some(container.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0)
 }
 
-/// Returns when the run started. The kubelet reports 1970 for a container that failed to start, which yields `None`.
+/// Returns when the exited container had started; `None` if it failed to start, for which the kubelet reports the Unix
+/// epoch.
 fn run_started_at(exit: &ContainerStateTerminated) -> Option<Timestamp> {
     Some(exit.started_at.as_ref()?.0).filter(|at| *at > Timestamp::UNIX_EPOCH)
 }

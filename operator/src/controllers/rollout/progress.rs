@@ -8,7 +8,8 @@ use super::observe::RolloutOwner;
 use crate::error::Error;
 use crate::runtime::patch;
 
-/// The rollout controller's status fields. Always read live: a cached copy could repeat a stage that has passed.
+/// The status fields that the rollout controller owns. They are always read from the API server, because a stale cached
+/// copy could repeat a stage that has passed.
 #[derive(Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct RolloutProgress {

@@ -30,19 +30,23 @@ use crate::controllers::config_map::short_digest;
 use crate::reason::Cause;
 use crate::rollout_phase::saturating_i64;
 
-/// After a revert, a stage waits up to this long (or its deadline) for checks to recover; 5-minute rates are common.
+/// After a revert, a stage waits for its checks to recover before it takes new content. It waits at most this long, or
+/// for its deadline if that is longer. Seven minutes outlast the 5-minute rate windows that queries commonly use.
 const MIN_COOL_DOWN_TIMEOUT: SignedDuration = SignedDuration::from_mins(7);
 
+/// The content that a stage should get, and what the rollout as a whole allows the stage to do.
 pub(super) struct StageTarget<'a> {
     /// Digest of the content that is being rolled out.
     pub(super) digest: &'a str,
     /// Log index of that content.
     pub(super) revision: i64,
+    /// How many times stages were reverted from this content; makes each attempt's restart annotation unique.
     pub(super) retries: i32,
     pub(super) last_good: &'a GoodContent,
     /// Whether the stage may receive that content now.
     pub(super) is_due: bool,
-    /// Limit on the soak, set while an undo is waiting for this stage.
+    /// Upper limit on the soak, set while an undo is waiting for this stage to pass. Zero if the content has only
+    /// undos.
     pub(super) max_soak: Option<Period>,
     /// The combined health of the preceding stages.
     pub(super) earlier_health: HealthSignal,
@@ -66,8 +70,8 @@ enum StageState {
     Abandoned,
 }
 
-/// Returns the restart annotation for the content `digest`. It differs for each attempt, because a pod from an earlier
-/// attempt may have reloaded other content since.
+/// Returns the restart annotation for the content `digest`. It differs for each attempt, so that all pods are replaced
+/// again: a pod from an earlier attempt may have reloaded other content since.
 pub(super) fn restart_annotation(revision: i64, digest: &str, retries: i32) -> String {
     match retries {
         0 => format!("{revision}-{}", short_digest(digest)),
@@ -86,7 +90,8 @@ pub(super) fn reset_monitoring(status: &mut StageStatus) {
     status.workloads.iter_mut().for_each(health::reset_pod_history);
 }
 
-/// Records whether the API server denied the restart of a workload. A denial blocks the workload.
+/// Records whether the API server denied the restart of a workload. A denial sets the workload to `Waiting`, unless it
+/// has already failed.
 pub(super) fn record_denial(status: &mut WorkloadStatus, denial: Option<String>) {
     if denial.is_some() && status.state != State::Failed {
         (status.state, status.message, status.unready_since) = (State::Waiting, denial.clone(), None);
@@ -167,7 +172,7 @@ struct StagePlanner<'a> {
     facts: &'a Facts,
     spec: &'a Stage,
     target: &'a StageTarget<'a>,
-    /// In the same order as in the spec and the status.
+    /// Each workload, or why it cannot be restarted, in the same order as in the spec and the status.
     workloads: Vec<Result<&'a Workload, String>>,
 }
 
@@ -214,12 +219,14 @@ impl StagePlanner<'_> {
         self.workloads.iter().flatten().copied()
     }
 
+    /// Returns the publications between the last good content and the target content.
     fn history(&self) -> History<'_> {
         let (after, up_to) = (self.target.last_good.revision, self.target.revision);
         History::between(&self.observed.publications, after, up_to)
     }
 
-    /// Whether reverted content still breaches the checks. If so, they could not detect a failure of the next change.
+    /// Whether the stage was reverted recently and its checks are still breached. New content must wait then, because a
+    /// check that is already failing could not blame the next change.
     fn is_cooling_down(&self, status: &StageStatus, actions: &mut Actions) -> bool {
         let since = parse_time(status.restored_at.as_ref()).map(|at| self.facts.now.duration_since(at));
         since.is_some_and(|since| since < to_duration(self.spec.deadline).max(MIN_COOL_DOWN_TIMEOUT))
@@ -227,12 +234,14 @@ impl StagePlanner<'_> {
             && checks::is_baseline_failing(&self.spec.checks, self.facts, actions)
     }
 
+    /// Assigns the target content to the stage, which starts its restart and soak.
     fn activate(&self, status: &mut StageStatus) {
         let (history, target) = (self.history(), self.target);
         let is_from_previous_attempt = |found: &Publication| saturating_i64(found.index) <= status.revision;
         let is_undone =
             history.iter().any(is_from_previous_attempt) && !history.changes().any(is_from_previous_attempt);
-        // A workload keeps its healthy baseline if the interrupted attempt was undone or crashed no pod.
+        // If an attempt was interrupted, a workload still counts as healthy before the change as long as that attempt
+        // was undone or crashed no pod.
         let keeps_baseline = |workload: &&Workload| {
             let mut crashing = workload.pods().iter().filter(|pod| pod.state == PodState::Crashing);
             if status.digest == target.last_good.digest {
@@ -271,7 +280,8 @@ impl StagePlanner<'_> {
         }
     }
 
-    /// Handles abandoned content. A crash loop here is not blamed on the new change; it only reverts this stage.
+    /// Monitors a stage that still has the content of an abandoned rollout. A crash loop here is not blamed on the new
+    /// change; it only reverts this stage.
     fn monitor_abandoned(&self, status: &mut StageStatus, actions: &mut Actions) {
         reset_monitoring(status);
         actions.requeue_within(health::SOAK_POLL_INTERVAL);
@@ -320,7 +330,8 @@ impl StagePlanner<'_> {
     fn monitor_passed(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         status.delivered_revision = status.revision;
         for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
-            // No baseline yet, because the workload was added after the stage passed.
+            // A workload that was added after the stage passed has no recorded baseline (its health and template
+            // digest) yet.
             if let (Ok(workload), None) = (workload, &workload_status.template) {
                 record_baseline(workload_status, workload, self.facts.now);
             }
@@ -373,6 +384,8 @@ impl StagePlanner<'_> {
         self.usable_workloads().all(|workload| workload.desired == 0)
     }
 
+    /// Returns the stage's soak. A default soak is extended to the time that the slowest liveness probe needs to kill a
+    /// hung container twice.
     fn soak_period(&self) -> Period {
         let probes = self
             .usable_workloads()
@@ -381,6 +394,7 @@ impl StagePlanner<'_> {
         probes.fold(self.spec.soak, Period::max)
     }
 
+    /// Assesses the stage's pods and checks, records any failure, and returns the combined signal.
     fn assess_health(&self, status: &mut StageStatus, actions: &mut Actions) -> HealthSignal {
         let (mut signal, has_ready_pod) = self.assess_pods(status, true, actions);
         let has_soaking_workload = status.workloads.iter().any(|it| it.ready_pods.is_some());
@@ -400,8 +414,8 @@ impl StagePlanner<'_> {
         signal
     }
 
-    /// Plans the workloads' restarts and assesses their pods. Also returns whether any pod with the stage's content is
-    /// ready.
+    /// Plans the workloads' restarts and assesses their pods. Returns the health signal, and whether any pod with the
+    /// stage's content is ready. `is_new_content` is false while reverting to the last good content.
     fn assess_pods(
         &self,
         status: &mut StageStatus,
@@ -409,8 +423,9 @@ impl StagePlanner<'_> {
         actions: &mut Actions,
     ) -> (HealthSignal, bool) {
         let (last_good_revision, started) = (self.target.last_good.revision, parse_time(status.started_at.as_ref()));
-        // The kubelet re-reads the `ConfigMap` at every container start, but pods of abandoned attempts may still have
-        // their own content mounted.
+        // An old pod whose container restarted has run the change, because the kubelet re-reads the `ConfigMap` at
+        // every container start. Pods of abandoned attempts are excluded: they may still have their own content
+        // mounted.
         let has_reloaded = |pod: &Pod| {
             let exit = pod.last_exit.as_ref();
             let has_restarted = exit.zip(started).is_some_and(|(exit, at)| exit.started_at > at);
@@ -432,7 +447,7 @@ impl StagePlanner<'_> {
             let found = workload.as_ref().ok().zip(scope.restart_annotation);
             let step =
                 found.and_then(|(workload, restart)| restart_step(name, workload, restart, &unfinished_revisions));
-            // The step is retried, and the denial stays in the status until it succeeds.
+            // A denied restart is retried, and the denial stays in the status until no restart step is left.
             let denial = workload_status.denial.take().filter(|_| step.is_some());
             record_denial(workload_status, denial);
             actions.steps.extend(step);
@@ -443,8 +458,8 @@ impl StagePlanner<'_> {
         (signal, pods.any(|pod| pod.state == PodState::Ready))
     }
 
-    /// Records `failure` and the undos for it. It replaces an earlier failure only if that one had another cause and
-    /// this has none.
+    /// Records `failure` and the requests to undo for it. An existing failure is replaced only if it was not blamed on
+    /// the change and the new one is.
     fn record_failure(&self, status: &mut StageStatus, failure: &blame::HealthFailure) {
         if status.change_blamed || (status.failure.is_some() && failure.other_cause.is_some()) {
             return;
@@ -452,7 +467,8 @@ impl StagePlanner<'_> {
         let history = self.history();
         let earlier_failed_revision = status.failed_revision.filter(|at| *at < self.target.revision);
         let has_failed_before = earlier_failed_revision.is_some_and(|at| {
-            // Content can change without a publication, as when a parent makes a key final. No undo reverts that.
+            // The earlier failure still applies unless its changes were undone. Content can also change without a
+            // publication, as when a parent makes a key final, and no undo reverts that.
             let failed = History::between(&self.observed.publications, self.target.last_good.revision, at);
             failed.changes().next().is_none()
                 || history
@@ -478,8 +494,9 @@ impl StagePlanner<'_> {
     }
 }
 
-/// Records a workload's health before its restart. Unless it is blocked, the restart closely follows the `ConfigMap`
-/// write, so a pod that turns unhealthy in between may already have the change; a healthy baseline is then kept.
+/// Records a workload's health and template digest before its restart, as the baseline for assigning blame. An existing
+/// healthy baseline is kept unless the workload was blocked or its template changed: the restart closely follows the
+/// `ConfigMap` write, so a pod that turns unhealthy in between may already have the change.
 fn record_baseline(workload_status: &mut WorkloadStatus, workload: &Workload, now: Timestamp) {
     let is_unchanged =
         workload_status.state != State::Waiting && workload_status.template.as_ref() == Some(&workload.template_digest);
@@ -494,7 +511,8 @@ fn mark_delivered(status: &mut StageStatus) {
     }
 }
 
-/// The next write that restarts a workload. `abandoned` is the range of log indexes whose rollout has not finished.
+/// Returns the next write for restarting a workload: setting the restart annotation, or deleting a stuck `StatefulSet`
+/// pod. `unfinished_revisions` are the log indexes whose rollout has not finished.
 fn restart_step(
     name: &WorkloadRef,
     workload: &Workload,

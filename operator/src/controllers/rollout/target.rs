@@ -1,5 +1,5 @@
-//! Chooses the content to roll out. A new publish queues behind the running rollout, unless it replaces or undoes a
-//! change.
+//! Chooses the content to roll out. A new publish waits for the running rollout to finish, unless it replaces one of
+//! that rollout's changes or is an undo.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +39,8 @@ pub(super) fn starting_status(observed: &Observed<'_>, contents: &BTreeMap<Strin
     status
 }
 
-/// Returns the content to revert to on failure. A new or release 0.2 status lacks it; the last stage has it while idle.
+/// Returns the last good content, to which stages revert on failure. A new status, or one written by release 0.2, does
+/// not record it; it is then taken from the last stage, if that is idle.
 pub(super) fn last_good_content(status: &RolloutStatus) -> GoodContent {
     let idle = status.stages.last().filter(|stage| stage.restart.is_none());
     status.last_good.clone().unwrap_or_else(|| GoodContent {
@@ -90,7 +91,8 @@ fn align_stages(observed: &Observed<'_>, old: &[StageStatus], status: &RolloutSt
     stages
 }
 
-/// The digest and log index of the content in the `ConfigMap` `name`, if the operator wrote it and it is unedited.
+/// Returns the digest and log index of the content in the `ConfigMap` `name`; `None` unless the operator may write it
+/// and it is unedited.
 fn projected_content(observed: &Observed<'_>, name: &str, status: &RolloutStatus) -> Option<(String, i64)> {
     plan_config_map_write(observed, name, &observed.live_content).ok()?;
     let map = observed.config_maps.get(name)?;
@@ -109,8 +111,8 @@ fn switch_to_published_content(
     status: &mut RolloutStatus,
     contents: &BTreeMap<String, Files>,
 ) {
-    // `live.index` is only a lower bound, so `live` may contain a later change, which a failure would then not undo.
-    // Wait for the reconcile that this change triggers.
+    // `live_content.index` is only a lower bound, so the content may include a later change, which a failure would then
+    // not undo. If there is such a change, wait for the reconcile that it triggers.
     let publications = &observed.publications;
     if observed.render_failure.is_some()
         || publications
@@ -142,8 +144,8 @@ fn switch_to_published_content(
     // A failed change that was undone and republished has the same content, but gets a new attempt.
     let is_resubmitted = phase == RolloutPhase::Failed && has_undo;
     if live_digest == status.digest && !is_resubmitted {
-        // These changes leave the content as it is. Use their index, since the live one moves with every write in the
-        // cluster.
+        // The new publications do not alter the content, so nothing restarts. Advance to the index of the last one
+        // rather than to the live index, which moves with every write in the cluster.
         if let Some(last) = newer.iter().next_back().filter(|_| phase != RolloutPhase::Running) {
             status.revision = saturating_i64(last.index);
             record_indexes(
@@ -178,13 +180,14 @@ fn switch_to_published_content(
     clear_failures(status, |_, _| true);
 }
 
-/// Clears the failure of each stage for which `is_cleared(stage, rollout_digest)` is true, so that it is retried.
+/// Clears the failure of each stage for which `should_clear(stage, rollout_digest)` is true, so that the stage is
+/// retried.
 fn clear_failures(status: &mut RolloutStatus, should_clear: impl Fn(&StageStatus, &str) -> bool) {
     let last_good_digest = last_good_content(status).digest;
     let failed = status.stages.iter_mut().filter(|stage| stage.failure.is_some());
     for stage in failed.filter(|stage| should_clear(stage, &status.digest)) {
         (stage.failure, stage.change_blamed) = (None, false);
-        // If the pods still have the failed content, they may only appear healthy.
+        // Pods that still have the failed content may only appear healthy, so do not keep a healthy baseline for them.
         for workload in stage.workloads.iter_mut().filter(|_| stage.digest != last_good_digest) {
             workload.was_healthy = false;
         }

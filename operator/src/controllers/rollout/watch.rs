@@ -1,7 +1,8 @@
-//! The state machine of `spec.watch`, for applications that read over HTTP.
+//! The state machine of `spec.watch`, which monitors applications that read over HTTP.
 //!
-//! They see a publish immediately, so changes cannot be queued. Each bakes from its own publish. A failure is blamed on
-//! the suspects: the changes since the workloads were last healthy for a full default soak.
+//! Such applications see a publish immediately, so changes cannot be queued, and each change bakes from the time of its
+//! own publish. A failure is blamed on the "suspects": the changes since the workloads were last healthy for a full
+//! `DEFAULT_SOAK`.
 
 use confman_api::projection::Publication;
 use confman_api::safeguards::DEFAULT_SOAK;
@@ -19,11 +20,12 @@ use crate::rollout_phase::saturating_i64;
 /// If a publish is noticed later than this, the pod templates from the last poll before it serve as the baseline.
 const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);
 
+/// The input of the watch planner.
 pub(super) struct Observed<'a> {
     pub(super) path: &'a str,
     pub(super) settings: &'a WatchSettings,
     pub(super) stored_progress: WatchProgress,
-    /// The publications after `stored.delivered_revision`, including inherited ones.
+    /// The publications after `stored_progress.delivered_revision`, including inherited ones.
     pub(super) publications: Vec<Publication>,
 }
 
@@ -80,7 +82,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
 struct WatchPlanner<'a> {
     observed: &'a Observed<'a>,
     facts: &'a Facts,
-    /// In the same order as in the spec and the status.
+    /// Each workload, or why it cannot be watched, in the same order as in the spec and the status.
     workloads: Vec<Result<&'a Workload, String>>,
 }
 
@@ -97,8 +99,8 @@ impl WatchPlanner<'_> {
         time.unwrap_or(self.facts.now).min(self.facts.now)
     }
 
-    /// Starts monitoring new publications. They join the current suspects, unless those have proved healthy or have
-    /// failed.
+    /// Starts monitoring new publications. They join the current suspects; but if those have already proved healthy or
+    /// have failed, the new publications start a new group with a new baseline.
     fn track_new_publications(&self, progress: &mut WatchProgress) {
         let newer = History::between(&self.observed.publications, progress.revision, i64::MAX);
         let (Some(first), Some(last)) = (newer.iter().next(), newer.iter().next_back()) else {
@@ -131,13 +133,14 @@ impl WatchPlanner<'_> {
             return (workload_status.was_healthy, workload_status.template) = (false, None);
         };
         let had_crashed = workload_status.crash_loop.is_some() || workload_status.state == State::Failed;
-        // Pod timestamps have a resolution of one second.
+        // Compare whole seconds, the resolution of pod timestamps.
         let was_failing = workload.pods().iter().any(|pod| {
             let is_older = pod.changed_at.as_second() < published.as_second();
             let is_failing = pod.state == PodState::LostReadiness || health::is_failing(pod, published);
             (is_older && is_failing) || (had_crashed && pod.state == PodState::Crashing)
         });
-        // A rollout or Reloader may already be restarting the workload for this same publish.
+        // Do not require a fully updated workload if it was healthy with this template: a rollout or Stakater Reloader
+        // may already be restarting it for this same publish.
         let was_settled =
             workload_status.was_healthy && workload_status.template.as_ref() == Some(&workload.template_digest);
         workload_status.was_healthy = (was_settled || health::is_fully_updated(workload)) && !was_failing;
@@ -219,7 +222,8 @@ impl WatchPlanner<'_> {
         signal
     }
 
-    /// Marks each change as delivered once everything has been healthy for the bake time after it.
+    /// Marks each change as delivered once all workloads and checks have been healthy for the bake time since its
+    /// publish.
     fn mark_baked_changes(&self, progress: &mut WatchProgress, signal: HealthSignal, actions: &mut Actions) {
         let now = self.facts.now;
         let is_steady = signal.advance_timer(RECOVERY_PERIOD, &mut progress.healthy_since, now, actions);

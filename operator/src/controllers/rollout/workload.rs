@@ -25,7 +25,7 @@ const IGNORED_ANNOTATIONS: [&str; 4] = [
     "reloader.stakater.com/",
     "autopilot.gke.io/",
 ];
-/// Prefix of the environment variables that Reloader sets to restart pods.
+/// Prefix of the environment variables that Stakater Reloader sets to restart pods.
 const RELOADER_VARIABLE_PREFIX: &str = "STAKATER_";
 /// Allowance for the kubelet's first backoff and a container's start.
 const CONTAINER_RESTART_SECONDS: u32 = 10;
@@ -94,7 +94,8 @@ fn common_fields(
         template_digest: template_digest(template),
         min_default_soak_seconds: template.spec.as_ref().map_or(0, seconds_for_two_liveness_kills),
         is_generation_observed: observed_generation >= metadata.generation,
-        // The API server has validated the selector. Even if it matched too much, pods are also filtered by owner.
+        // The conversion cannot fail for a selector that the API server has validated. Even if the default matched too
+        // many pods, they are also filtered by owner.
         selector: Selector::try_from(selector).unwrap_or_default().to_string(),
         ..Workload::default()
     }
@@ -117,8 +118,8 @@ fn template_digest(template: &PodTemplateSpec) -> String {
     short_digest(&Digest::of_canonical(&(metadata, spec)).to_string())
 }
 
-/// Returns the time for two kills by the slowest liveness probe, with Kubernetes' defaults for unset fields. A hung
-/// container also ignores SIGTERM, so each kill includes the grace period.
+/// Returns the seconds that the slowest liveness probe needs to kill a hung container twice, using Kubernetes' defaults
+/// for unset fields. A hung container also ignores SIGTERM, so each kill includes the termination grace period.
 fn seconds_for_two_liveness_kills(spec: &PodSpec) -> u32 {
     let until_killed = |probe: &Probe| {
         let timeout = probe.timeout_seconds.unwrap_or(1);

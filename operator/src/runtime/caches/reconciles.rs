@@ -46,7 +46,8 @@ impl ReconcileLog {
         self.by_uid.set(&uid, state);
     }
 
-    /// Does nothing if the object was evicted meanwhile.
+    /// Records the duration and error of the running reconcile of object `uid`. Does nothing if the object was evicted
+    /// from the cache meanwhile.
     pub fn end(&self, uid: &str, error: Option<&Error>) {
         self.by_uid.with_entries(|all| {
             let state = all.get_mut(uid)?;

@@ -95,7 +95,7 @@ pub struct StatusSummary {
         deserialize_with = "conditions::is_delivering"
     )]
     pub is_delivering: bool,
-    /// Only the number of reviews is kept.
+    /// The reviews, with their content skipped: only their number is needed.
     #[serde(default, skip_serializing)]
     reviews: Vec<IgnoredAny>,
     #[serde(default, skip_serializing)]
@@ -106,10 +106,10 @@ pub struct StatusSummary {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct StepSummary {
-    /// RFC 3339 timestamp.
+    /// When the step was recorded, in RFC 3339 format.
     #[serde(default)]
     pub time: String,
-    /// Raft log index.
+    /// Index of the step's entry in the Raft log.
     #[serde(default)]
     pub(crate) index: i64,
 }
@@ -136,7 +136,8 @@ impl RequestSummary {
         until?.parse().ok()
     }
 
-    /// Whether the undo window is open. The object must be kept meanwhile, as an undo through Kubernetes needs it.
+    /// Whether the undo window is open. Until it closes the object must not be deleted, because an undo through
+    /// Kubernetes is written to the object.
     pub fn is_undoable(&self, now: jiff::Timestamp) -> bool {
         self.undo_until().is_some_and(|until| now <= until)
     }
@@ -174,7 +175,8 @@ struct MetadataSummary {
     annotations: BTreeMap<String, String>,
 }
 
-/// Deserializes metadata without `managedFields`, which is nested as deeply as the request's value.
+/// Deserializes the metadata that a summary keeps. Skips `managedFields`, which is nested as deeply as the request's
+/// value.
 pub(super) fn seen_metadata<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ObjectMeta, D::Error> {
     let summary = MetadataSummary::deserialize(deserializer)?;
     // An annotation can be as large as the value, so keep only the tracking ones.

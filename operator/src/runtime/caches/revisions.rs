@@ -29,6 +29,7 @@ pub(crate) enum DeclarationChange {
 }
 
 impl DeclarationCache {
+    /// Stores the current declaration of `config_namespace`, and returns how it differs from the previous one.
     pub(crate) fn record(&self, config_namespace: &ConfigNamespace) -> DeclarationChange {
         let status = config_namespace.status.as_ref();
         let declared = status.map_or((None, None, false), |status| {

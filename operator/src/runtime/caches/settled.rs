@@ -1,5 +1,6 @@
-//! Remembers which requests have an up-to-date status, so that they are not read again until the object or the
-//! cluster's view changes. Without this, the operator's own writes to either would trigger full reconciles.
+//! Remembers which requests have an up-to-date status, so that they are not read again until the Kubernetes object or
+//! the cluster's view of the request changes. Without this, the operator's own status updates and commands would
+//! trigger full reconciles.
 
 use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash as _, Hasher as _};
@@ -27,7 +28,8 @@ impl SyncedRequests {
             .unwrap_or(false)
     }
 
-    /// Whether `version` is at least the recorded one, or none is recorded. False if either is not a number.
+    /// Whether resource `version` is at least that of the last recorded status write. True if none is recorded; false
+    /// if either version is not a number.
     pub fn is_not_older_than_last_write(&self, uid: &str, version: &str) -> bool {
         let number = |version: &str| version.parse::<u64>().ok();
         let is_current =

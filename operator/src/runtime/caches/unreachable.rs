@@ -15,7 +15,8 @@ pub struct UnreachableNodes {
 }
 
 impl UnreachableNodes {
-    /// Records which nodes responded, and returns for each of the others how long this process has seen it unreachable.
+    /// Records which nodes responded. Returns, by pod ordinal, how long this process has seen each node unreachable, or
+    /// `None` for a node that responded.
     pub(crate) fn record(&self, uid: &str, statuses: &[Option<NodeStatus>]) -> Vec<Option<Duration>> {
         self.since.update(uid, |since| {
             since.resize(statuses.len(), None);

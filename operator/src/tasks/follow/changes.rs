@@ -19,7 +19,7 @@ pub(super) struct ChangeBatch {
     values: BTreeSet<(ConfigKey, NamespacePath)>,
     /// Namespaces with new settings, which may also freeze their descendants.
     settings_changed: BTreeSet<NamespacePath>,
-    /// Namespaces that were deleted, or whose settings or `final` keys changed.
+    /// Namespaces that were created or deleted, or whose settings or `final` keys changed.
     rules_changed: BTreeSet<NamespacePath>,
     /// Whether cluster-wide governance changed, including who may declare which namespace.
     is_cluster_wide: bool,
@@ -71,13 +71,14 @@ impl ChangeBatch {
         matching.map(|(_, namespace)| namespace)
     }
 
-    /// Whether `key` changed in `path`, an ancestor or a descendant. That alters which value a request for it would
-    /// replace or expose, and which namespaces would inherit it.
+    /// Whether `key` changed in `path`, an ancestor or a descendant. Such a change can alter which value a request for
+    /// the key would replace or expose, and which namespaces would inherit the new value.
     pub(super) fn affects_value(&self, key: &str, path: &str) -> bool {
         any_path_overlaps(self.paths_with_changed_value(key), path)
     }
 
-    /// Whether the rules of `path`, an ancestor or a descendant changed. All can apply to a request for `path`.
+    /// Whether the rules of `path`, an ancestor or a descendant changed. The rules of any of these can apply to a
+    /// request for `path`.
     pub(super) fn affects_rules(&self, path: &str) -> bool {
         any_path_overlaps(self.rules_changed.iter(), path)
     }

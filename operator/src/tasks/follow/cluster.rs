@@ -21,11 +21,11 @@ use crate::runtime::connect::{self, ClusterClient};
 use crate::runtime::context::{EventSpec, SharedContext};
 use crate::uid_map::Forget as _;
 
-/// Changes within this time of the first are batched into one round of triggers.
+/// Changes that arrive within this time of a batch's first change join that batch, and trigger reconciles together.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(200);
 /// Pause after each batch, so that a burst of changes does not cause a burst of reconciles.
 const BATCH_COOLDOWN: Duration = Duration::from_millis(800);
-/// Changes beyond this limit get no Event, and show only in the status counters.
+/// Maximum number of Kubernetes Events per batch. Further changes show only in the status counters.
 const MAX_EVENTS_PER_BATCH: usize = 20;
 /// The stream is reopened after this long, to pick up a renewed client certificate.
 const MAX_STREAM_AGE: Duration = Duration::from_mins(10);
@@ -35,7 +35,7 @@ const RECONNECT_DELAY: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct WatchedCluster {
     pub(super) names: ClusterNames,
-    /// The cluster ID, which tells a recreated or restored cluster from its predecessor of the same name.
+    /// The cluster ID, which distinguishes a recreated or restored cluster from its predecessor of the same name.
     pub(super) id: String,
 }
 
@@ -106,7 +106,8 @@ impl ChangeStream<'_> {
         }
     }
 
-    /// Reconciles every object that a change from before the stream opened may have affected.
+    /// Triggers a reconcile of every object of this cluster that a change from before the stream opened may have
+    /// affected.
     fn trigger_all(&self) {
         let stores = self.context.stores();
         let namespaces = stores.namespaces.state_filter(|object| self.is_in_cluster(object));
@@ -122,7 +123,7 @@ impl ChangeStream<'_> {
         }
     }
 
-    /// Triggers the `ConfigSet`s of `namespaces`, which then check for drift.
+    /// Triggers a reconcile of the `ConfigSet`s of `namespaces`, so that they check for drift.
     fn trigger_config_sets(&self, namespaces: &[Arc<ConfigNamespace>]) {
         for set in self.context.stores().sets.state() {
             let mut namespaces = namespaces.iter();
@@ -192,8 +193,8 @@ impl ChangeStream<'_> {
     }
 }
 
-/// Builds the Event for `change`. `None` if a `PublishRequest` object already shows it, or it is not a user's request
-/// or write.
+/// Builds the Event for `change`. `None` if a `PublishRequest` object already shows the change, or if the change is
+/// neither a step of a publish request nor a write of a value.
 fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
     let actor = change.actor.as_ref()?;
     let (reason, verb) = match change.action {
@@ -239,7 +240,8 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
     })
 }
 
-/// Whether the request was opened over HTTP. Nodes name those `pr-…`; the others use their object's UID.
+/// Whether the request was opened over HTTP. Such requests have IDs of the form `pr-…`; requests from Kubernetes use
+/// their object's UID.
 fn is_http_request(id: &RequestId) -> bool {
     id.as_str().starts_with("pr-")
 }

@@ -1,4 +1,4 @@
-//! Channels that trigger a reconcile.
+//! The channels through which background tasks trigger reconciles in each controller.
 
 use confman_crds::ConfigNamespace;
 use futures::channel::mpsc::UnboundedSender;

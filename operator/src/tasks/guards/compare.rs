@@ -3,7 +3,8 @@
 use serde_json::{Map, Value};
 
 /// Fields that are not compared: identity, status, and the webhook's address and CA, which admission and the
-/// installation set. A webhook at another address cannot sign, and the policies check what it writes.
+/// installation set. Ignoring the address is safe: a webhook elsewhere cannot sign stamps, and the admission policies
+/// check what it writes.
 const IGNORED_FIELDS: [&str; 5] = ["apiVersion", "kind", "metadata", "status", "clientConfig"];
 /// Field values that the API server fills in by default.
 const SERVER_DEFAULTS: [(&str, &str); 2] = [("matchPolicy", "Equivalent"), ("scope", "*")];

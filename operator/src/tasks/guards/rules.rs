@@ -1,5 +1,6 @@
-//! Checks that the CRDs still have the validation rules that protect specs and reviews from tampering. Other rules only
-//! catch mistakes and may differ between versions, so they, extra rules and reworded messages are ignored.
+//! Checks that the CRDs still have the validation rules that protect specs and reviews from tampering. The remaining
+//! rules only catch mistakes and may differ between versions, so they are ignored, as are added rules and reworded
+//! messages.
 
 use serde_json::Value;
 
@@ -13,7 +14,8 @@ pub(super) fn first_missing_rule(installed: &Value, found: &Value) -> Option<Str
     let expected = versions(installed).first().map(schema)?;
     let mut served = versions(found).into_iter().filter(|version| version["served"] == true);
     served.find_map(|version| {
-        // Without the subresource, reviews could be written in a way that bypasses the policies on it.
+        // Without the status subresource, a write to the main resource could change reviews and bypass the policies on
+        // that subresource.
         let has_status = version["subresources"]["status"].is_object();
         let no_status = || (!has_status).then(|| ".subresources: status is a subresource".to_owned());
         let missing = missing_rule_in_schema(&expected, &schema(&version)).or_else(no_status)?;

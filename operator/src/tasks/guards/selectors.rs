@@ -1,11 +1,12 @@
-//! Tolerates the namespace exclusions that platforms add to webhooks. GKE Autopilot excludes its own, with no opt-out.
+//! Tolerates the namespace exclusions that managed platforms add to webhooks. GKE Autopilot, for example, excludes its
+//! own namespaces, with no opt-out.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-/// Set by the API server, so it yields a fixed list. With any other label, a user who may label a namespace could take
-/// it out of the webhook's scope and back.
+/// The only label by which a namespace may be excluded. The API server sets it, so the excluded set is fixed. With any
+/// other label, a user who may label a namespace could take it out of the webhook's scope and back.
 const NAME_LABEL: &str = "kubernetes.io/metadata.name";
 
 /// Removes from each webhook of `configuration` the requirements that only exclude namespaces by name, and returns those names.

@@ -51,8 +51,8 @@ impl Client {
             .await
     }
 
-    /// Reads a namespace's effective view as a text file. JSON returns the first page. Other formats return the whole
-    /// view, or fail with 406 if it exceeds the limit `view` or `view-bytes`.
+    /// Reads a namespace's effective view as a text file. For JSON, returns only the first page. For other formats,
+    /// returns the whole view, or fails with 406 if it exceeds the `view` or `view-bytes` limit.
     pub async fn get_effective_file(
         &self,
         namespace: &NamespacePath,

@@ -9,8 +9,9 @@ use crate::outcome::Rejection;
 use crate::publish_request::{GovernanceChange, GovernanceContent, Operation};
 use crate::state::StateView;
 
-/// Computes the digest that an approval of `change` binds to, from the current state. The namespace revision covers the
-/// settings. Key metadata and identity have no revision, so their digest is included instead.
+/// Computes the digest that an approval of `change` binds to, from the current state. `base_revision` identifies the
+/// namespace settings that the change is based on. Key metadata, identity settings and cluster governance have no
+/// revision, so their current digest is included instead.
 pub(crate) fn content_digest<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
@@ -18,7 +19,7 @@ pub(crate) fn content_digest<V: StateView>(
     base_revision: u64,
 ) -> ApplyResult<Digest, V> {
     let base_digest = match change {
-        // The revision covers settings, and adding a stamp key does not depend on the existing keys.
+        // `base_revision` already identifies the settings, and adding a stamp key does not depend on the existing keys.
         GovernanceChange::Settings(_) | GovernanceChange::StampKey(_) => None,
         GovernanceChange::Entry { key, meta: _ } => context.entry(namespace, key)?.as_ref().map(meta_digest),
         GovernanceChange::Identity(_) => Some(Digest::of_canonical(&context.cluster()?.identity)),

@@ -100,7 +100,8 @@ pub(crate) fn create_namespace<V: StateView>(
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
     let partial = initial_roles::split_initial_roles(context, &lineage_of(&namespace))?;
     if let Some(partial) = &partial {
-        // As when an object adopts a namespace: its claim and stamp take effect with the approval.
+        // The claim and stamp take effect only with the approval, as they do when an object adopts an existing
+        // namespace.
         (namespace.claim, namespace.governance_stamp) = (None, None);
         namespace.settings.governance.roles.clone_from(&partial.granted);
     }
@@ -164,8 +165,8 @@ fn check_existing_history<V: StateView>(
     Ok(())
 }
 
-/// A namespace inserted above existing ones governs them, so the caller must be an admin of each and must loosen
-/// nothing.
+/// Checks a namespace that is created above existing ones, which it will then govern. The caller must be an admin of
+/// each of them, and the new namespace must neither turn off `inherit` nor grant roles.
 fn check_descendants<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
@@ -237,7 +238,8 @@ pub(crate) fn update_namespace<V: StateView>(
         updated_at: context.time,
         updated_by: desired.caller.principal().clone(),
         revision: context.position.index,
-        // The settings no longer contain the rejected loosening, so the next user to request it counts as its author.
+        // Unlink the last request. The settings no longer contain its loosening, so the next user who requests that
+        // loosening counts as its author.
         governance_request: None,
         ..ConfigNamespace::clone(current)
     };
@@ -272,6 +274,7 @@ pub(crate) fn write_namespace(journal: &mut Journal, namespace: ConfigNamespace)
     journal.put(Change::PutNamespace(Box::new(namespace)));
 }
 
+/// Opens a governance request for `change` in the first namespace of `lineage`.
 pub(crate) fn open_governance_request<V: StateView>(
     context: &Context<'_, V>,
     journal: Journal,
@@ -294,8 +297,8 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
     let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     let id = new_request_id(context)?;
     let identity = &context.cluster()?.identity;
-    // Link the request from its namespace or cluster so that the next change finds it. The revision stays, since the
-    // settings in force are unchanged.
+    // Link the request from its namespace or cluster so that the next change finds it. Do not bump the revision, since
+    // the settings in force are unchanged.
     let link = match &change {
         GovernanceChange::Settings(_) => Some(Change::PutNamespace(Box::new(ConfigNamespace {
             governance_request: Some(id.clone()),

@@ -1,4 +1,5 @@
-//! Writes the state changes of an approved governance change, with one function for each kind of change.
+//! Writes the state changes of a governance change that was approved or needs no approval, with one function for each
+//! kind of change.
 
 use crate::access::Role;
 use crate::apply::context::{ApplyResult, Context, load_retained_version};
@@ -20,12 +21,14 @@ use super::delegation::check_may_declare;
 use super::rules::{self, check_workflow_in_hierarchy};
 use super::stamp_key::is_registered;
 
+/// The action and digests for the audit event of an applied governance change.
 pub(crate) struct GovernanceAudit {
     pub(crate) action: AuditAction,
     pub(crate) change: AuditChange,
 }
 
-/// Records the requester as the author of the settings.
+/// Writes the approved settings of `namespace`, after checking them against the current state. `requested_by` is
+/// recorded as their author.
 pub(crate) fn apply_settings<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -47,7 +50,7 @@ pub(crate) fn apply_settings<V: StateView>(
         ConfigNamespace {
             claim: change.claim.clone(),
             settings: change.settings.clone(),
-            // A stamp is in force only as long as the settings that it covers.
+            // Replace the stamp too: the previous one covered only the previous settings.
             governance_stamp: change.governance_stamp,
             updated_at: context.time,
             updated_by: requested_by.clone(),
@@ -92,7 +95,7 @@ pub(crate) fn check_pins<V: StateView>(
     pinned.try_for_each(|number| load_retained_version(context, &entry.namespace, &entry.key, *number).map(drop))
 }
 
-/// Writes a key's metadata, and deletes unpinned versions that are already past retention.
+/// Writes a key's metadata. Deletes each version that loses its pin and is already past retention.
 pub(crate) fn write_entry_meta<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -180,7 +183,7 @@ pub(crate) fn apply_cluster_governance<V: StateView>(
     })
 }
 
-/// Checks that the approved key is still valid and that no other key has taken its ID.
+/// Stores an approved stamp key, after checking that it is still valid and that no other key has taken its ID.
 pub(crate) fn apply_stamp_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -194,6 +197,7 @@ pub(crate) fn apply_stamp_key<V: StateView>(
     })
 }
 
+/// The settings of `root`, with its admins replaced by the root admins in `desired`.
 pub(crate) fn with_root_admins(root: &ConfigNamespace, desired: &ClusterGovernance) -> NamespaceSettings {
     let mut settings = root.settings.clone();
     settings

@@ -25,8 +25,8 @@ pub(crate) fn resolve_desired<V: StateView>(context: &Context<'_, V>, given: &Id
     Ok(desired)
 }
 
-/// Checks that a person who requests or approves `desired` still counts as one under it, so that the same admins can
-/// revert it.
+/// Checks that an `admin` who counts as a person today still does under the `desired` settings, so that the admins who
+/// request and approve them can also revert them.
 pub(crate) fn check_remains_person(current: &Identity, desired: &Identity, admin: &Caller) -> Result<(), Rejection> {
     let (login, groups) = (&admin.login, &admin.actor.groups);
     if desired.preset.is_none() || current.check_person(login, groups).is_err() {
@@ -39,8 +39,8 @@ pub(crate) fn check_remains_person(current: &Identity, desired: &Identity, admin
     })
 }
 
-/// Returns whether `desired` needs no approval: it only adopts a preset that grants nothing, and the cluster has a
-/// single root admin, so nobody else could approve.
+/// Returns whether `desired` needs no approval, because it only adopts an identity preset that grants no new rights,
+/// and the cluster has a single root admin, so nobody else could approve.
 pub(crate) fn is_sole_admin_adoption(before: &ClusterGovernance, desired: &Identity) -> bool {
     let current = &before.identity;
     let only_preset = Identity {
@@ -48,8 +48,8 @@ pub(crate) fn is_sole_admin_adoption(before: &ClusterGovernance, desired: &Ident
         ..current.clone()
     };
     let admins = &before.root_admins;
-    // The EKS preset gives AWS sessions the roles of the users they name. An admin who is such a session has no
-    // other choice.
+    // The EKS preset grants rights: an AWS session gets the roles of the user that it names. Allow it only if a root
+    // admin is such a session, and so has no other choice.
     let is_session = |admin| desired.resolve_person(admin) != current.resolve_person(admin);
     let may_adopt = desired.preset != Some(Preset::Eks) || admins.iter().any(is_session);
     let only_tightens = current.preset.is_none() && may_adopt && *desired == only_preset;

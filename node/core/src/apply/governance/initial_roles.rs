@@ -64,10 +64,11 @@ fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) ->
     Ok(false)
 }
 
-/// Returns whether Spring clients might read `new` as a profile of its parent.
+/// Returns whether Spring clients might read the `new` namespace as a profile of its parent.
 ///
-/// A Spring application reads the children of its namespace as profiles, without any change on its side. Nothing marks
-/// such a parent, so any with keys and viewers of its own counts.
+/// A Spring application reads the children of its namespace as profiles, without being reconfigured. No setting marks a
+/// namespace as such an application's, so every parent counts that has its own keys and viewers, and `protectInherited`
+/// in effect.
 fn could_be_spring_profile<V: StateView>(
     context: &Context<'_, V>,
     new: &ConfigNamespace,

@@ -107,7 +107,7 @@ fn supports_safeguards<V: StateView>(context: &Context<'_, V>) -> bool {
     cluster.is_some_and(|cluster| cluster.version >= SAFEGUARDS_MIN_CLUSTER_VERSION)
 }
 
-/// Empty before cluster version 3, when their label had no meaning.
+/// The rollout safeguards in `settings`. Empty before cluster version 3, when the safeguards label had no meaning.
 pub(crate) fn effective_safeguards<V: StateView>(context: &Context<'_, V>, settings: &NamespaceSettings) -> Safeguards {
     if supports_safeguards(context) {
         settings.safeguards()
@@ -135,7 +135,8 @@ fn check_labels(labels: &BTreeMap<String, String>, supports_safeguards: bool) ->
     })
 }
 
-/// Checks a newly bound schema and its references. One that `actor` may not read is reported as not found.
+/// Checks a newly bound schema and the schemas that it refers to. A schema that `actor` may not read is reported as not
+/// found.
 pub(crate) fn check_new_schema<V: StateView>(
     context: &Context<'_, V>,
     actor: &Actor,
@@ -158,7 +159,7 @@ pub(crate) fn check_new_schema<V: StateView>(
     check_schema_exists(context, governance)
 }
 
-/// The limit depends on the cluster version.
+/// Rejects a schema `text` that exceeds the size limit of the current cluster version.
 pub(crate) fn check_schema_length<V: StateView>(
     context: &Context<'_, V>,
     field: &str,
@@ -255,7 +256,8 @@ pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
     for descendant in context.view.namespaces_below(path).map_err(ApplyError::Storage)? {
         let lineage = context.lineage(&descendant.path)?;
         let own = descendant.own_workflow().and_then(|workflow| workflow.channels);
-        // Without configured channels, only the managing channel is open, and the new setting would change that.
+        // A descendant without configured channels uses only the channel that manages it, and the new setting must
+        // leave that one open.
         let is_unset = effective_workflow(iter_lineage(&lineage)).channels.is_none();
         let own = own.or_else(|| is_unset.then(|| effective_channels(iter_lineage(&lineage))));
         if own.is_some_and(|own| !((own.kubernetes && open.kubernetes) || (own.http && open.http))) {
@@ -350,6 +352,7 @@ fn below_floor_rejection(field: &str, floor: &str, ancestor: &NamespacePath) -> 
     }
 }
 
+/// Lists the loosenings in replacing the settings of the namespace `old` with `new`.
 pub(crate) fn find_loosenings<V: StateView>(
     context: &Context<'_, V>,
     old: &ConfigNamespace,
@@ -369,8 +372,8 @@ pub(crate) fn find_loosenings<V: StateView>(
     let new_channels = match (old_workflow.channels, new_workflow.channels) {
         (Some(_) | None, Some(new_channels)) => new_channels,
         (None, None) => old_channels,
-        // Unset channels follow whoever manages the namespace, and an object may adopt this one or a descendant. Assume
-        // both.
+        // Without configured channels, the open one is the channel that manages the namespace. An object may adopt this
+        // namespace or a descendant later, so assume that both are open.
         (Some(_), None) => Channels::BOTH,
     };
     let workflow = workflow_loosenings(old_workflow, new_workflow, context.cluster()?)
@@ -407,8 +410,8 @@ fn freeze_loosening(before: Option<&Freeze>, after: Option<&Freeze>, now: Timest
     })
 }
 
-/// Returns `lines` if `field` is set, or a single line about its removal otherwise. The inherited values are left out,
-/// since they may change during the review.
+/// Returns the loosenings in `lines` if `field` is still set, or else one line that says that it was removed. That line
+/// leaves out the inherited values that would then apply, since they may change during the review.
 fn describe_field_change(field: &str, is_set: bool, lines: impl Iterator<Item = String>) -> Vec<String> {
     let lines: Vec<String> = lines.collect();
     if is_set || lines.is_empty() {
@@ -417,8 +420,8 @@ fn describe_field_change(field: &str, is_set: bool, lines: impl Iterator<Item = 
     vec![format!("{field} is taken away")]
 }
 
-/// Describes the first way in which a new namespace's workflow is looser than the inherited one. `check_workflow_floor` checks
-/// the floors.
+/// Describes the first way in which a new namespace's workflow is looser than the inherited one, if any. Values below
+/// an ancestor's floor are rejected separately, by `check_workflow_floor`.
 pub(crate) fn find_inherited_workflow_loosening(
     new: &Governance,
     ancestors: &Lineage,
@@ -486,7 +489,8 @@ fn channel_loosenings(before: Channels, after: Channels) -> impl Iterator<Item =
         .map(|channel| format!("workflow.channels opens {channel}"))
 }
 
-/// Any change to a bound schema counts as a loosening, since the text does not show whether the new one is laxer.
+/// Replacing or removing a bound schema always counts as a loosening, since the text does not show whether the new
+/// schema is laxer. Binding the first schema does not.
 fn schema_loosening(before: Option<&SchemaBinding>, after: Option<&SchemaBinding>) -> Option<Loosening> {
     match (before, after) {
         (Some(before), Some(after)) if before != after => Some(Loosening::with_content("schema is another one", after)),

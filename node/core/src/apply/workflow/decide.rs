@@ -75,6 +75,7 @@ pub(crate) fn stale_reason<V: StateView>(
     Ok(base_reason.or_else(|| effect.and_then(|effect| stale_reveal_reason(request, effect))))
 }
 
+/// Returns why the request is stale if the inherited values that it would reveal have changed since submission.
 fn stale_reveal_reason(request: &PublishRequest, effect: &Effect) -> Option<String> {
     if let Some(key) = request.keys_with_outdated_inheritance(effect).next() {
         return Some(format!(

@@ -1,4 +1,5 @@
-//! Opens a publish request for one or more keys, from either channel. The values that it would publish are fixed here.
+//! Opens a publish request for one or more keys, from Kubernetes or HTTP. Drafts and rollback targets are resolved to
+//! values here, so later edits cannot change what the request publishes.
 
 use std::collections::BTreeSet;
 
@@ -36,7 +37,7 @@ use super::publish::check_not_final;
 use super::spec::check_key_count;
 use super::terms::{self, check_terms};
 
-/// The caller must already be authorized to submit.
+/// The inputs for opening a publish request. `caller` must already be authorized to submit.
 pub(crate) struct Submission<'a> {
     pub(crate) id: RequestId,
     pub(crate) object: Option<RequestObject>,
@@ -52,13 +53,13 @@ pub(crate) struct Submission<'a> {
 struct ProposedChange {
     change: KeyChange,
     live: Option<VersionHead>,
-    /// `value` comes from the draft or the earlier version. `is_sensitive` comes from the earlier version, which stays
-    /// hidden whatever the schema says now.
+    /// The key's state at submission. Its `value` is copied from the draft or the rollback target. Its `is_sensitive`
+    /// is copied from the rollback target, which stays masked whatever the schema says now.
     state: KeyState,
 }
 
 impl ProposedChange {
-    /// `None` for a deletion.
+    /// The value to publish, or `None` for a deletion.
     fn value(&self) -> Option<&ConfigValue> {
         self.change.value.as_ref().or(self.state.value.as_ref())
     }
@@ -97,7 +98,8 @@ pub(crate) fn open_request<V: StateView>(
         keys.push(key);
     }
     let initial_state = determine_initial_state(context, &submission, &keys)?;
-    // Only a pending request can publish anything. The others need no current verdict, though it still marks secrets.
+    // Only a pending request can publish anything, so only it needs a current verdict. For the others, the verdict just
+    // marks which keys are secret.
     let effect = match initial_state {
         InitialState::Pending => validate_changes(context, &submission, &keys)?,
         InitialState::AlreadyPublished | InitialState::AlreadyApplied(_) => None,
@@ -233,8 +235,10 @@ fn find_earlier_application<V: StateView>(
     Ok(earlier.filter(|earlier| earlier.namespace == *submission.namespace))
 }
 
-/// Checks the key's `expectedVersion`. A deleted key is at version 0. From cluster version 3 on it also matches the
-/// version of its deletion, which unlike 0 does not recur after another write and deletion.
+/// Checks the key's `expectedVersion` against its live version, which is 0 for a deleted key.
+///
+/// From cluster version 3 on, a deleted key also matches the version number of its deletion. Unlike 0, that number no
+/// longer matches once the key is written and deleted again.
 fn check_expected_version(key: &ProposedChange, cluster_version: u16) -> Result<(), Rejection> {
     let live = key.live_version();
     let is_last = |expected| cluster_version >= EFFECTIVE_VIEWS_VERSION && expected == key.state.base_version;
@@ -335,8 +339,8 @@ fn build_request<V: StateView>(
     Ok(request)
 }
 
-/// Returns the request's first state, and the step that closes it immediately, if any. Records the versions that
-/// already exist in `states`.
+/// Returns the request's first state, and the step that closes it immediately, if any. For a request that is closed
+/// immediately, also records in `states` the versions that were already published.
 fn resolve_initial_state(
     initial_state: &InitialState,
     states: &mut [KeyState],

@@ -27,9 +27,10 @@ use super::spec::check_key_count;
 /// The principal in whose name a request is published.
 #[derive(Clone, Copy)]
 pub(crate) enum Publisher<'a> {
-    /// Automatic publishing. The audit event of the approval already has the approver's details.
+    /// The last approver, when publishing is automatic. The audit event of the approval already has that approver's
+    /// details.
     LastApprover(&'a Principal),
-    /// A manual publish, with an optional comment.
+    /// The caller of a manual publish, with an optional comment.
     Manual(&'a Caller, Option<&'a str>),
 }
 
@@ -134,7 +135,8 @@ fn publish_keys<V: StateView>(
         request.set_published_version(index, version, is_sensitive);
     }
     if let Some(effect) = effect {
-        // Record the inherited values that applications read until now. An undo may reveal only those.
+        // Record the inherited values that this request replaces. An undo is allowed only if it reveals the same values
+        // again.
         let inheritance = request.inheritance.get_or_insert_default();
         inheritance.inherited.clone_from(effect.inherited());
     }
@@ -190,7 +192,8 @@ fn apply_governance_change<V: StateView>(
     journal.record_event(event.change(change));
     journal.index_for_descendants(effect);
     if effect.is_some_and(|effect| effect.own_view().changes().next().is_some()) {
-        // Bump the content revision as a write does, so that a restore or undo based on the earlier values notices.
+        // Bump the content revision as a write does, so that a restore or undo based on the earlier values detects the
+        // change.
         journal.put(Change::PutContentRevision {
             path: namespace.path.clone(),
             revision: context.position.index,

@@ -27,7 +27,7 @@ use crate::state::StateView;
 
 use super::terms::check_not_held;
 
-/// A review, with the request that it was verified to refer to.
+/// A review and the request that it refers to, loaded and matched by `Review::load`.
 pub(crate) struct Review<'a> {
     pub(crate) request: PublishRequest,
     pub(crate) reviewer: Caller,
@@ -40,7 +40,7 @@ pub(crate) struct Review<'a> {
 
 type ReviewCheck = fn(&Review<'_>) -> Result<(), Rejection>;
 
-/// Run in order; the first failure is returned.
+/// The checks that an approval must pass. They run in order, and the first failure is returned.
 const APPROVAL_CHECKS: &[ReviewCheck] = &[
     check_request_is_open,
     check_reviewer_is_human,
@@ -52,8 +52,8 @@ const APPROVAL_CHECKS: &[ReviewCheck] = &[
     check_reviewer_under_new_identity,
 ];
 
-/// The checks that a rejection must pass. It publishes nothing, so it is allowed even for a contributor (whom others
-/// may have named as one), through a closed channel, or with an unmapped identity.
+/// The checks that a rejection must pass. Rejecting publishes nothing, so it is allowed through a closed channel, with
+/// an unmapped identity, and for a contributor (since others can name anyone as one).
 const REJECTION_CHECKS: &[ReviewCheck] = &[
     check_request_is_open,
     check_reviewer_is_human,
@@ -149,7 +149,8 @@ impl<'a> Review<'a> {
         granting_groups(&self.reviewer.actor, self.required_action(), &self.lineage)
     }
 
-    /// Builds this review's history step, with the groups that grant the right to review or make the reviewer a person.
+    /// Builds the history step for this review. The step records the reviewer's groups that grant the right to review,
+    /// and those that count as people.
     pub(crate) fn to_step<V: StateView>(&self, context: &Context<'_, V>, kind: StepKind) -> RequestStep {
         let reviewer = self.reviewer.principal();
         let login = &self.reviewer.login;
@@ -170,6 +171,7 @@ impl<'a> Review<'a> {
         has_approved(&self.request, &self.lineage, self.identity, self.reviewer.principal())
     }
 
+    /// Returns whether the request already has a step of `kind` by this reviewer.
     pub(crate) fn has_step_by_reviewer(&self, kind: StepKind) -> bool {
         let reviewer = self.reviewer.principal();
         let mut steps = self.request.steps.iter().filter(|step| step.kind == kind);
@@ -203,7 +205,7 @@ pub(crate) fn verify_review_stamp<V: StateView>(
     Ok(())
 }
 
-/// An approved request is still open to reviews until it is published.
+/// Rejects a review of a closed request. An approved request stays open until it is published.
 fn check_request_is_open(review: &Review<'_>) -> Result<(), Rejection> {
     match review.request.state {
         RequestState::PendingReview | RequestState::Approved => Ok(()),
@@ -247,7 +249,7 @@ fn check_reviewer_under_new_identity(review: &Review<'_>) -> Result<(), Rejectio
         .map_err(|principal| Rejection::UnmappedIdentity { principal })
 }
 
-/// The four-eyes rule. No role or setting overrides it.
+/// Enforces the four-eyes rule: a contributor cannot approve. No role or setting overrides this.
 fn check_reviewer_is_not_contributor(review: &Review<'_>) -> Result<(), Rejection> {
     match find_contributor_name(&review.request, review.identity, &review.reviewer.login) {
         Some(principal) => Err(Rejection::SelfApproval { principal }),
@@ -255,7 +257,7 @@ fn check_reviewer_is_not_contributor(review: &Review<'_>) -> Result<(), Rejectio
     }
 }
 
-/// The requester must withdraw the request instead of rejecting it.
+/// Stops the requester from rejecting their own request; they must withdraw it instead.
 fn check_reviewer_is_not_requester(review: &Review<'_>) -> Result<(), Rejection> {
     let principal = review.identity.resolve_person(&review.request.requested_by);
     if principal == *review.reviewer.principal() {
@@ -284,8 +286,8 @@ fn check_reviewer_has_role(review: &Review<'_>) -> Result<(), Rejection> {
     })
 }
 
-/// Governance requests may be reviewed over HTTP even if an object manages the namespace, unless HTTP is closed
-/// explicitly.
+/// Checks that the reviewer's channel is open. A governance request may be reviewed over HTTP even if an object manages
+/// the namespace, unless the workflow closes HTTP explicitly.
 fn check_review_channel(review: &Review<'_>) -> Result<(), Rejection> {
     let is_governance = match review.request.subject {
         Subject::Governance(_) => true,

@@ -7,7 +7,7 @@ use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{KeyChangeRef, Operation, RequestSpec};
 
-/// `max_bytes` applies to each value.
+/// Validates the keys, operations and sizes in `spec`. `max_bytes` limits each value.
 pub(crate) fn check_spec(spec: &RequestSpec, max_bytes: usize) -> Result<(), Rejection> {
     let (given, limit) = (spec.keys().count(), RequestSpec::MAX_KEYS);
     if given > limit {
@@ -45,7 +45,7 @@ pub(crate) fn check_spec(spec: &RequestSpec, max_bytes: usize) -> Result<(), Rej
     names.try_for_each(|name| check_length("onBehalfOf", Some(name), Principal::MAX_NAME_BYTES))
 }
 
-/// The error is the invalid field and the reason.
+/// Validates one key's change. The error is the name of the invalid field and the reason.
 fn check_change(change: &KeyChangeRef<'_>, max_bytes: usize) -> Result<(), (&'static str, String)> {
     let (operation, to_version) = (change.operation, change.to_version);
     let (has_value, has_draft) = (change.value.is_some(), change.draft.is_some());

@@ -1,4 +1,5 @@
-//! Restores the values that a published request replaced. Its reviewers approved this in advance with its undo window.
+//! Undoes a published request by restoring the values that it replaced. No new review is needed: its reviewers approved
+//! the undo in advance, as part of the undo window.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +28,7 @@ use super::publish::{NewVersion, check_not_final, publish_version};
 
 const REVERT_HINT: &str = "submit a revert for review instead";
 
-/// An undo whose caller is already authorized.
+/// The inputs for undoing a request. The caller must already be authorized.
 pub(crate) struct UndoInput<'a> {
     pub(crate) request: PublishRequest,
     pub(crate) lineage: &'a Lineage,
@@ -41,7 +42,8 @@ pub(crate) fn undo_unavailable(detail: impl Into<String>) -> Rejection {
     Rejection::UndoUnavailable { detail: detail.into() }
 }
 
-/// Rejects the undo if the request has no undo window, the window is used up or over, or a key has changed since.
+/// Rejects the undo if the request is unpublished or already undone, its undo window is missing or over, or one of its
+/// keys has changed since.
 pub(crate) fn check_undo_available<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -65,7 +67,7 @@ pub(crate) fn check_undo_available<V: StateView>(
             "its undo window ended when {namespace} was deleted; {REVERT_HINT}"
         )))?;
     }
-    // The stricter policy applies, as it does to approvals.
+    // Cap the window by the current workflow: as for approvals, the stricter of the old and the current policy applies.
     let end = request.undo_deadline(effective_workflow(iter_lineage(lineage)).effective_max_undo_window());
     let end = end.ok_or_else(|| undo_unavailable(format!("it was approved without an undoWindow; {REVERT_HINT}")))?;
     if context.time >= end {
@@ -159,7 +161,7 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     }
     let event = event.for_request(request).comment(undo.comment);
     let mut journal = Journal::new(context);
-    // Until cluster version 3, an exact undo could store a secret in plain text.
+    // Before cluster version 3, an exact restore may store a secret in plain text, so keep allowing that there.
     let allows_plain = is_exact && effect.is_none();
     for (position, requested) in (1..).zip(request.effective_changes()) {
         let change = restore_key(context, &mut journal, &undo, &requested, &principal, allows_plain)?;
@@ -181,7 +183,8 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
 }
 
 /// Returns whether no value or schema of an affected view has changed since `request` was published. The undo then
-/// returns to exactly the state that reviewers compared the request with, even if that state lacked a required key.
+/// restores exactly the state that reviewers compared the request with, and is allowed even if that state lacked a
+/// required key.
 fn is_exact_restore<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -204,7 +207,8 @@ fn is_exact_restore<V: StateView>(
     Ok(last_schema < Some(published))
 }
 
-/// Republishes the base version of one key. Retention always keeps it, since it is the second newest.
+/// Republishes the version of one key that the request replaced. Retention always keeps that version, since it is the
+/// second newest.
 fn restore_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,

@@ -1,5 +1,5 @@
-//! Streams the whole audit chain as JSON lines, oldest first, holding only a few events in memory. Events that the
-//! caller may not read or filtered out become stubs, so that the chain can still be verified.
+//! Streams the whole audit chain as JSON lines, oldest first, holding only a few events in memory. Events that are
+//! filtered out, or that the caller may not read, become stubs, so that the chain can still be verified.
 
 use std::io;
 use std::ops::Bound;
@@ -31,7 +31,7 @@ pub(super) struct ExportScope {
     pub(super) namespace: NamespacePath,
     /// Whether the query leaves out events that the caller could read.
     pub(super) is_filtered: bool,
-    /// The additional filter and access check for events inside `namespace`.
+    /// Returns whether an event inside `namespace` matches the query's filter and may be read by the caller.
     pub(super) is_visible: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
 }
 

@@ -11,16 +11,16 @@ use serde::de::value::Error;
 
 use crate::http::extract::context::{RequestContext, bad_parameter};
 
-/// An event must match every field that is set.
+/// The filters of an audit query. An event must match every field that is set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct AuditFilter {
     actor: Option<Principal>,
     key: Option<ConfigKey>,
     action: Option<AuditAction>,
     request: Option<RequestId>,
-    /// Inclusive lower bound.
+    /// Earliest event time, inclusive.
     from: Option<Timestamp>,
-    /// Exclusive upper bound.
+    /// Latest event time, exclusive.
     to: Option<Timestamp>,
 }
 

@@ -51,7 +51,7 @@ struct ValueLoader<'a, 'r> {
     validator: &'a Validator,
     /// The result of [`masking_schemas`] for each namespace seen so far.
     schemas: BTreeMap<NamespacePath, Vec<SchemaSet>>,
-    /// Size of the values read so far. Masked ones count too, since they come from the disk.
+    /// Total size of the values read so far. Masked values count too, because they are also read from disk.
     bytes_read: usize,
 }
 
@@ -121,7 +121,8 @@ impl ValueLoader<'_, '_> {
     }
 }
 
-/// The schemas that can make a key of `namespace` secret: its own, and those of the descendants that inherit from it.
+/// Returns the schemas that can mark a key of `namespace` as secret: its own, and those of the descendants that inherit
+/// from it.
 fn masking_schemas(
     view: &SnapshotView<'_>,
     validator: &Validator,

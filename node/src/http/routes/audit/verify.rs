@@ -29,7 +29,8 @@ struct ChainVerifier {
     error: Option<ChainError>,
 }
 
-/// Verifies from the first event, or from the cursor, towards the current head. Returns a cursor if events remain.
+/// Verifies the audit chain from its first event, or from the cursor, towards the current head. The response has a
+/// cursor if events remain.
 pub async fn verify(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let start = cursor::decode(ctx)?.map(|text| parse_cursor(&text)).transpose()?;
     let actor = ctx.authenticated()?;
@@ -99,8 +100,8 @@ fn build_verify_view(ctx: &RequestContext, head: &AuditHead, verifier: &ChainVer
     }
 }
 
-/// Parses a cursor into the number of events already verified and the position of the last. A forged cursor misleads
-/// only its sender.
+/// Parses a cursor into the number of events already verified and the position of the last one. The cursor is not
+/// authenticated, because a forged one only affects its sender's own result.
 fn parse_cursor(text: &str) -> Result<(u64, AuditPosition), Problem> {
     let (count, rest) = text.split_once('.').ok_or_else(cursor::invalid_cursor)?;
     let count = count.parse().map_err(|_| cursor::invalid_cursor())?;
@@ -132,7 +133,7 @@ fn start_verification(
 }
 
 impl ChainVerifier {
-    /// Verifies the next batch. Events missing at the end are reported as a chain that ends too early.
+    /// Verifies the next batch of events. If the events run out before `head`, records that the chain ends too early.
     fn verify_batch(mut self, view: &SnapshotView<'_>, head: &AuditHead) -> Result<Self, ReadError> {
         let range = AuditRange {
             from: self.last_position.map_or(Bound::Unbounded, Bound::Excluded),

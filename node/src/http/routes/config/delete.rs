@@ -1,4 +1,4 @@
-//! Deletes a key directly.
+//! Deletes a key directly, without a publish request.
 
 use axum::body::Body;
 use confman_api::problem::Problem;
@@ -13,7 +13,7 @@ use crate::http::App;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::negotiate;
 
-/// Writes a tombstone, where the namespace does not require approval.
+/// Deletes a key by writing a tombstone version. The state machine rejects this if the namespace requires approval.
 pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let target = target::parse_key(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected = negotiate::parse_precondition(ctx.headers())?;

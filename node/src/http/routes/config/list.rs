@@ -1,4 +1,5 @@
-//! Lists the live keys of a namespace, and of those below it, in pages that are bounded by number and by bytes.
+//! Lists the live keys of a namespace, and optionally of its descendants, in pages that are limited by item count and
+//! size.
 
 use std::ops::Bound;
 
@@ -25,12 +26,15 @@ use crate::http::response::{listing, reply};
 use crate::raft::read::ReadPoint;
 use crate::secrets::Secrets;
 
-/// Read limit for a page without values. Values are still read from disk, though only one is in memory at a time.
+/// Maximum bytes read for a page without values. Values are still read from disk, though only one is in memory at a
+/// time.
 const MAX_READ_BYTES: usize = 8 * PageBudget::DEFAULT_BYTES;
 
-/// Maximum audit pages searched for a change set. A listing that is further behind must restart.
+/// Maximum number of audit pages searched for a change set since the previous page. Beyond that, the client must
+/// restart the listing.
 const MAX_AUDIT_PAGES: usize = 100;
 
+/// The parameters of one request to list keys.
 struct KeyListQuery {
     caller: AuthenticatedCaller,
     namespace: NamespacePath,
@@ -47,13 +51,13 @@ struct ListPosition {
     key: Option<ConfigKey>,
 }
 
-/// The unterminated JSON of a page's items, and the position of the next page.
+/// A page's items as JSON that still lacks its closing brackets, and the position of the next page.
 struct PartialPage {
     body: Vec<u8>,
     next: Option<ListPosition>,
 }
 
-/// The caller must already be authorized.
+/// Responds with one page of the live keys in `namespace`. The caller must already be authorized.
 pub(super) async fn list(
     app: &App,
     ctx: &RequestContext,
@@ -115,9 +119,9 @@ pub(super) async fn list(
 }
 
 impl KeyListQuery {
-    /// Whether a change set may have been published, after log index `since`, in the namespace where the previous page
-    /// ended. Pages are ordered by namespace, so no other namespace can be split. Single-key changes do not restart a
-    /// listing.
+    /// Returns `true` if a change set may have been published after log index `since` in the namespace where the
+    /// previous page ended, so that the listing could show only part of the set. Pages are ordered by namespace, so no
+    /// other namespace spans the two pages. Single-key changes are ignored.
     fn has_change_set_since(&self, view: &SnapshotView<'_>, since: u64) -> Result<bool, ReadError> {
         let Some(namespace) = self.start.key.as_ref().map(|_| &self.start.namespace) else {
             return Ok(false);
@@ -167,7 +171,7 @@ impl KeyListQuery {
         Ok(written.map(|()| PartialPage { body, next }))
     }
 
-    /// Passes live versions to `take` until the page is full, and returns the position of the next page.
+    /// Passes live versions to `visit` until the page is full, and returns the position of the next page.
     fn visit_live_versions(
         &self,
         view: &SnapshotView<'_>,

@@ -13,7 +13,7 @@ use crate::http::extract::cursor;
 use crate::http::response::listing;
 use crate::raft::read::ReadPoint;
 
-/// The caller must already be authorized.
+/// Responds with one page of the drafts in `namespace`. The caller must already be authorized.
 pub(super) async fn list(
     app: &App,
     ctx: &RequestContext,

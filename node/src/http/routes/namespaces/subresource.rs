@@ -23,6 +23,7 @@ use crate::validate::ValidationError;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Subresource {
+    /// All settings, addressed by `:settings` or by the path without a suffix.
     Whole,
     Roles,
     Schema,

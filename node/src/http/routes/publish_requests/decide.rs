@@ -65,8 +65,8 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     write::json_response(StatusCode::OK, &view, result.index)
 }
 
-/// Builds the problem for a request whose base has changed. Nobody reviewed it against the current values, so it must
-/// be resubmitted.
+/// Builds the problem for a request whose keys have changed since it was submitted. It was not reviewed against the
+/// current values, so it must be resubmitted.
 fn superseded_problem(request: &PublishRequest) -> Problem {
     let last_step = request.steps.last();
     let note = last_step.and_then(|step| step.comment.as_deref()).unwrap_or("");
@@ -81,7 +81,8 @@ fn superseded_problem(request: &PublishRequest) -> Problem {
     Problem::new(ProblemType::Superseded, detail)
 }
 
-/// Loads a request, catching up on a miss in case it was just opened through another node.
+/// Loads a request. If it is not found, catches up with the leader and retries, in case it was just opened through
+/// another node.
 async fn find_request(app: &App, id: &RequestId) -> Result<PublishRequest, Problem> {
     let state = app.reader.state();
     if let Some(request) = state.get_request(id).map_err(|error| storage_problem(&error))? {

@@ -44,7 +44,7 @@ pub(super) fn compute_for_caller(
             })
         }))
     };
-    // The status of a governed object only accepts approvals and rejections.
+    // A governance change made through a Kubernetes object can be approved or rejected there, but not withdrawn.
     let governance_withdrawal = (is_kubernetes_login && request.object.is_none()).then(|| RefusalView {
         code: "kubernetesLogin".to_owned(),
         message: "to withdraw a governance change, apply the object's earlier spec again".to_owned(),

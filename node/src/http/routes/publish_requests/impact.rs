@@ -25,8 +25,8 @@ pub(super) fn impact_view(effect: &Effect, may_read: MayRead<'_>) -> ImpactView 
     }
 }
 
-/// Lists the values that `request` changes through `final` or `inherit`. A descendant is listed only where it differs
-/// from the request's namespace.
+/// Lists the effective values that `request` changes through `final` or `inherit`. A descendant's change is listed only
+/// if it differs from the change in the request's own namespace.
 pub(super) fn indirect_changes(
     validator: &Validator,
     state: &SnapshotView<'_>,

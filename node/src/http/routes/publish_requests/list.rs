@@ -30,6 +30,7 @@ const MAX_READ_BYTES: usize = 8 * PageBudget::DEFAULT_BYTES;
 /// A position in the listing: the submission's log index and the request ID.
 type ListPosition = (u64, RequestId);
 
+/// The parameters of one request to list publish requests.
 struct RequestListQuery {
     actor: AuthenticatedCaller,
     subtree: NamespacePath,
@@ -39,7 +40,7 @@ struct RequestListQuery {
     before: Option<ListPosition>,
 }
 
-/// Returns one page. The scan is bounded, so a page may be short or empty without being the last.
+/// Returns one page of publish requests. The scan is bounded, so a page may be short or empty without being the last.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
     let query = RequestListQuery::from_query(ctx)?;
@@ -121,7 +122,8 @@ impl RequestListQuery {
         })
     }
 
-    /// Applies the state and submitter filters. A submitter matches under any of their logins.
+    /// Returns `true` if `request` passes the state and submitter filters. A submitter matches under any of their
+    /// logins.
     fn matches(&self, request: &PublishRequest, cluster: Option<&Arc<ClusterRecord>>) -> bool {
         let person = |login: &Principal| match cluster {
             Some(cluster) => cluster.identity.resolve_person(login),

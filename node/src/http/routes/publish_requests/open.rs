@@ -91,7 +91,7 @@ async fn dry_run(app: &App, ctx: &RequestContext, mut command: Command) -> Resul
     let Outcome::Request(mut request) = outcome else {
         return Err(reply::unexpected_outcome(&outcome));
     };
-    // Replace the generated ID, which a real request at the next log index could also get.
+    // Replace the generated ID, because a real request at the next log index could get the same one.
     request.id = RequestId::parse("dry-run").map_err(|error| storage_problem(&error))?;
     reply::json(&view_with_review(app, *request, Some(ctx.authenticated()?)).await?)
 }

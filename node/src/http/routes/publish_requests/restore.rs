@@ -16,8 +16,8 @@ use confman_store::{AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView
 use crate::http::App;
 use crate::http::extract::context::storage_problem;
 
-/// Returns the changes that revert request `id`. Fails if a key has changed since in a way that the state machine would
-/// miss.
+/// Returns the changes that revert request `id`. Fails if a key that the request deleted has been written since, which
+/// the state machine cannot always detect.
 pub(super) async fn changes_to_revert(
     app: &App,
     namespace: &NamespacePath,
@@ -45,8 +45,8 @@ pub(super) async fn changes_to_revert(
             let last_version = view
                 .entry(&request.namespace, &change.key)?
                 .map(|entry| entry.last_version);
-            // The state machine rejects later versions through `expectedVersion`, but there every deletion counts as
-            // version 0. Check that case here.
+            // The state machine detects later writes through `expectedVersion`, but treats every deleted key as
+            // version 0. It would miss a key that was recreated and deleted again, so check that here.
             if change.expected_version == Some(0) && last_version != published {
                 return Ok(Err((change.key.clone(), last_version.unwrap_or(0))));
             }
@@ -96,7 +96,8 @@ pub(super) async fn plan_restore(
     }
 }
 
-/// Scans the audit log back to `time`. Returns `None` if it has too many events since then.
+/// Scans the audit log back to `time` and returns the changes that restore the values of that time. Returns `None` if
+/// there are too many events to scan.
 fn compute_restore_plan(
     view: &SnapshotView<'_>,
     namespace: &NamespacePath,

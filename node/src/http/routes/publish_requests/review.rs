@@ -26,7 +26,8 @@ use crate::changes::{self, KeyDiff};
 use crate::time::now;
 use crate::validate::MayRead;
 
-/// Builds the review details of `request` from one snapshot. `effect` is given if it is open and can change a view.
+/// Builds the review details of `request` from one snapshot. `effect` is given if the request is open and can change an
+/// effective view.
 pub(super) fn review_view(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
@@ -133,7 +134,8 @@ fn keys_changed_since_revision(view: &SnapshotView<'_>, request: &PublishRequest
     Ok(page.items.into_iter().filter_map(|event| event.resource.key).collect())
 }
 
-/// Returns the freeze of a protected namespace that would delay the request; details only if the caller may read it.
+/// Returns the freeze that would delay the request in a namespace that protects its inherited values. The freeze's
+/// details are hidden unless the caller may read that namespace.
 fn blocking_freeze(
     request: &PublishRequest,
     effect: &Effect,
@@ -153,8 +155,8 @@ fn blocking_freeze(
     })
 }
 
-/// Diffs the effective values against the request's base. Returns `None` once retention has dropped one of them. A
-/// change set is diffed as one object with a member per key.
+/// Diffs each key's effective value before and after the request. Returns `None` if history retention has dropped one
+/// of the values. A change set is diffed as one object with a member per key.
 fn diff_keys(request: &PublishRequest, key_diffs: &[KeyDiff<'_>]) -> Option<DiffView> {
     let mut combined = DiffView {
         entries: Vec::new(),

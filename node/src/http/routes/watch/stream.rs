@@ -27,10 +27,11 @@ use crate::tasks::watch::{Change, Feed, WatchStart, Watcher, WatcherEvent};
 use crate::time::now;
 
 const HEARTBEAT: Bytes = Bytes::from_static(b":\n\n");
-/// Clients reconnect after this many milliseconds plus up to as much jitter, so that they do not all return at once.
+/// Base reconnect delay in milliseconds. Each stream adds up to as much again as jitter, so that clients do not all
+/// reconnect at once.
 const RECONNECT_DELAY_MS: u64 = 1_000;
 
-/// The recipient of a stream, who determines which events it may carry.
+/// The recipient of a stream, whose permissions determine which events the stream may carry.
 pub(super) enum StreamRecipient {
     Client(ClientSession),
     /// The operator, which sees every event and its actor, but never a value.
@@ -219,7 +220,7 @@ fn next_heartbeat() -> Instant {
 /// Builds the first frame: the reconnect delay, and a `ready` or `reset` event with the start position.
 fn opening_frame(start: WatchStart) -> Bytes {
     static STREAM_COUNTER: AtomicU64 = AtomicU64::new(0);
-    // Any multiplier that is coprime to `RETRY_MS` spreads clients evenly.
+    // Multiplying a counter by a number coprime to `RECONNECT_DELAY_MS` spreads the delays evenly.
     let jitter = STREAM_COUNTER.fetch_add(1, Ordering::Relaxed).wrapping_mul(617) % RECONNECT_DELAY_MS;
     let mut text = format!("retry: {}\n", RECONNECT_DELAY_MS + jitter).into_bytes();
     match start {

@@ -35,7 +35,8 @@ pub(super) fn build_gcs(bucket: &str, proxy: Option<&EgressProxy>) -> ClientResu
     Ok(Arc::new(builder.with_bucket_name(bucket).build()?))
 }
 
-/// `container` is `CONTAINER@ACCOUNT.blob.core.windows.net`, or `CONTAINER` with the account in the environment.
+/// Builds an Azure client. `container` is `CONTAINER@ACCOUNT.blob.core.windows.net`, or `CONTAINER` with the account in
+/// the environment.
 pub(super) fn build_azure(container: &str, proxy: Option<&EgressProxy>) -> ClientResult {
     let mut builder = MicrosoftAzureBuilder::from_env().with_url(format!("az://{container}"));
     // AKS injects the host with a trailing slash, and the client appends another.

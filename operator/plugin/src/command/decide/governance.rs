@@ -14,7 +14,7 @@ use crate::output::write;
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::user::KubernetesUser;
 
-/// Shows the loosening, asks for confirmation, and submits a decision on exactly what was shown.
+/// Shows the loosening, prompts for confirmation, and submits a decision on exactly what was shown.
 pub(super) async fn run<K: Governed>(
     connection: &Connection,
     name: &str,
@@ -49,9 +49,10 @@ pub(super) async fn run<K: Governed>(
     connection.print(&outcome.object, || outcome.message.clone() + "\n")
 }
 
-/// Returns whether the nodes have accepted the user's latest approval, under whichever alias they count it.
+/// Returns whether the nodes have accepted the user's latest approval, even if they count it under an alias of the
+/// user.
 fn is_approval_accepted(pending: &PendingGovernance, reviews: &[Review], user: &KubernetesUser) -> bool {
-    // Operator 0.1 reports only the approvers' names.
+    // Release 0.1 of the operator reports only the approvers' names.
     if pending.accepted_reviews.is_empty() {
         return user.is_among(&pending.approved_by);
     }

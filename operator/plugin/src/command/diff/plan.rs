@@ -33,7 +33,7 @@ pub(super) struct ObjectPlan {
     pub(super) path: Option<NamespacePath>,
     /// Diff against the live values; empty if nothing changes.
     pub(super) diff: String,
-    /// A line for each key whose old or new value is inherited.
+    /// One line for each key whose old or new effective value is inherited.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) effective: Vec<String>,
     pub(super) approvals_needed: Option<u8>,
@@ -204,8 +204,8 @@ async fn dry_run(
     Ok(())
 }
 
-/// Dry-runs the change set, or returns `None` if no change is left. Deletions of missing keys are dropped first: an
-/// object may contain them, but an HTTP request may not.
+/// Dry-runs the change set on the nodes. Deletions of missing keys are dropped first, because a Kubernetes object may
+/// contain them but an HTTP request may not. Returns `None` if no change remains.
 async fn dry_run_on_nodes(
     nodes: &NodeConnection,
     path: NamespacePath,
@@ -269,7 +269,8 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
     planned.impact = request.review.and_then(|review| review.impact);
 }
 
-/// Returns the errors in the change itself, or `None` if the problem lies with the caller or the cluster.
+/// Returns the reasons why the nodes reject the change itself, or `None` if the problem lies with the caller or the
+/// cluster.
 fn rejection_reasons(error: &ClientError) -> Option<Vec<String>> {
     let problem = error
         .problem()

@@ -1,5 +1,5 @@
-//! Checks admission through dry runs, which need no permission to read its configuration, and through the operator's
-//! `AdmissionEnforced` condition.
+//! Checks that admission is enforced, using dry runs and the operator's `AdmissionEnforced` condition. Neither needs
+//! permission to read the admission configuration.
 
 use confman_crds::ConfmanCluster;
 use kube::api::PostParams;

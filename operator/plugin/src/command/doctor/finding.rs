@@ -1,4 +1,4 @@
-//! The result of one check, and how results are printed.
+//! The result of one `doctor` check, and the sections in which results are printed.
 
 use confman_crds::ConfmanCluster;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -21,7 +21,7 @@ pub(super) enum Status {
 
 #[derive(Debug, Serialize)]
 pub(super) struct Finding {
-    /// Stable name, for scripts.
+    /// Stable identifier of the check, for scripts.
     check: &'static str,
     pub(super) status: Status,
     message: String,
@@ -55,7 +55,8 @@ impl Finding {
         Self::new(check, Status::Failed, message)
     }
 
-    /// Message lines after the first become the fix.
+    /// Creates a failed finding. The first line of the failure's message becomes the message, and any further lines the
+    /// fix.
     pub(super) fn from_failure(check: &'static str, failure: &Failure) -> Self {
         match failure.message.split_once('\n') {
             Some((message, fix)) => Self::failed(check, message).with_fix(fix),
@@ -63,7 +64,8 @@ impl Finding {
         }
     }
 
-    /// The condition's message already contains the advice.
+    /// Creates a finding that quotes `condition`. It has no separate fix, because the condition's message includes the
+    /// advice.
     pub(super) fn from_condition(check: &'static str, status: Status, condition: &Condition) -> Self {
         let (type_, reason, message) = (&condition.type_, &condition.reason, &condition.message);
         let message = format!("{type_} is {} ({reason}): {message}", condition.status);

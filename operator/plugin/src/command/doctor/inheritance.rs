@@ -65,7 +65,8 @@ fn check_cluster_default(readable: &ReadableNamespaces<'_>) -> Option<Finding> {
     Some(Finding::warning("protect-inherited-default", message).with_fix(fix))
 }
 
-/// Warns about each unprotected namespace, except those covered by the fix for an ancestor.
+/// Warns about each namespace whose rules an inherited value could bypass. Skips the descendants of a reported
+/// namespace, since its fix covers them too.
 fn check_unprotected(readable: &ReadableNamespaces<'_>) -> Vec<Finding> {
     let (mut paths, mut findings) = (Vec::<&NamespacePath>::new(), Vec::new());
     for (path, (view, effective)) in readable {
@@ -122,7 +123,7 @@ fn required_approvals(workflow: Workflow) -> u8 {
 /// Returns the kubectl command or HTTP request that enables the protection and leaves other rules unchanged.
 fn fix_command(view: &NamespaceView, effective: &EffectiveSettingsView) -> String {
     let own = view.settings.governance.workflow;
-    // A new workflow would default these two, instead of inheriting them.
+    // A newly created workflow would reset these two fields to their defaults, so copy their inherited values.
     let inherited = json!({"requireApproval": effective.workflow.require_approval,
         "minApprovers": effective.workflow.min_approvers});
     let mut workflow = match (own, &view.managed_by) {

@@ -1,4 +1,4 @@
-//! Checks the CRDs, the two Deployments and the cluster's conditions.
+//! Checks the CRDs, the operator and admission Deployments, and the cluster's conditions.
 
 use confman_crds::ConfmanCluster;
 use k8s_openapi::api::apps::v1::Deployment;
@@ -92,7 +92,7 @@ fn check_conditions(cluster: &ConfmanCluster) -> Vec<Finding> {
         }
         Some(ready) => {
             let is_stalled = find_condition(cluster, "Stalled").is_some_and(|stalled| stalled.status == "True");
-            // A rollout is not a failure.
+            // A cluster that is available but not ready, as during a rolling update, has not failed.
             let status = if is_available && !is_stalled {
                 Status::Warning
             } else {

@@ -9,7 +9,7 @@ use super::finding::{Finding, Status};
 use crate::connection::Connection;
 use crate::failure::{Failure, kube_failure};
 
-/// A verb on `RESOURCE[.GROUP][/SUBRESOURCE]`.
+/// An RBAC permission: a verb, and a resource written as `RESOURCE[.GROUP][/SUBRESOURCE]`.
 type Permission = (&'static str, &'static str);
 
 /// A user task, the permissions it needs, and the `ClusterRole` that grants them.

@@ -52,8 +52,8 @@ impl Backend {
         self.call_nodes(async |client| client.relay(request).await).await
     }
 
-    /// Runs `call` against the nodes with linearizable reads. Reconnects and retries once if they were unreachable or
-    /// the login has expired.
+    /// Runs `call` against the nodes with linearizable reads. If they were unreachable or the login has expired,
+    /// reconnects and retries once, at most every `MIN_RECONNECT_INTERVAL`.
     pub(super) async fn call_nodes<T>(
         &self,
         call: impl AsyncFn(&Client) -> Result<T, ClientError>,

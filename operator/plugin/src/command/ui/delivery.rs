@@ -1,4 +1,5 @@
-//! Adds the progress of a rollout, which only Kubernetes knows, to a request that the console reads.
+//! Adds rollout progress to the nodes' response when the console reads a publish request. The progress exists only in
+//! the Kubernetes object's status.
 
 use std::collections::BTreeMap;
 
@@ -36,8 +37,8 @@ pub(super) async fn add_to_response(backend: &Backend, response: Reply) -> Resul
     })
 }
 
-/// Returns the body with `delivery` added. Other fields stay raw JSON, so that numbers keep every digit. On `None`, as
-/// when the object is unreadable, the caller serves the original body.
+/// Returns the JSON fields of `body` with `delivery` added. The other fields stay raw JSON, so that numbers keep every
+/// digit. `None` if there is nothing to add, as when the object is unreadable.
 async fn body_with_delivery(backend: &Backend, body: &[u8]) -> Option<BTreeMap<String, Box<RawValue>>> {
     let view: PublishRequestView = serde_json::from_slice(body).ok()?;
     let reference = view.object.filter(|_| view.state.is_final())?;

@@ -1,4 +1,5 @@
-//! Keeps other users of this machine, and other sites in the browser, from acting as the caller.
+//! Authenticates requests to the local console server, so that other users of this machine and other sites in the
+//! browser cannot act as the user who ran `ui`.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -18,10 +19,10 @@ const LAUNCH_TTL: Duration = Duration::from_mins(1);
 /// Authenticates the browser with secrets that are generated for each run of `ui`.
 pub(super) struct SessionGuard {
     secret: String,
-    /// Single-use path that the browser is started with instead of the secret, because other users can read process
-    /// arguments.
+    /// Single-use URL path that redirects to the link with the secret. The browser is started with this path instead of
+    /// the link, because other users can read process arguments.
     launch_path: String,
-    /// `None` once the launch path has been used.
+    /// When the launch path expires; `None` once it has been used.
     launch_deadline: Cell<Option<Instant>>,
 }
 
@@ -39,7 +40,7 @@ impl SessionGuard {
         })
     }
 
-    /// The console's path with the secret in the fragment, which browsers send to no server.
+    /// Returns the console's path with the secret in the URL fragment, which browsers do not send to servers.
     pub(super) fn console_link(&self) -> String {
         format!("{PREFIX}#token={}", self.secret)
     }

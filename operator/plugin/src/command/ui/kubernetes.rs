@@ -1,5 +1,5 @@
-//! Console requests that are served through the Kubernetes API server, like the plugin's own commands, instead of being
-//! relayed to a node.
+//! Serves the console requests that go through the Kubernetes API server, as the plugin's own commands do, instead of
+//! being relayed to a node: submissions, reviews and the list of `ConfigSet`s.
 
 use std::time::Duration;
 
@@ -103,7 +103,8 @@ async fn get_request(backend: &Backend, id: &RequestId) -> Result<PublishRequest
     found.ok_or_else(|| Problem::new(ProblemType::NotFound, "there is no such request that you may read"))
 }
 
-/// Creates the `PublishRequest` for a change set. The nodes validate it first, and resolve a revert into its changes.
+/// Creates the `PublishRequest` for a change set, after a dry run in which the nodes validate it and resolve a revert
+/// into its changes. `None` if the namespace has no `ConfigNamespace` or does not accept requests from Kubernetes.
 async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<PublishRequestView>, Problem> {
     let Some((claim, true)) = find_claim(backend, &body.namespace).await? else {
         return Ok(None);
@@ -151,7 +152,7 @@ fn to_spec_change(change: &KeyChangeBody, plan: &PublishRequestView) -> Result<V
     }))
 }
 
-/// Writes a review into the status of the object that the request came from.
+/// Writes a review into the status of the object that the request came from. `None` if there is no such object.
 async fn submit_review(
     backend: &Backend,
     id: &RequestId,
@@ -230,7 +231,8 @@ async fn find_review_target(
     }
 }
 
-/// Like `find_review_target` for a governance change. Fails unless change `id` is pending in the status of object `name`.
+/// Like `find_review_target`, for a governance change. Fails unless change `id` is pending in the status of object
+/// `name`.
 async fn find_governance_target<K: Governed>(
     backend: &Backend,
     namespace: &str,

@@ -69,7 +69,8 @@ pub(crate) async fn execute(
             {
                 return Ok(());
             }
-            // Delete the claim first: it is then removed together with the pod, and the next pod gets a new one.
+            // Delete the claim first. Kubernetes then removes it as soon as the pod is gone, and the next pod gets a
+            // new claim.
             delete(&claims, claim, None).await?;
             delete(&pods, pod, Some(uid)).await?;
             let note = "gets an empty volume: it had none, or that of a removed member";
@@ -113,7 +114,7 @@ async fn is_confirmed_non_member(node_id: &str, observed: &Observed, client: &Op
     leader.get_status().await.is_ok_and(|status| !may_be_member(&status))
 }
 
-/// Deletes the object `name`, only if it still has `uid` when that is given.
+/// Deletes the object `name`. If `uid` is given, an object with another UID is left alone.
 async fn delete<K: Clone + DeserializeOwned + Debug>(
     api: &Api<K>,
     name: &str,

@@ -15,7 +15,7 @@ use crate::node_client::clients::{CA_ENTRY, CERTIFICATE_ENTRY, KEY_ENTRY};
 use crate::runtime::context::Context;
 
 /// Returns the certificate in effect and any deferred TLS settings. While the certificate for a new `spec.tls` is
-/// missing, `cluster` is reset to the TLS settings of its pods, so that all other changes can proceed.
+/// missing, `cluster.spec.tls` is reset to the settings that the pods have, so that all other changes can proceed.
 pub(super) async fn observe(
     cluster: &mut ConfmanCluster,
     set: Option<&StatefulSet>,
@@ -62,7 +62,7 @@ async fn deployed_pod_spec(
     Ok(listed.items.into_iter().find_map(|pod| pod.spec))
 }
 
-/// Looks up the certificate that `tls` asks for. `authority` is the cluster's CA Secret.
+/// Looks up the serving certificate that `tls` specifies.
 async fn find_serving_certificate(
     tls: Option<&Tls>,
     names: &ClusterNames,

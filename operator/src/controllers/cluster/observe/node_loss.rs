@@ -13,7 +13,7 @@ use crate::runtime::context::Context;
 
 const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 
-/// What an unreachable node's pod and volume reveal, before the Kubernetes nodes have been listed.
+/// What an unreachable node's pod and volume show, before the operator has checked whether the volume's host exists.
 enum Diagnosis {
     /// Nothing suggests that the node is lost.
     NoEvidence,
@@ -22,7 +22,8 @@ enum Diagnosis {
     LocalVolumeOn(String),
 }
 
-/// Returns, by pod ordinal, the loss of each node that has been unreachable beyond the grace period.
+/// Returns, by pod ordinal, why each node that has been unreachable beyond the grace period cannot come back by itself;
+/// `None` if nothing shows that.
 pub(crate) async fn observe(observed: &Observed, context: &Context) -> Result<Vec<Option<NodeLoss>>, Error> {
     let is_overdue =
         |downtime: &Option<Duration>| downtime.is_some_and(|downtime| downtime >= UNREACHABLE_GRACE_PERIOD);
@@ -60,7 +61,7 @@ async fn diagnose(observed: &Observed, ordinal: usize, context: &Context) -> Res
     if let Some(node_name) = &pod.kubernetes_node {
         let found = Api::<Node>::all(context.client.clone()).get_opt(node_name).await;
         let found = found.map_err(Error::kubernetes("look for the Kubernetes node of a pod"))?;
-        // If the Kubernetes node was deleted, Kubernetes removes its pods by itself.
+        // A deleted Kubernetes node is no loss: Kubernetes removes its pods, which are then recreated.
         return Ok(match found {
             Some(node) if !is_ready(&node) => Diagnosis::Confirmed(NodeLoss::HostNotReady(node_name.clone())),
             Some(_) | None => Diagnosis::NoEvidence,

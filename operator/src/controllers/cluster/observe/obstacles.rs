@@ -28,7 +28,7 @@ pub(crate) fn from_pod(pod: &Pod) -> Option<StartupProblem> {
         let state = container.state.as_ref()?;
         match &state.waiting {
             Some(waiting) => waiting_problem(pod, container, waiting),
-            // A crash-looping container runs briefly between backoffs.
+            // Detect a crash loop by the restart count too, because the container runs briefly between backoffs.
             None => (!container.ready && container.restart_count > 1).then(|| crash_loop_problem(pod, container)),
         }
     })

@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::context::Context;
 
-/// By ordinal, with `None` for a missing pod.
+/// Returns the first `count` pods of the cluster by ordinal, with `None` for a missing pod.
 pub(crate) async fn observe(
     names: &ClusterNames,
     count: usize,

@@ -29,7 +29,7 @@ pub(crate) async fn find_missing(cluster: &ConfmanCluster, secrets: &Api<Secret>
     Ok(missing)
 }
 
-/// `None` if the cluster was never recovered.
+/// Reads the quorum recovery from the annotations of the CA Secret; `None` if the cluster was never recovered.
 pub(crate) fn recorded_recovery(ca_secret: &Secret) -> Option<Recovery> {
     let annotation = |name| ca_secret.annotations().get(name).cloned();
     Some(Recovery {

@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::runtime::context::Context;
 
-/// By ordinal, with `None` for a missing claim.
+/// Returns the first `count` volume claims of the cluster by pod ordinal, with `None` for a missing claim.
 pub(crate) async fn observe(
     names: &ClusterNames,
     count: usize,

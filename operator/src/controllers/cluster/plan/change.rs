@@ -5,7 +5,7 @@ use super::{node_loss, pods, recovery, scaling, volumes};
 use crate::controllers::cluster::members::Membership;
 use crate::controllers::cluster::model::{Observed, PendingChange};
 
-/// Most urgent first.
+/// Returns the changes that are in progress or can start now, most urgent first.
 pub(crate) fn pending_changes(observed: &Observed) -> Vec<PendingChange> {
     let members = Membership::from_observed(observed);
     // Replacing a pod that is not running cannot hurt availability, and may unblock everything else.

@@ -5,8 +5,8 @@ use crate::controllers::cluster::model::{NodeLoss, Observed, Operation, PendingC
 use crate::names::ClusterNames;
 use crate::reason::Reason;
 
-/// Gives a node with a lost volume an empty one, once all other voters are healthy. It rejoins as a new member, which
-/// the leader swaps for the old one. A lost host is only reported, and nothing is replaced without a quorum.
+/// Gives a node with a lost volume an empty one, once all other voters are healthy. The node rejoins as a new member,
+/// which the leader swaps for the old one. A missing or unready host is only reported. Returns `None` without a quorum.
 pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membership<'_>>) -> Option<PendingChange> {
     let members = members?;
     let mut nodes = observed.node_losses.iter().enumerate();

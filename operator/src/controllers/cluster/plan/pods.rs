@@ -20,6 +20,7 @@ fn synced_stateful_set(observed: &Observed) -> Option<&StatefulSet> {
     (observed_generation >= set.metadata.generation).then_some(set)
 }
 
+/// Pods, each with its ordinal.
 type PodsWithOrdinals<'a> = Vec<(usize, &'a ObservedPod)>;
 
 /// Returns the pods with an outdated settings digest, split into terminating and remaining ones.
@@ -43,7 +44,8 @@ fn replace_operation(observed: &Observed, ordinal: usize, pod: &ObservedPod) -> 
     }
 }
 
-/// Replaces, all at once, the outdated pods that serve nothing: those not running, or all before bootstrap.
+/// Replaces, all at once, the outdated pods that serve no traffic: those that are not running or, before bootstrap, all
+/// of them.
 pub(crate) fn replace_idle_pods(observed: &Observed) -> Option<PendingChange> {
     let is_idle = |pod: &ObservedPod| !pod.is_running || !observed.is_bootstrapped();
     let (_, remaining) = outdated_pods(observed);
@@ -97,7 +99,7 @@ pub(crate) fn plan_rolling_update(observed: &Observed, members: Option<&Membersh
             usize::MAX - ordinal,
         )
     };
-    // A single unhealthy voter may itself be replaced, since all others are healthy.
+    // If exactly one voter is unhealthy, only that voter may be replaced, since all the others are healthy.
     let candidate = match unhealthy.as_slice() {
         [] => outdated.iter().min_by_key(replacement_order),
         [unhealthy] => outdated.iter().find(|(ordinal, _)| ordinal == unhealthy),

@@ -48,7 +48,8 @@ impl<'a> Survivors<'a> {
         self.reachable.len() * 2 > self.voters.len()
     }
 
-    /// The ordinal of the survivor with the most up-to-date log. If any survivor has a committed entry, this one does.
+    /// Returns the ordinal of the survivor with the most up-to-date log, which has every committed entry that any
+    /// survivor has.
     fn most_up_to_date_ordinal(&self) -> Option<usize> {
         let reachable = self.reachable.iter();
         let latest = reachable.max_by_key(|(_, status)| (status.last_log_term, status.last_log_index));
@@ -65,7 +66,8 @@ pub(crate) fn start_step(observed: &Observed) -> Option<Step> {
     if consented_cluster_id(&observed.cluster)? != &observed.id || rejection_condition(observed).is_some() {
         return None;
     }
-    // A node that is only briefly unreachable may still be leading the others.
+    // Wait until every unreachable node has been down for the grace period: one that is only briefly unreachable may
+    // still be leading the others.
     let mut downtimes = observed.unreachable_for.iter().flatten();
     if downtimes.any(|downtime| *downtime < UNREACHABLE_GRACE_PERIOD) {
         return None;
@@ -86,7 +88,7 @@ pub(crate) fn started_event(recovery: &Recovery, new_cluster_id: &str) -> EventS
     EventSpec::warning("RecoveryBegun", format!("Recover {lost_cluster_id}"), note)
 }
 
-/// Returns an Event if `status` is the first to report this `RecoveryRefused` message.
+/// Returns an Event if `status` has a `RecoveryRefused` message that the stored status does not have yet.
 pub(crate) fn rejection_event(cluster: &ConfmanCluster, status: &ConfmanClusterStatus) -> Option<EventSpec> {
     let message_in = |status: &ConfmanClusterStatus| {
         let mut conditions = status.conditions.iter();
@@ -100,7 +102,8 @@ pub(crate) fn rejection_event(cluster: &ConfmanCluster, status: &ConfmanClusterS
     is_new.then(|| EventSpec::warning(RECOVERY_REFUSED, action, note))
 }
 
-/// Returns the `RecoveryRefused` condition if the consent is ignored; `None` if it is valid, already used or absent.
+/// Returns the `RecoveryRefused` condition if the consent annotation is being ignored; `None` if the annotation is
+/// valid, already acted on, or absent.
 pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> {
     let consented_id = consented_cluster_id(&observed.cluster)?;
     let recovery = observed.recovery.as_ref();
@@ -115,7 +118,8 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
         );
         return reject(Reason::OtherCluster, message);
     }
-    // A rejection is sticky: a premature consent must not take effect during a brief outage months later.
+    // Once refused, the annotation stays refused until it is removed. Otherwise consent that was given too early could
+    // start a recovery during a brief outage months later.
     let status = observed.cluster.status.as_ref();
     let was_rejected = |reason: Reason| {
         let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
@@ -134,7 +138,8 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
         );
         return reject(Reason::NothingLost, message);
     }
-    // Likewise, consent given while all nodes were down must not pick whichever node happens to return first.
+    // This refusal also persists, so that consent given while all nodes were down does not recover from whichever node
+    // happens to return first.
     if was_rejected(Reason::NothingLeft) || survivors.is_none() {
         let message = format!(
             "no member with data responded, so the annotation {CONSENT_ANNOTATION} is ignored. Restore a backup into a new \
@@ -198,7 +203,8 @@ pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
     Some(ClusterPhase::Stalled(Reason::QuorumLost.with(message)))
 }
 
-/// Continues a recovery until the new cluster responds, by recreating the source pod with the `recover` init container.
+/// Continues a recovery until the new cluster responds, by recreating the pod of the surviving volume with the
+/// `recover` init container. Returns `None` if no recovery is in progress.
 pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> Option<ClusterPhase> {
     let Recovery { lost_cluster_id, pod } = observed.recovery.as_ref().filter(|_| !observed.is_bootstrapped())?;
     let ordinal = observed.nodes.iter().position(|node| node.pod == *pod);
@@ -211,7 +217,8 @@ pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> O
         let (pod, uid) = (pod.clone(), source_pod.uid.clone());
         steps.push(Step::Change(Operation::ReplacePod { pod, uid }));
     } else if source_pod.is_some_and(|source_pod| !source_pod.is_running) {
-        // The pod may be failing because of an image or memory limit that the spec has since corrected.
+        // Replace the pod if its settings are outdated: it may be failing because of an image or memory limit that the
+        // spec has since corrected.
         let idle_replacements = pods::replace_idle_pods(observed)
             .into_iter()
             .flat_map(|change| change.operations);
@@ -230,7 +237,8 @@ pub(crate) fn continue_recovery(observed: &Observed, steps: &mut Vec<Step>) -> O
     Some(ClusterPhase::Changing(Reason::Recovering.with(message)))
 }
 
-/// Once the new cluster has a leader, replaces the pods that still run for the lost one, so that they rejoin empty.
+/// Once the new cluster has a quorum, replaces the pods that still have the lost cluster's ID, so that their nodes
+/// rejoin without data.
 pub(crate) fn replace_old_cluster_pods(observed: &Observed) -> Option<PendingChange> {
     let recovery = observed.recovery.as_ref();
     let recovery = recovery.filter(|_| has_quorum(&observed.node_statuses))?;

@@ -31,7 +31,8 @@ pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>)
         .filter(|ordinal| members.member_at(*ordinal).is_none())
         .collect();
     let first = *missing.first()?;
-    // Wait for all new nodes first, or one that cannot start would leave an even number of voters.
+    // Add no member until all new nodes respond. Otherwise a node that cannot start would leave an even number of
+    // voters.
     let unreachable = missing
         .iter()
         .filter(|ordinal| observed.node_statuses[**ordinal].is_none());
@@ -60,7 +61,8 @@ pub(crate) fn next_change(observed: &Observed, members: Option<&Membership<'_>>)
     change(vec![join], format!("{} joins", node.pod))
 }
 
-/// Returns the operation that discards a removed member's volume, whose log no longer matches the cluster's.
+/// Returns the operation that discards the volume at `ordinal` if it holds the log of a removed member; `None` if the
+/// volume is empty.
 fn discard_stale_volume(observed: &Observed, ordinal: usize) -> Option<Operation> {
     let status = observed.node_statuses.get(ordinal)?.as_ref()?;
     if status.last_log_index == 0 && status.members.is_empty() {

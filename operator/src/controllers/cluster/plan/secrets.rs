@@ -8,7 +8,8 @@ use crate::controllers::cluster::resources::tls::{CERT_MANAGER_API_VERSION, CERT
 use crate::names::ClusterNames;
 use crate::reason::Reason;
 
-/// Returns the phase if an API key or encryption key Secret is missing, or some nodes have not loaded the latter.
+/// Returns the phase if the API key Secret or the encryption key Secret is missing, or if some nodes have not loaded
+/// the encryption keys.
 pub(crate) fn key_secrets_phase(observed: &Observed) -> Option<ClusterPhase> {
     let namespace = ClusterNames::for_cluster(&observed.cluster).namespace;
     if let Some(MissingSecret { purpose, name }) = observed.missing_secrets.first() {

@@ -15,7 +15,7 @@ pub(crate) fn recreate_unused_claims(observed: &Observed) -> Option<PendingChang
     }
     let differs = |size: &str, class: Option<&String>| {
         let (desired_size, desired_class) = (&spec.storage.size, spec.storage.storage_class_name.as_ref());
-        // Without a class in the spec, Kubernetes fills in the default, which is no difference.
+        // If the spec has no storage class, Kubernetes fills in the default one, which does not count as a difference.
         let is_other_class = desired_class.is_some() && class != desired_class;
         (quantity_to_bytes(size) - quantity_to_bytes(desired_size)).abs() >= 1.0 || is_other_class
     };
@@ -85,7 +85,8 @@ pub(crate) fn plan_expansion(observed: &Observed) -> Option<PendingChange> {
     Some(PendingChange::new(Reason::VolumesGrow, operations, message))
 }
 
-/// An `f64` is precise enough for every size that the CRD schema allows.
+/// Parses a Kubernetes quantity such as `10Gi` into bytes; 0 if it is malformed. An `f64` is precise enough for every
+/// size that the CRD schema allows.
 fn quantity_to_bytes(quantity: &str) -> f64 {
     const UNITS: [&str; 6] = ["k", "M", "G", "T", "P", "E"];
     let digits = quantity.trim_end_matches(|character: char| character.is_ascii_alphabetic());

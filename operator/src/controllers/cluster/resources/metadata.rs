@@ -1,4 +1,4 @@
-//! Labels, annotations and owner references.
+//! Builds the labels, annotations and owner references of a cluster's child resources.
 
 use std::collections::BTreeMap;
 
@@ -35,7 +35,8 @@ pub(super) fn with_common_metadata(
     object
 }
 
-/// Must never change, because selectors are immutable.
+/// Returns the labels that select the cluster's pods. They must never change, because a `StatefulSet`'s selector is
+/// immutable.
 pub(super) fn selector_labels(names: &ClusterNames) -> Labels {
     Labels::from([
         ("app.kubernetes.io/name".to_owned(), "confman".to_owned()),
@@ -50,7 +51,7 @@ pub(super) fn pod_selector(names: &ClusterNames) -> LabelSelector {
     }
 }
 
-/// The operator's own labels override those from the spec.
+/// Returns the labels of a child resource: those from `spec.metadata`, overridden by the operator's own.
 pub(crate) fn labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
     let mut labels = cluster.spec.metadata.clone().unwrap_or_default().labels;
     labels.extend(selector_labels(names));
@@ -59,7 +60,7 @@ pub(crate) fn labels(cluster: &ConfmanCluster, names: &ClusterNames) -> Labels {
     labels
 }
 
-/// Returns the spec's annotations, overridden by the object's `own`.
+/// Returns the annotations of a child resource: those from `spec.metadata`, overridden by `overrides`.
 pub(super) fn annotations(cluster: &ConfmanCluster, overrides: Labels) -> Labels {
     let mut annotations = cluster.spec.metadata.clone().unwrap_or_default().annotations;
     annotations.extend(overrides);

@@ -30,6 +30,7 @@ const CLUSTER_ID_VARIABLE: &str = "CONFMAN_CLUSTER_ID";
 pub(crate) const ENCRYPTION_KEYS_ENTRY: &str = "keys";
 const DATA_DIR: &str = "/var/lib/confman";
 
+/// The name and number of a container port.
 pub(super) type NamedPort = (&'static str, u16);
 pub(super) const HTTP_PORT: NamedPort = ("http", 8080);
 pub(super) const INTERNAL_API_PORT: NamedPort = ("internal", INTERNAL_PORT);
@@ -68,7 +69,7 @@ pub(super) fn pod_spec(
     }
     add_backups(&mut pod, &mut node, cluster, names);
     if let Some(secret) = &cluster.spec.encryption_key_secret_ref {
-        // Optional, like the API keys: the Secret may be created after the pods.
+        // Mount the Secret as optional, like that of the API keys, since it may be created after the pods.
         let volume = secret_volume("sealing", optional_secret(&secret.name));
         let directory = mount_config(&mut pod, &mut node, volume);
         let keys = format!("{directory}/{ENCRYPTION_KEYS_ENTRY}");
@@ -78,8 +79,9 @@ pub(super) fn pod_spec(
         let directory = mount_config(&mut pod, &mut node, volume);
         append(&mut node.env, env_var("CONFMAN_HTTP_TLS_DIR", &directory));
     }
-    // In the pod at `address`, this init container recovers the volume. Every pod keeps it permanently: in the others
-    // it moves the lost cluster's data aside, even if a machine returns with that data much later.
+    // After a quorum recovery, every pod permanently has the `recover` init container. In the pod at `address`, it
+    // turns the surviving volume into the new cluster. In the other pods it moves the lost cluster's data aside, even
+    // if a machine returns with that data much later.
     if let Some((recovery, address)) = inputs.recovery_source {
         let lost = recovery.lost_cluster_id.as_str();
         let arguments = ["recover", "--lost-cluster-id", lost, "--once-at", address].map(str::to_owned);
@@ -114,7 +116,8 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
         args: Some(vec!["run".to_owned()]),
         env: Some(node_environment(cluster, names, cluster_id)),
         ports: Some(ports.into()),
-        // Opening a large volume is slow, but after that a node responds immediately.
+        // The startup probe allows five minutes, because opening a large volume is slow. After that, a node responds
+        // immediately.
         startup_probe: Some(probe("/health", 1, None, Some(300))),
         liveness_probe: Some(probe("/health", 10, Some(5), None)),
         readiness_probe: Some(probe("/health/ready", 2, Some(2), None)),
@@ -174,8 +177,8 @@ fn node_environment(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: 
 fn config_volumes(cluster: &ConfmanCluster, names: &ClusterNames) -> [Volume; 5] {
     let auth = cluster.spec.auth.as_ref();
     let keys = auth.and_then(|auth| auth.api_keys_secret_ref.as_ref());
-    // An optional Secret is mounted once it is created, and nodes reload the directory when it changes. Never use an
-    // emptyDir: `kubectl drain` refuses to evict a pod that has one.
+    // Use optional Secret volumes: the kubelet fills one once its Secret is created, and nodes reload the directory
+    // when it changes. Never use an `emptyDir` as a placeholder: `kubectl drain` refuses to evict a pod that has one.
     let api_keys = keys.map_or_else(|| names.api_keys_secret(), |keys| keys.name.clone());
     [
         secret_volume("tls", required_secret(&names.nodes_secret())),
@@ -217,7 +220,7 @@ fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster
     // After bootstrap there is nothing to restore, and pods must be able to start without the backup.
     let is_bootstrapped = has_recorded_id(cluster);
     let restore = cluster.spec.restore_from.as_ref().filter(|_| !is_bootstrapped);
-    // Build this first, so that it does not inherit the node's own backup settings.
+    // Build the restore container first, so that it does not inherit the node's own backup settings.
     let restore = restore.map(|restore| (&restore.source, restore_container(node, restore, names)));
     let backup = cluster.spec.backup.as_ref();
     if let Some(backup) = backup {
@@ -229,7 +232,8 @@ fn add_backups(pod: &mut PodSpec, node: &mut Container, cluster: &ConfmanCluster
         mount_backups(pod, node, &backup.destination, "backups");
     }
     if let Some((source, mut container)) = restore {
-        // With some CSI drivers, a pod that has two volumes for one claim never starts.
+        // Share the volume if both locations use the same claim. With some CSI drivers, a pod that has two volumes for
+        // one claim never starts.
         let is_shared = backup.is_some_and(|backup| backup.destination.claim_name == source.claim_name);
         let volume = if is_shared { "backups" } else { "restored-backups" };
         mount_backups(pod, &mut container, source, volume);
@@ -258,8 +262,8 @@ fn restore_container(node: &Container, restore: &RestoreFrom, names: &ClusterNam
     container
 }
 
-/// Builds an init container with the image, environment, mounts and resources of `node`. A quota rejects a pod in which
-/// any container lacks resources.
+/// Builds an init container with the image, environment, mounts and resources of `node`. It needs resources because a
+/// `ResourceQuota` rejects a pod in which any container lacks them.
 fn init_container(node: &Container, name: &str, arguments: Vec<String>) -> Container {
     Container {
         name: name.to_owned(),
@@ -302,7 +306,7 @@ fn mount_backups(pod: &mut PodSpec, container: &mut Container, location: &Backup
     }
 }
 
-/// Mounts `volume` read-only under its name, and returns the directory.
+/// Mounts `volume` read-only at `/etc/confman/<volume name>`, and returns that directory.
 fn mount_config(pod: &mut PodSpec, node: &mut Container, volume: Volume) -> String {
     let directory = format!("/etc/confman/{}", volume.name);
     let mount = VolumeMount {
@@ -344,6 +348,7 @@ fn optional_secret(secret: &str) -> SecretVolumeSource {
     }
 }
 
+/// Appends `item` to an optional list, creating the list if necessary.
 fn append<T>(list: &mut Option<Vec<T>>, item: T) {
     list.get_or_insert_default().push(item);
 }

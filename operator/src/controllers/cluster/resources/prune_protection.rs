@@ -39,7 +39,7 @@ pub(crate) fn protection_patch(object: &PrunableObject) -> Value {
         PrunableObject::Secret(_) => json!({"metadata": {"labels": {INSTANCE_LABEL: null}}}),
         PrunableObject::Claim(_) => json!({"metadata": {"annotations": {
             SYNC_OPTIONS_ANNOTATION: "Prune=false,Delete=false",
-            // Otherwise the Application would be out of sync for as long as the volumes exist.
+            // Without this, Argo CD would show the Application as out of sync for as long as the claims exist.
             "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
         }}}),
     }

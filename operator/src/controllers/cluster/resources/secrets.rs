@@ -1,6 +1,6 @@
 //! Issues a cluster's leaf certificates: one for each node, the operator's client certificate, and the serving
-//! certificate for HTTP clients. They are valid for a day and renewed after eight hours, so the operator can be down
-//! for the rest. Nodes reload them without a restart.
+//! certificate for HTTP clients. They are valid for 24 hours and renewed after 8, so the operator can be down for 16
+//! hours before one expires. Nodes reload them without a restart.
 
 use std::time::Duration;
 
@@ -37,8 +37,9 @@ fn entry_names(pod: &str) -> [String; 2] {
     [format!("{pod}.crt"), format!("{pod}.key")]
 }
 
-/// Issues the nodes' Secret: the CA, a certificate for each node's peer address, and a shared serving certificate if
-/// there are `hosts`. That one has no SPIFFE identity, so it grants no access to the internal or peer port.
+/// Returns the entries of the nodes' Secret: the CA, a certificate for each node's peer address, and a shared serving
+/// certificate if there are `hosts`. The serving certificate has no SPIFFE identity, so it grants no access to the
+/// internal or peer port.
 pub(crate) fn issue_node_entries(
     ca: &Authority,
     cluster_id: &ClusterId,

@@ -9,7 +9,8 @@ use super::pod::{HTTP_PORT, NamedPort, PORTS};
 use super::tls;
 use crate::names::ClusterNames;
 
-/// Headless. Publishes unready pods too, since nodes must find each other to become ready.
+/// Builds the headless Service that gives each pod its DNS name. It publishes unready pods too, since nodes must find
+/// each other to become ready.
 pub(super) fn peers_service(cluster: &ConfmanCluster, names: &ClusterNames) -> Service {
     Service {
         metadata: metadata_with_name(&names.peers_service()),
@@ -36,8 +37,8 @@ pub(super) fn client_service(cluster: &ConfmanCluster, names: &ClusterNames) -> 
     }
 }
 
-/// Both Services must declare the same protocol for a port: Istio picks either one, and treats the name `http` as plain
-/// HTTP.
+/// Builds a port for either Service. Both must declare the same protocol for a port, because Istio may read either
+/// Service, and treats a port named `http` as plain HTTP unless `appProtocol` says otherwise.
 fn service_port(cluster: &ConfmanCluster, (name, port): NamedPort) -> ServicePort {
     let is_https = name == HTTP_PORT.0 && cluster.spec.tls.is_some();
     ServicePort {

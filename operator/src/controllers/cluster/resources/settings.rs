@@ -37,6 +37,7 @@ const NON_POD_FIELDS: [&str; 12] = [
 /// Fields of `spec.tls` that affect only certificates, which nodes reload without a restart.
 const NON_POD_TLS_FIELDS: [&str; 3] = ["hosts", "issuerRef", "includeServiceNames"];
 
+/// Returns a short digest of the spec fields that affect pods. A pod with another digest is outdated.
 pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     let mut settings = json!(spec);
     let remove_fields = |settings: Option<&mut Value>, excluded: &[&str]| {
@@ -46,7 +47,7 @@ pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     };
     remove_fields(settings.get_mut("tls"), &NON_POD_TLS_FIELDS);
     remove_fields(Some(&mut settings), &NON_POD_FIELDS);
-    // The key order must not depend on the features of serde_json.
+    // Sort the keys, so that the digest does not depend on whether `serde_json` has the `preserve_order` feature.
     settings.sort_all_objects();
     hex::encode(Digest::of(settings.to_string().as_bytes()).as_bytes())[..16].to_owned()
 }
@@ -56,7 +57,8 @@ pub(crate) fn template_matches_spec(spec: &ConfmanClusterSpec, set: &StatefulSet
     template.and_then(|metadata| metadata.annotations.as_ref()?.get(SETTINGS_ANNOTATION)) == Some(&digest(spec))
 }
 
-/// Unset settings are omitted, so the node's defaults apply.
+/// Returns the environment variables for the node settings in `spec`. Unset settings are omitted, so that the node's
+/// defaults apply.
 pub(crate) fn environment_variables(spec: &ConfmanClusterSpec) -> Vec<EnvVar> {
     let raft = spec.raft.unwrap_or_default();
     let limits = spec.limits.unwrap_or_default();
@@ -170,8 +172,8 @@ pub(crate) fn scheduling_pod_spec(cluster: &ConfmanCluster, selector: &LabelSele
                 ..TopologySpreadConstraint::default()
             }),
         );
-        // The scheduler ignores both constraints on a node that lacks either key, and many have no zone, so add
-        // anti-affinity.
+        // Also add anti-affinity, because the scheduler ignores both spread constraints on a Kubernetes node that lacks
+        // either topology label, and many nodes have no zone.
         let separate_hosts = WeightedPodAffinityTerm {
             weight: 100,
             pod_affinity_term: PodAffinityTerm {

@@ -21,6 +21,7 @@ use crate::names::ClusterNames;
 
 /// AKS gives workload identity only to pods with this label.
 const AZURE_WORKLOAD_IDENTITY_LABEL: &str = "azure.workload.identity/use";
+/// The resource name under which a claim states its size.
 pub(crate) const STORAGE_RESOURCE: &str = "storage";
 
 pub(super) fn stateful_set(
@@ -58,7 +59,8 @@ pub(super) fn stateful_set(
         }),
         status: None,
     })?;
-    // k8s-openapi adds these two fields. The template is immutable, so it must be applied as first created.
+    // Remove the `apiVersion` and `kind` that `k8s-openapi` adds to the claim template. The template is immutable, so
+    // it must be applied exactly as it was first created.
     if let Some(Value::Object(claim)) = set.data.pointer_mut("/spec/volumeClaimTemplates/0") {
         claim.retain(|field, _| field != "apiVersion" && field != "kind");
     }

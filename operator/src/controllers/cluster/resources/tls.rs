@@ -59,7 +59,7 @@ pub(crate) fn client_url(cluster: &ConfmanCluster) -> Option<String> {
 /// Returns the host names for an operator-issued serving certificate; empty unless `tls.mode` is `managed`.
 pub(crate) fn managed_hosts(cluster: &ConfmanCluster) -> Vec<String> {
     let tls = cluster.spec.tls.as_ref().filter(|tls| tls.mode == TlsMode::Managed);
-    // Clients use this name through a port-forward.
+    // Include `localhost`, which clients use through a port-forward.
     let localhost = "localhost".to_owned();
     tls.map_or_else(Vec::new, |tls| {
         let mut hosts = certificate_hosts(tls, &ClusterNames::for_cluster(cluster));
@@ -68,7 +68,8 @@ pub(crate) fn managed_hosts(cluster: &ConfmanCluster) -> Vec<String> {
     })
 }
 
-/// Recovers `spec.tls.hosts` from the comma-separated result of [`managed_hosts`].
+/// Extracts `spec.tls.hosts` from the comma-separated result of [`managed_hosts`], by dropping the Service names and
+/// `localhost`.
 pub(crate) fn additional_hosts(managed_hosts: &str, names: &ClusterNames) -> Vec<String> {
     let rest = managed_hosts.split(',').skip(service_dns_names(names).len());
     let mut hosts: Vec<_> = rest.map(str::to_owned).collect();
@@ -89,7 +90,8 @@ pub(super) fn server_ca_config_map(
     })
 }
 
-/// A dynamic object, since k8s-openapi has no type for a cert-manager `Certificate`.
+/// Builds the cert-manager `Certificate`, or `None` if `tls` names no issuer. It is a dynamic object, since
+/// `k8s-openapi` has no type for it.
 pub(super) fn cert_manager_certificate(tls: &Tls, names: &ClusterNames) -> Option<DynamicObject> {
     Some(DynamicObject {
         types: Some(TypeMeta {
@@ -131,8 +133,9 @@ pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> 
     })
 }
 
-/// Adjusts `objects` to the state of the serving certificate. Without a certificate, the `StatefulSet` (whose pods
-/// could not start) and the published CA are left unchanged. A deferred cert-manager certificate is added.
+/// Adjusts `objects` to the state of the serving certificate. While the certificate is missing, leaves out the
+/// `StatefulSet` (whose pods could not start) and the CA `ConfigMap`, so that the existing ones stay unchanged. For a
+/// deferred TLS change, adds the cert-manager `Certificate` that it waits for.
 pub(crate) fn adjust_for_certificate(observed: &Observed, mut objects: Vec<DynamicObject>) -> Vec<DynamicObject> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     if !observed.serving_certificate.is_usable() {

@@ -1,4 +1,5 @@
-//! Summarises the startup problems of unreachable nodes, so that the status shows when waiting is pointless.
+//! Summarises the startup problems of unreachable nodes, so that the status says why they are down and whether a user
+//! must act.
 
 use std::time::Duration;
 
@@ -24,7 +25,8 @@ pub(crate) fn summarise_startup_problems(observed: &Observed) -> Option<(String,
     (!message.is_empty()).then(|| (message.join("; "), is_permanent.contains(&true)))
 }
 
-/// Returns the problem for a pod that the `StatefulSet` has not created. Only its Events give the cause.
+/// Returns the problem for a pod that the `StatefulSet` has not created. Only the Events of the `StatefulSet` give the
+/// cause.
 fn missing_pod_problem(observed: &Observed, ordinal: usize) -> Option<StartupProblem> {
     let set = observed.stateful_set.as_ref()?;
     let ClusterNames { namespace, cluster } = ClusterNames::for_cluster(&observed.cluster);

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use confman_crds::PublishRequest;
 use serde_json::value::RawValue;
 
-/// Larger objects are not cached; they are read from the API server when reconciled.
+/// Size limit of one cached object. Larger objects are read from the API server when they are reconciled.
 const MAX_OBJECT_BYTES: usize = 16 << 10;
 const MAX_TOTAL_BYTES: usize = 48 << 20;
 
@@ -25,7 +25,7 @@ struct CountedJson {
 }
 
 impl RawObject {
-    /// `None` if caching `text` would exceed a size limit.
+    /// Wraps `text` for caching. Returns `None` if that would exceed the per-object or total size limit.
     pub(super) fn try_new(text: Box<RawValue>) -> Option<Self> {
         Self::try_with_counter(text, &TOTAL_BYTES)
     }

@@ -36,6 +36,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &IssueApiKe
     Ok(journal.finish(outcome))
 }
 
+/// The namespace whose admins may issue and revoke `key`: its scope, or `/` if it has none.
 pub(crate) fn governing_namespace(key: &ApiKeyRecord) -> NamespacePath {
     key.scope.namespace.clone().unwrap_or_else(NamespacePath::root)
 }

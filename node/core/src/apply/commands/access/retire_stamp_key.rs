@@ -27,7 +27,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RetireStam
     if key.not_after < context.time {
         return Ok(StateUpdate::unchanged(outcome));
     }
-    // One millisecond earlier, because later log entries can have the same time as this one.
+    // Expire the key one millisecond in the past, because later log entries can have the same time as this one.
     let not_after = Timestamp::from_millis(context.time.as_millis() - 1);
     let mut journal = Journal::new(context);
     // Audited as a registration: release 0.1 clients cannot read an audit log that has an unknown action.

@@ -1,6 +1,7 @@
 //! Changes the identity settings. Every change needs the approval of a second root admin.
 //!
-//! That includes a new alias: it removes a login's separate vote, but also gives the login all rights of its person.
+//! That includes a new alias. It stops a login from approving as a separate person, but also gives that login all
+//! rights of the person it maps to.
 
 use crate::access::{Action, Role};
 use crate::apply::StateUpdate;

@@ -1,4 +1,5 @@
-//! Handles the periodic divergence check. It changes no state: the store compares how the earlier entries were applied.
+//! Handles the periodic divergence check. The handler changes no state; the store does the check, by comparing the
+//! replicas' hashes of the entries applied so far.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};

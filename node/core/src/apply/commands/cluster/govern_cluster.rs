@@ -1,5 +1,5 @@
 //! Applies cluster-wide governance from a `ConfmanCluster` stamped by a current root admin. A loosening waits for the
-//! approval of a second one.
+//! approval of a second root admin.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
@@ -99,10 +99,11 @@ fn validate_governance<V: StateView>(
     }
 }
 
-/// Returns whether a spec stamped at `time` would revert admins or identity settings that were changed elsewhere since.
+/// Returns whether a spec stamped at `time` would revert root admins or identity settings that were changed by another
+/// command since.
 ///
-/// The object still has the old values. Requested in their original author's name, they would need only one more admin,
-/// although nobody asks for them now.
+/// The `ConfmanCluster` then still has the old values. A request for them would carry their original author's name and
+/// need only one more admin, although nobody wants them now.
 fn reverts_newer_change(
     time: Timestamp,
     desired: &ClusterGovernance,
@@ -117,7 +118,7 @@ fn reverts_newer_change(
 }
 
 /// Lists the loosenings from `before` to `after`. An identity change counts as one, since it decides who can log in as
-/// whom.
+/// whom, unless a sole root admin only adopts a preset.
 fn find_loosenings(before: &ClusterGovernance, after: &ClusterGovernance) -> Vec<Loosening> {
     let admins = after.root_admins.difference(&before.root_admins);
     let admins = admins.map(|admin| Loosening::new(format!("{admin} becomes admin of /")));

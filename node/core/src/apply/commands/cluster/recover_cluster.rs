@@ -1,6 +1,6 @@
 //! Turns the surviving state of a lost cluster into a new cluster with a new ID.
 //!
-//! All open requests are withdrawn, because any reviews after the last kept log entry are lost.
+//! All open requests are withdrawn, because any reviews after the last surviving log entry are lost.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};

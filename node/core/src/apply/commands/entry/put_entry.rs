@@ -82,6 +82,7 @@ impl UnreviewedWriteKind {
     };
 }
 
+/// Rejects a direct write to a namespace whose workflow requires approval.
 pub(crate) fn check_no_approval_needed(lineage: &Lineage, namespace: &NamespacePath) -> Result<(), Rejection> {
     if effective_workflow(iter_lineage(lineage)).require_approval {
         return Err(Rejection::ApprovalRequired {

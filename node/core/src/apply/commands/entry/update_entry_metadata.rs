@@ -55,7 +55,8 @@ pub(crate) fn apply<V: StateView>(
     Ok(journal.finish(Outcome::EntryDescribed))
 }
 
-/// Also validates the effect. `None` if the `final` flag is unchanged.
+/// Computes the effect of setting or clearing the key's `final` flag and, from cluster version 3 on, checks the
+/// leader's verdict on it. Returns `None` if the flag is unchanged.
 fn effect_of_final_change<V: StateView>(
     context: &Context<'_, V>,
     command: &UpdateEntryMetadata,
@@ -72,7 +73,8 @@ fn effect_of_final_change<V: StateView>(
             check_governance_verdict(context, Some(&effect), verdict)?;
             Ok(Some(effect))
         }
-        // Overriding a descendant's value of the same key has needed approval at every cluster version.
+        // Compute the effect before cluster version 3 too: overriding a descendant's value of the same key needs
+        // approval at every version.
         None => Effect::compute(context.view, lineage, &edit).map_err(ApplyError::Storage),
     }
 }

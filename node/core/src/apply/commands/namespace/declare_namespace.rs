@@ -41,8 +41,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeclareNam
 fn check_stamp<V: StateView>(context: &Context<'_, V>, command: &DeclareNamespace) -> ApplyResult<(), V> {
     let current = context.namespace(&command.path)?;
     let in_force = current.as_ref().and_then(|current| current.governance_stamp);
-    // The stamp in force was verified on arrival. Its key may have expired since, and unstamped fields must stay
-    // editable.
+    // Skip the signature check for the stamp in force, which was verified on arrival. Its key may have expired since,
+    // and the fields that it does not cover must stay editable.
     if in_force != Some(stamp_digest(&command.governance)) && !is_awaiting_review(context, command, current.as_deref())?
     {
         context.verify_stamp(&command.governance, |statement| &statement.cluster_id)?;
@@ -118,8 +118,8 @@ fn update_existing<V: StateView>(
     Ok(update_unstamped(context, command, current))
 }
 
-/// Applies a change that has no new stamp, as the operator: an object recreated under the same name, or fields that the
-/// stamp does not cover.
+/// Applies a change that has no new stamp, in the operator's name. Either the object was recreated under the same name,
+/// or only fields that the stamp does not cover have changed.
 fn update_unstamped<V: StateView>(
     context: &Context<'_, V>,
     command: &DeclareNamespace,

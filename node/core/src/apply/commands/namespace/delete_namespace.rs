@@ -65,10 +65,10 @@ fn check_deletion_is_not_loosening<V: StateView>(
     let ancestors = lineage.get(1..).unwrap_or(&[]);
     let mut effective_namespace = namespace.clone();
     if let Some(workflow) = &mut effective_namespace.settings.governance.workflow {
-        // This setting only stops descendants from rolling back instantly, and there are none.
+        // A namespace's rollback mode only stops its descendants from rolling back instantly, and it has none.
         workflow.rollback = None;
     }
-    // An empty namespace has nothing left for its rollout safeguards to protect.
+    // Drop the labels, which hold the rollout safeguards: an empty namespace has nothing left for them to protect.
     effective_namespace.settings.labels.clear();
     let inherited = NamespaceSettings::from_governance(Governance::inherited());
     let loosened = rules::find_loosenings(context, &effective_namespace, &inherited, ancestors)?;

@@ -39,6 +39,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
     change::update_namespace(context, &desired, &lineage)
 }
 
+/// Rejects a write if the `actual` revision is not the `expected` one. `resource` names the target in the rejection.
 pub(crate) fn check_revision(resource: &str, actual: u64, expected: Option<u64>) -> Result<(), Rejection> {
     match expected {
         Some(expected) if expected != actual => Err(Rejection::RevisionMismatch {

@@ -13,7 +13,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecordDeli
         .view
         .delivery(&command.delivery_id)
         .map_err(ApplyError::Storage)?;
-    // Already counted: this is a duplicate, or the report of a former leader.
+    // Ignore an attempt that was already counted: the command is a duplicate, or comes from a former leader.
     let Some(delivery) = delivery.filter(|delivery| delivery.attempts == command.attempt) else {
         return Ok(StateUpdate::unchanged(Outcome::DeliveryRecorded));
     };

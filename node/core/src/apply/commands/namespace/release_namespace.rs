@@ -40,7 +40,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
         journal.record_event(event.change(rules::deletion_audit_change(&namespace.settings)));
         return Ok(journal.finish(outcome));
     }
-    // Keep `updated_at`: it dates the settings, and the next stamp must be later than it.
+    // Leave `updated_at` alone: it records when the settings last changed, and the next stamp must be later than that.
     journal.put(Change::PutNamespace(Box::new(crate::namespace::ConfigNamespace {
         claim: None,
         revision: context.position.index,

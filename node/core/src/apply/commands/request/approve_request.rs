@@ -52,8 +52,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     journal.record_event(event.caller(&reviewer, groups).for_request(&request).comment(comment));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
     let is_ready = approvals.are_enough() && !waits_for_publisher;
-    // A governance request is held only if it changes frozen values, because lifting a freeze is a governance change
-    // too.
+    // A freeze on the namespace does not hold back governance requests, since lifting the freeze is one. Such a request
+    // is held only if it changes frozen values.
     let hold = request
         .spec()
         .and_then(|_| Hold::find(request.terms.publish_at, &lineage, context.time));

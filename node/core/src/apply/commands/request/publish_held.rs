@@ -30,7 +30,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHel
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
     match publish_if_due(context, request.clone(), &lineage, command) {
-        // On `VerdictOutdated` the request stays open, and the leader validates it again.
+        // Pass `VerdictOutdated` on instead of superseding: the request stays open, and the leader validates it again.
         published @ (Ok(_) | Err(ApplyError::Storage(_) | ApplyError::Rejected(Rejection::VerdictOutdated))) => {
             published
         }
@@ -51,8 +51,8 @@ fn publish_if_due<V: StateView>(
     let effect = effect.as_ref();
     let is_frozen = is_frozen(context, effect)?;
     if let Some(frozen) = effect.filter(|_| is_frozen) {
-        // The frozen namespace may appear only in the verdict. Record it, so that reviewers see it and the leader waits
-        // for it.
+        // Only the verdict may show that the request affects the frozen namespace. Record that in the request, so that
+        // reviewers see the freeze and the leader waits for it to end.
         let before = request.clone();
         request.raise_requirements(frozen, context.cluster()?);
         let mut journal = Journal::new(context);
@@ -83,8 +83,9 @@ fn publish_if_due<V: StateView>(
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-/// Describes `rejection` for the request's history. It names keys and rules but never a value, since webhooks receive
-/// it too. It is stored, so it avoids the rejection's own message, which a later release may reword.
+/// Describes `rejection` for the request's history. The text names keys and rules but never a value, since webhooks
+/// receive it too. Because it is stored, it does not reuse the rejection's own message, which a later release may
+/// reword.
 #[expect(
     clippy::wildcard_enum_match_arm,
     reason = "only a few rejections can occur when publishing"

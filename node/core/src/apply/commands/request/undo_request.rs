@@ -1,4 +1,5 @@
-//! Undoes a published request for its requester or a publisher. Within the undo window this needs no approval.
+//! Undoes a published request on behalf of its requester or a publisher. This is allowed only within the undo window,
+//! and needs no further approval.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};

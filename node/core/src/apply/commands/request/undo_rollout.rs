@@ -1,5 +1,5 @@
-//! Undoes a request whose rollout or watch failed, if its reviewers allowed that. It is the operator's only way to
-//! change a value.
+//! Undoes a request whose rollout or health watch failed, if it was approved with `autoUndo`. This is the only command
+//! with which the operator can change a value on its own.
 
 use crate::access::Role;
 use crate::apply::StateUpdate;

@@ -18,7 +18,8 @@ const OBJECT_DELETED: &str = "object-deleted";
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRequest) -> ApplyResult<StateUpdate, V> {
     let mut request = context.load_request(&command.request_id)?;
     let (caller, comment) = match &command.cause {
-        // This cause rests on the operator's word alone, so it cannot close requests that have no object.
+        // No stamp proves that the object was deleted, so the operator must not be able to close requests that have no
+        // object.
         WithdrawCause::ObjectDeleted if request.object.is_none() => Err(invalid_field(
             "cause",
             "this request was not submitted through a Kubernetes object",
@@ -60,7 +61,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-/// Uses the current aliases, which may be newer than the request.
+/// Returns whether `caller` submitted `request`. Resolves the requester through the current aliases, which may be newer
+/// than the request.
 fn is_requester<V: StateView>(
     context: &Context<'_, V>,
     caller: &Caller,
