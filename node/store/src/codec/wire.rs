@@ -20,24 +20,24 @@ use crate::model::{
 /// Defines a public encode function and a public decode function for each peer message.
 macro_rules! wire {
     ($($what:literal $type:ty: $encode:ident, $decode:ident;)+) => {$(
-        #[doc = concat!("Bytes of ", $what, ".")]
+        #[doc = concat!("Encodes ", $what, ".")]
         pub fn $encode(message: &$type) -> Bytes {
             encode(message).into()
         }
-        #[doc = concat!("Reads ", $what, ".")]
+        #[doc = concat!("Decodes ", $what, ".")]
         pub fn $decode(bytes: Bytes) -> Result<$type, CodecError> {
             decode(bytes)
         }
     )+};
 }
 wire! {
-    "entries to append" AppendRequest: encode_append_request, decode_append_request;
+    "a request to append entries" AppendRequest: encode_append_request, decode_append_request;
     "the response to an append" AppendResponse: encode_append_response, decode_append_response;
     "the response to one append on a stream" AppendResult: encode_append_result, decode_append_result;
-    "a vote request (also of a pre-vote)" VoteRequest: encode_vote_request, decode_vote_request;
+    "a vote request or pre-vote request" VoteRequest: encode_vote_request, decode_vote_request;
     "a vote response" VoteResponse: encode_vote_response, decode_vote_response;
-    "a vote, sent with a snapshot and as its response" Vote: encode_vote, decode_vote;
-    "a request to take over the leadership" TransferRequest: encode_transfer_request, decode_transfer_request;
+    "a vote, which is sent with a snapshot and in the response to it" Vote: encode_vote, decode_vote;
+    "a leadership transfer request" TransferRequest: encode_transfer_request, decode_transfer_request;
     "the list of a snapshot's files" SnapshotManifest: encode_snapshot_manifest, decode_snapshot_manifest;
     "a chunk of a snapshot file" SnapshotChunk: encode_snapshot_chunk, decode_snapshot_chunk;
     "the result of a forwarded proposal" EntryResult: encode_answer, decode_answer;
