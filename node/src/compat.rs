@@ -3,7 +3,7 @@
 #![allow(missing_docs, clippy::pedantic, clippy::wrong_self_convention, reason = "released signatures")]
 
 pub(crate) mod auth { pub use crate::auth::{caller as known, source as directory}; pub use confman_api::key_form; }
-pub(crate) mod auth_access { pub use crate::auth::access::inheritance_layers as layers; pub use crate::auth::access::is_allowed as may; }
+pub(crate) mod auth_access { pub use crate::auth::access::{inheritance_layers as layers, is_allowed as may}; }
 pub(crate) mod auth_certificates { pub use crate::auth::certificates::{CertificateChain as Chain, ClientCa as PeopleCa, ClientCertificateError as CertificateProblem, OptionalClientCertVerifier as OptionalCertificate}; }
 pub(crate) mod auth_claims { pub use crate::auth::claims::{VerifiedLogin as Holder, validate_claims as holder}; }
 pub(crate) mod auth_credential { pub use crate::auth::command::CredentialError; }
@@ -25,10 +25,10 @@ pub(crate) mod http_extract_concurrency { pub use crate::http::extract::concurre
 pub(crate) mod http_response { pub mod render { pub use confman_formats::write::{Entry, RenderError, properties}; pub mod dotenv { pub use confman_formats::write::dotenv::variable_name; use confman_formats::write::dotenv;
 pub use self::variable_name as name_of;
     pub fn render<'e>(entries: impl IntoIterator<Item = super::Entry<'e>>) -> Result<String, super::RenderError> { dotenv::render(entries, dotenv::Dialect::Sh).into_complete() } } } }
-pub(crate) mod http_response_negotiate { pub use crate::http::response::negotiate::{format_etag as etag, parse_precondition as precondition, select_representation as representation, select_view_representation as view_representation}; pub use crate::http::response::negotiate::{check_representable as refuse_unsuited, is_not_modified as is_known}; }
-pub(crate) mod http_response_reply { pub use crate::http::response::reply::{AGE_HEADER as AGE, DEPRECATED_HEADER as DEPRECATED, INDEX_HEADER as INDEX, JSON_CONTENT_TYPE as JSON, ROTATION_DUE_HEADER as ROTATION_DUE, VERSION_HEADER as VERSION}; pub use crate::http::response::reply::{set_deprecated as mark_deprecated, set_etag as mark_tag, set_freshness_headers as mark_seen, set_no_store as mark_secret, set_rotation_due as mark_rotation_due, set_value_headers as mark_value, unexpected_outcome as unexpected}; }
-pub(crate) mod http_routes_health { pub use crate::http::routes::health::{liveness_probe as alive, readiness_probe as ready, serve_metrics as metrics}; pub use crate::http::routes::health::serve_openapi as description; }
-pub(crate) mod http_routes_internal { pub use crate::http::routes::internal::{list_namespaces as namespaces, list_stamp_keys as stamp_keys, read_publish_request as publish_request, read_status as status}; pub use crate::http::routes::internal::{act_on_request as act, read_cluster_status as cluster_standing}; }
+pub(crate) mod http_response_negotiate { pub use crate::http::response::negotiate::{check_representable as refuse_unsuited, format_etag as etag, is_not_modified as is_known, parse_precondition as precondition, select_representation as representation, select_view_representation as view_representation}; }
+pub(crate) mod http_response_reply { pub use crate::http::response::reply::{AGE_HEADER as AGE, DEPRECATED_HEADER as DEPRECATED, INDEX_HEADER as INDEX, JSON_CONTENT_TYPE as JSON, ROTATION_DUE_HEADER as ROTATION_DUE, VERSION_HEADER as VERSION, set_deprecated as mark_deprecated, set_etag as mark_tag, set_freshness_headers as mark_seen, set_no_store as mark_secret, set_rotation_due as mark_rotation_due, set_value_headers as mark_value, unexpected_outcome as unexpected}; }
+pub(crate) mod http_routes_health { pub use crate::http::routes::health::{liveness_probe as alive, readiness_probe as ready, serve_metrics as metrics, serve_openapi as description}; }
+pub(crate) mod http_routes_internal { pub use crate::http::routes::internal::{act_on_request as act, list_namespaces as namespaces, list_stamp_keys as stamp_keys, read_cluster_status as cluster_standing, read_publish_request as publish_request, read_status as status}; }
 pub(crate) mod http_routes_projection { pub use crate::http::routes::projection::namespace_status as standing; }
 pub(crate) mod http_routes_schemas { pub use crate::http::routes::schemas::set_revision_etag as mark; }
 pub(crate) mod http_routes_write { pub use crate::http::routes::write::{AcceptedWrite as Accepted, IncomingWrite as Incoming, empty_response as empty, json_response as answer, pending_response as pending, written_view as written}; use {confman_api::problem::Problem, confman_core::{access::Action, ids::NamespacePath}, crate::http::routes::write};
@@ -44,7 +44,7 @@ pub(crate) mod raft_call_error { pub use crate::raft::call_error::PeerCallError 
 pub(crate) mod raft_clock_skew { pub use crate::raft::clock_skew::CheckedClock as Clock; pub use crate::time::now; }
 pub(crate) mod raft_comparison { pub use crate::raft::comparison::ConsistencyChecker as Comparer; }
 pub(crate) mod raft_disk_space { pub use crate::raft::disk_space::DiskSpace as Room; }
-pub(crate) mod raft_leader_transfer { pub use crate::raft::leader_transfer::{best_successor as best_voter, transfer_on_stalled_disk as when_disk_hangs, transfer_on_unreadable_snapshot as when_snapshot_is_unreadable}; pub use crate::raft::leader_transfer::{transfer_leadership as hand_over, transfer_leadership_to as hand_over_to}; }
+pub(crate) mod raft_leader_transfer { pub use crate::raft::leader_transfer::{best_successor as best_voter, transfer_leadership as hand_over, transfer_leadership_to as hand_over_to, transfer_on_stalled_disk as when_disk_hangs, transfer_on_unreadable_snapshot as when_snapshot_is_unreadable}; }
 pub(crate) mod raft_membership { pub use crate::raft::membership::{MembershipManager as Membership, MembershipOutcome as Changed}; }
 pub(crate) mod raft_log_integrity { pub use crate::raft::log_integrity::{LogLossError as Forgotten, PersistedRaftState as OwnMemory, VoteGate as Ballot}; }
 pub(crate) mod raft_network { pub use crate::raft::network::PeerNetwork as Peer; }
@@ -54,22 +54,22 @@ pub(crate) mod raft_read { pub use crate::raft::read::ReadPoint as Seen; }
 pub(crate) mod raft_peer_auth { pub use crate::raft::peer_auth::PeerAuthInterceptor as Senders; }
 pub(crate) mod raft_status { pub use crate::raft::status::{is_lagging_on_stalled_disk as is_left_behind_by_its_disk, not_ready_reason as not_ready}; }
 pub(crate) mod raft_upgrade { pub async fn run((state, reporter, proposer): (confman_store::StateReader, crate::raft::report::Reporter, crate::raft::propose::Proposer), rollback_window: std::time::Duration, leading: tokio::sync::watch::Receiver<bool>, stop: tokio_util::sync::CancellationToken) { crate::raft::upgrade::raise_version(state, reporter, proposer, rollback_window, leading, stop).await; } }
-pub(crate) mod raft_wire { pub use crate::raft::wire::{PROTOCOL_VERSION as PROTOCOL, sender_id as sender}; pub use crate::raft::wire::LocalPeer as Speaker; }
+pub(crate) mod raft_wire { pub use crate::raft::wire::{LocalPeer as Speaker, PROTOCOL_VERSION as PROTOCOL, sender_id as sender}; }
 pub(crate) mod root { pub use confman_schema as schema; pub use crate::{cli::{args, audit, dev, healthcheck, keys, recover, run}, net::{serve, tls}, raft::{clock_skew as clock, disk_space as room, propose, read}, tasks::{backup, rotation, watch, webhooks}, telemetry::{applies, logs, metrics, spans}, validate as judge}; }
-pub(crate) mod secrets { pub use crate::secrets::VoterKeySource as Voters; pub use crate::secrets::KeyPath as Place; }
+pub(crate) mod secrets { pub use crate::secrets::{KeyPath as Place, VoterKeySource as Voters}; }
 pub(crate) mod tasks_backup { pub use crate::tasks::backup::{TakeBackupError as TakeError, list_all as all}; }
 pub(crate) mod tasks_backup_fetch { pub use crate::tasks::backup::fetch::{BackupSelector as Wanted, FetchedBackup as Fetched}; }
 pub(crate) mod tasks_watch { pub use crate::tasks::watch::{ChangeKinds as Kinds, KeySelector as Keys, WatchLimitExceeded as Refused, WatchPermit as Place, WatchScope as Interest, WatchStart as Start, WatcherEvent as Step}; }
 pub(crate) mod tasks_webhooks { pub use crate::tasks::webhooks::{WebhookDispatcher as Service, scheduler as lanes}; }
-pub(crate) mod tasks_webhooks_scheduler { pub use crate::tasks::webhooks::scheduler::{TargetId as Target, target_id as target_of}; pub use crate::tasks::webhooks::scheduler::{DeliveryScheduler as Lanes, MAX_CONCURRENT_ATTEMPTS as MAX_AT_ONCE}; }
+pub(crate) mod tasks_webhooks_scheduler { pub use crate::tasks::webhooks::scheduler::{DeliveryScheduler as Lanes, MAX_CONCURRENT_ATTEMPTS as MAX_AT_ONCE, TargetId as Target, target_id as target_of}; }
 pub(crate) mod tasks_webhooks_outbox { pub use crate::tasks::webhooks::outbox::PendingDeliveries as Pending; }
 pub(crate) mod tasks_webhooks_resolve { pub use crate::tasks::webhooks::resolve::{DnsResolver as Names, SystemResolver as SystemNames}; }
 pub(crate) mod tasks_webhooks_secret { pub use crate::tasks::webhooks::secret::{WebhookSecretError as SecretError, WebhookSecrets as Secrets}; }
-pub(crate) mod tasks_webhooks_send { pub use crate::tasks::webhooks::send::load_trusted_roots as trusted_roots; pub use crate::tasks::webhooks::send::{ATTEMPT_TIMEOUT as ATTEMPT, CONNECT_TIMEOUT as CONNECT}; }
+pub(crate) mod tasks_webhooks_send { pub use crate::tasks::webhooks::send::{ATTEMPT_TIMEOUT as ATTEMPT, CONNECT_TIMEOUT as CONNECT, load_trusted_roots as trusted_roots}; }
 pub(crate) mod telemetry_applies { pub use crate::telemetry::applies::ApplyTimings as Applies; }
 pub(crate) mod telemetry_metrics { pub use crate::telemetry::metrics::MetricDescription as Row; }
 pub(crate) mod telemetry_spans { pub use crate::telemetry::spans::TraceIds as Ids; }
-pub(crate) mod validate { pub use crate::validate::projection_layout as layout; pub use crate::validate::{SchemaImpact as Broken, ValidationError as JudgeError, Validator as Judge, own_schema_text as own_text}; }
+pub(crate) mod validate { pub use crate::validate::{SchemaImpact as Broken, ValidationError as JudgeError, Validator as Judge, own_schema_text as own_text, projection_layout as layout}; }
 pub(crate) mod auth_api_keys { pub use crate::auth::api_keys::{api_key_digest as digest_of, check_digests_match as require_equal}; }
 pub(crate) mod cli_recover { pub use crate::cli::recover::list_backups as list; }
 pub(crate) mod http_extract_body { pub use crate::http::extract::body::invalid_value_problem as invalid_value; }

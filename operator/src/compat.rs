@@ -114,18 +114,18 @@ impl metrics::ObjectHealth {
     pub const ALL: [Self; 3] = [Self::Ready, Self::Pending, Self::Stalled];
 }
 
-pub(crate) mod in_admission { pub use crate::admission::ApiServerLookup as Lookup; pub use crate::admission::{AdmissionResult as Answer, AdmissionReview as Review, Denial as Denied, run_with_listeners as operate}; }
+pub(crate) mod in_admission { pub use crate::admission::{AdmissionResult as Answer, AdmissionReview as Review, ApiServerLookup as Lookup, Denial as Denied, run_with_listeners as operate}; }
 pub(crate) mod in_cli_check { pub use crate::cli::check::{check_installation as check, run_with_args as run_with}; pub use crate::cli::check::CheckResult as Finding;
     pub async fn run(namespace: &str) -> anyhow::Result<()> { crate::cli::check::run_with_args(&crate::cli::args::CheckArgs { namespace: namespace.to_owned(), expect_blocked: None }).await }
 }
 pub(crate) mod in_cli_run { pub use crate::cli::run::run_with_config as operate; }
-pub(crate) mod in_controllers_cluster { pub use crate::controllers::cluster::build_controller as controller; pub use crate::controllers::cluster::run as control; }
-pub(crate) mod in_controllers_config_set { pub use crate::controllers::config_set::build_controller as controller; pub use crate::controllers::config_set::run as control; }
+pub(crate) mod in_controllers_cluster { pub use crate::controllers::cluster::{build_controller as controller, run as control}; }
+pub(crate) mod in_controllers_config_set { pub use crate::controllers::config_set::{build_controller as controller, run as control}; }
 pub(crate) mod in_controllers_governance { pub use crate::controllers::governance::{approve_command as how_to_agree, restamp_hint as how_to_stamp_again};
     pub fn advised<K: kube::Resource<DynamicType = ()>>(object: &K, reason: &str, message: &str) -> String { crate::controllers::governance::with_restamp_hint(object, crate::reason::Cause::from_code(reason, message)).message }
 }
-pub(crate) mod in_controllers_namespace { pub use crate::controllers::namespace::build_controller as controller; pub use crate::controllers::namespace::run as control; }
-pub(crate) mod in_controllers_request { pub use crate::controllers::request::build_controller as controller; pub use crate::controllers::request::run as control; }
+pub(crate) mod in_controllers_namespace { pub use crate::controllers::namespace::{build_controller as controller, run as control}; }
+pub(crate) mod in_controllers_request { pub use crate::controllers::request::{build_controller as controller, run as control}; }
 pub(crate) mod in_error { pub use crate::error::NodeClientError as CourierError; }
 pub(crate) mod in_root { pub use crate::result_cache as answers; }
 pub(crate) mod in_names { pub use crate::names::{ClusterNames as Names, is_reserved_config_map_name as is_config_map_of_a_cluster}; }
@@ -150,7 +150,7 @@ pub(crate) mod in_runtime_conditions {
 }
 pub(crate) mod in_runtime_context { pub use crate::runtime::context::{CLUSTER_HOST_ROLE as CLUSTER_HOST, EventSpec as Happened, PROJECTOR_ROLE as PROJECTOR, ROLLOUT_ROLE as ROLLOUT, SECRET_READER_ROLE as SECRET_READER, SharedContext as Shared, missing_rbac_message as let_in, request_client as calling_client, role_binding_command as how_to_bind}; }
 pub(crate) mod in_runtime_guards { pub use crate::runtime::guards::AdmissionGuards as Guards; }
-pub(crate) mod in_runtime_patch { pub use crate::runtime::patch::patch_status as status; pub use crate::runtime::patch::patch_status_with_version as status_since; }
+pub(crate) mod in_runtime_patch { pub use crate::runtime::patch::{patch_status as status, patch_status_with_version as status_since}; }
 pub(crate) mod in_runtime_rate_limit { pub use crate::runtime::rate_limit::RateLimiter as Allowance; }
 pub(crate) mod in_runtime_connect {
     use crate::{error::Error, names::ClusterNames, reason::{Cause, Reason}, runtime::{connect, context::Context, guards::NOT_ENFORCED}};
@@ -169,14 +169,14 @@ pub(crate) mod in_runtime_connect {
 }
 pub(crate) mod in_runtime_request_queue { pub use crate::runtime::request_queue::FairQueue as Turns; }
 pub(crate) mod in_runtime_service_accounts { pub use crate::runtime::service_accounts::TokenIssuerCache as TokenIssuers; }
-pub(crate) mod in_runtime_watches { pub use crate::runtime::watches::build_client as client; pub use crate::runtime::watches::ConstantBackoff as Pause; }
+pub(crate) mod in_runtime_watches { pub use crate::runtime::watches::{ConstantBackoff as Pause, build_client as client}; }
 pub(crate) mod in_stamp_keys {
     use confman_api::{ids::ClusterId, internal::StampKey, stamp::{Signed, StampKeyStatement}};
     pub async fn to_learn(client: &kube::Client, namespace: &str, id: &ClusterId, known: &[StampKey]) -> Result<Vec<Signed<StampKeyStatement>>, crate::stamp_keys::StampKeysError> { Ok(crate::stamp_keys::pending_updates(client, namespace, id, known).await?.to_register) }
 }
 pub(crate) mod in_tasks_expiry { pub use crate::tasks::expiry::delete_expired_requests as remove; }
 pub(crate) mod in_tasks_follow { pub use crate::tasks::follow::Triggers as Bells; }
-pub(crate) mod in_telemetry_metrics { pub use crate::telemetry::metrics::MetricsRegistry as Exposition; pub use crate::telemetry::metrics::{ControllerKind as Kind, ObjectHealth as Standing}; }
+pub(crate) mod in_telemetry_metrics { pub use crate::telemetry::metrics::{ControllerKind as Kind, MetricsRegistry as Exposition, ObjectHealth as Standing}; }
 pub(crate) mod in_telemetry_server { pub use crate::telemetry::server::serve_with_drain as serve_until_left; }
 pub(crate) mod in_certificates { pub use crate::certificates::LeafCertificate as Leaf; }
 

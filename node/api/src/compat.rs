@@ -5,12 +5,12 @@
 #[cfg(feature = "client")]
 pub(crate) mod client { pub use crate::client::{FormattedValue as Represented, GovernedResult as Governed, LongPollChange as WaitedChange, LongPollResult as Waited, OperatorClient as CourierClient, OperatorClientOptions as CourierOptions, RollbackResult as RolledBack, WatchEvent as Watched}; }
 pub(crate) mod cursor { pub use crate::cursor::{decode as read, encode as write}; }
-pub(crate) mod internal { pub use crate::internal::{ClusterGovernanceStatus as ClusterStanding, CommandResponse as Recorded, InitialiseRequest as Initialise}; }
-pub(crate) mod limits { pub use crate::limits::markdown_table as table; pub use crate::limits::{REQUESTS_SCANNED as REQUESTS_LOOKED_AT, STALL_TIMEOUT as STANDSTILL, WATCHES_PER_PRINCIPAL as WATCHES_OF_ONE}; }
-pub(crate) mod projection { pub use crate::projection::CompareRequest as CompareValues; pub use crate::projection::{CompareResponse as Compared, NamespaceStatus as NamespaceStanding}; }
-pub(crate) mod target { pub use crate::target::{DIFF_SUFFIX as DIFF, META_SUFFIX as META, parse_key as key, parse_namespace as namespace, parse_request_id as request_id, parse_suffixed_key as suffixed_key}; pub use crate::target::strip_route_prefix as behind; }
-pub(crate) mod webhook { pub use crate::webhook::classify_address as classify; pub use crate::webhook::AddressClass as Reach; }
-pub(crate) mod yaml { pub use crate::yaml::from_json_with_block_scalars as with_block_scalars; pub use crate::yaml::from_json as of_json; }
+pub(crate) mod internal { pub use crate::internal::{ClusterGovernanceStatus as ClusterStanding, CommandResponse as Recorded, InitialiseRequest as Initialise, ReviewSource as ReviewOf}; }
+pub(crate) mod limits { pub use crate::limits::{REQUESTS_SCANNED as REQUESTS_LOOKED_AT, STALL_TIMEOUT as STANDSTILL, WATCHES_PER_PRINCIPAL as WATCHES_OF_ONE, markdown_table as table}; }
+pub(crate) mod projection { pub use crate::projection::{CompareRequest as CompareValues, CompareResponse as Compared, NamespaceStatus as NamespaceStanding}; }
+pub(crate) mod target { pub use crate::target::{DIFF_SUFFIX as DIFF, META_SUFFIX as META, parse_key as key, parse_namespace as namespace, parse_request_id as request_id, parse_suffixed_key as suffixed_key, strip_route_prefix as behind}; }
+pub(crate) mod webhook { pub use crate::webhook::{AddressClass as Reach, classify_address as classify}; }
+pub(crate) mod yaml { pub use crate::yaml::{from_json as of_json, from_json_with_block_scalars as with_block_scalars}; }
 pub(crate) mod audit { pub use crate::audit::VerifiedChain as Chain; }
 pub(crate) mod config { pub use crate::config::write_value_view as render; }
 pub(crate) mod history { pub use crate::history::is_value_hidden as is_hidden; }
@@ -72,6 +72,9 @@ mod methods {
     use std::sync::Arc;
     use std::time::Duration;
 
+    impl crate::problem::ProblemType {
+        pub const fn of(rejection: &Rejection) -> Self { Self::for_rejection(rejection) }
+    }
     impl KeyChangeBody {
         pub fn of(key: ConfigKey, value: Option<&ConfigValue>) -> Self { Self::put_or_delete(key, value) }
     }

@@ -58,7 +58,7 @@ pub use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceS
 pub use confman_core::outcome::{Outcome, Rejection};
 pub use confman_core::proposal::{
     DeclareNamespace, FailedRollout, GovernCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey,
-    Review as ReviewOf, ReviewRequest, SubmitRequest, WithdrawCause, WithdrawRequest,
+    Review as ReviewSource, ReviewRequest, SubmitRequest, WithdrawCause, WithdrawRequest,
 };
 pub use confman_core::publish_request::{
     Decision, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Step, StepKind, Subject,

@@ -115,13 +115,13 @@ problem_types! {
 
 impl ProblemType {
     /// Returns the type with this URI, or `None` if it is unknown.
-    fn from_uri(uri: &str) -> Option<Self> {
+    pub fn from_uri(uri: &str) -> Option<Self> {
         let name = uri.strip_prefix(TYPE_PREFIX)?;
         Self::ALL.iter().copied().find(|candidate| candidate.name() == name)
     }
 
     /// Maps a rejection by the state machine to its problem type.
-    const fn for_rejection(rejection: &Rejection) -> Self {
+    pub const fn for_rejection(rejection: &Rejection) -> Self {
         match rejection {
             Rejection::ClusterNotInitialised => Self::NotInitialised,
             Rejection::InvalidField { .. } => Self::InvalidBody,

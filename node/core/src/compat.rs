@@ -3,15 +3,15 @@
 #![allow(missing_docs, clippy::pedantic, clippy::wrong_self_convention, reason = "released signatures")]
 
 pub(crate) mod api_key { pub use crate::api_key::InactiveKeyError as KeyState; }
-pub(crate) mod apply { pub use crate::apply::check_review_permission as decision_refusal; pub use crate::apply::Transition as Applied; }
+pub(crate) mod apply { pub use crate::apply::{Transition as Applied, check_review_permission as decision_refusal}; }
 pub(crate) mod digest { pub use crate::digest::KeyChangeContent as Content; pub use crate::{canonical_json::canonical_json, namespace::{governance_digest, governance_digest_with}, publish_request::{KeyChangeContent, GovernanceContent, content_digest, spec_digest}, value::{canonical_json_text, value_digest}}; }
 pub(crate) mod effective { pub use crate::effective::resolve_key as seen; }
 pub(crate) mod namespace { pub use crate::namespace::{inheritance_chain as inherited, is_authorized as may, iter_lineage as each}; }
 pub(crate) mod outcome { pub use crate::apply::Transition as Applied; }
-pub(crate) mod publish_request { pub use crate::publish_request::KeyChangeContent as Content; pub use crate::publish_request::UndoRecord as Undone; }
-pub(crate) mod schema_text { pub use crate::schema_text::{StoredSchemaTexts as StoredTexts, find_references as references}; pub use crate::schema_text::load_referenced as referenced; }
+pub(crate) mod publish_request { pub use crate::publish_request::{KeyChangeContent as Content, UndoRecord as Undone}; }
+pub(crate) mod schema_text { pub use crate::schema_text::{StoredSchemaTexts as StoredTexts, find_references as references, load_referenced as referenced}; }
 pub(crate) mod stamp { pub use crate::base64_bytes; }
-pub(crate) mod webhook { pub use crate::webhook::{ParseNetworkError as NotANetwork, classify_address as classify}; pub use crate::webhook::AddressClass as Reach; }
+pub(crate) mod webhook { pub use crate::webhook::{AddressClass as Reach, ParseNetworkError as NotANetwork, classify_address as classify}; }
 pub(crate) mod reviewers {
     pub use crate::reviewers::{count_approvals as approvals, is_waiting_for as waits_for};
     use crate::{identity::Identity, namespace::ConfigNamespace, principal::Principal};

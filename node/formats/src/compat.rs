@@ -2,7 +2,7 @@
 
 #![allow(missing_docs, clippy::pedantic, clippy::wrong_self_convention, reason = "released signatures")]
 
-pub(crate) mod root { pub use crate::{DecodedText as Decoded, SourceFile as Source, parse_json_value as json_value}; pub use crate::ImportResult as Imported; }
+pub(crate) mod root { pub use crate::{DecodedText as Decoded, ImportResult as Imported, SourceFile as Source, parse_json_value as json_value}; }
 pub(crate) mod write { pub use crate::write::{RenderOutput as Rendered, to_flat_text as flat}; }
 pub(crate) mod limits { pub use crate::limits::{MAX_ALIAS_BYTES as ALIAS_BYTES, MAX_DEPTH as DEPTH, MAX_DOCUMENTS as DOCUMENTS, MAX_FILE_BYTES as FILE_BYTES, MAX_KEYS as KEYS, MAX_MESSAGES as MESSAGES, MAX_TOML_TABLES as TOML_TABLES, MAX_TOML_TOKENS as TOML_TOKENS, MAX_VALUES as VALUES}; }
 pub(crate) mod options { pub use crate::options::{ArrayStyle as Arrays, BooleanMode as Booleans, CredentialPolicy as Credentials, DuplicatePolicy as Duplicates, NumberMode as Numbers, QuoteMode as Quotes, parse_separator as separator}; }

@@ -4,8 +4,8 @@
 
 pub(crate) mod membership { pub use crate::membership::{JoinDecision as Admission, MemberProgress as Seen, MembershipAction as Step, ObservedMembership as View, QUORUM_TIMEOUT as QUORUM_WAIT, RECONCILE_INTERVAL as INTERVAL, RemovalPlan as Removal, ReplacementAction as Replacement, VolumeInfo as Found, observe as view, unchanged_precondition as unchanged}; }
 pub(crate) mod progress { pub use crate::progress::time_since_last_response as heard_ago; }
-pub(crate) mod settings { pub use crate::settings::raft_config as config; pub use crate::settings::RaftTiming as Pace; }
-pub(crate) mod write { pub use crate::write::WriteTimeouts as Timeouts; pub use crate::write::{ForwardWait as Forwarding, RetryAction as Next, RetryPolicy as Retries, WriteAttempt as Attempt, WriteResult as Answered}; }
+pub(crate) mod settings { pub use crate::settings::{RaftTiming as Pace, raft_config as config}; }
+pub(crate) mod write { pub use crate::write::{ForwardWait as Forwarding, RetryAction as Next, RetryPolicy as Retries, WriteAttempt as Attempt, WriteResult as Answered, WriteTimeouts as Timeouts}; }
 pub(crate) mod leader { pub use crate::leader::{leader_retry_delay as retry_after, wait_for_metrics_change as await_change}; }
 
 #[deprecated = "renamed; use the item that it forwards to"]

@@ -2,7 +2,7 @@
 
 #![allow(missing_docs, clippy::pedantic, clippy::wrong_self_convention, reason = "released signatures")]
 
-pub(crate) mod root { pub use crate::{NamespaceDocument as NamespaceObject, OpenRequestChange as OpenChange, SchemaBreakage as Breakage}; pub use crate::{SchemaErrorKind as Defect, SchemaSet as Holding, SchemaValue as Held, ValueForm as Form}; }
+pub(crate) mod root { pub use crate::{NamespaceDocument as NamespaceObject, OpenRequestChange as OpenChange, SchemaBreakage as Breakage, SchemaErrorKind as Defect, SchemaSet as Holding, SchemaValue as Held, ValueForm as Form}; }
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {

@@ -142,7 +142,7 @@ impl OptionalClientCertVerifier {
 
 impl fmt::Debug for OptionalClientCertVerifier {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("OptionalCertificate")
+        formatter.write_str("OptionalClientCertVerifier")
     }
 }
 

@@ -2,7 +2,7 @@
 //! which alone decide whether a review counts, and builds the `kubectl` hints for condition messages.
 
 use confman_api::client::OperatorClient;
-use confman_api::internal::{Decision, ReviewOf, ReviewRequest};
+use confman_api::internal::{Decision, ReviewRequest, ReviewSource};
 use confman_api::principal::Principal;
 use confman_api::projection::PendingGovernance;
 use confman_crds::{GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE, RefusedReview, Review};
@@ -117,7 +117,7 @@ fn review_command(review: &Review, pending: &PendingGovernance) -> Result<Review
         translate::to_signed_review(review, stamp).map_err(|error| Reason::InvalidStamp.with(error.to_string()))?;
     Ok(ReviewRequest {
         request_id: pending.request_id.clone(),
-        review: ReviewOf::Stamped(Box::new(signed)),
+        review: ReviewSource::Stamped(Box::new(signed)),
         verdict: None,
     })
 }

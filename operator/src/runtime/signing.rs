@@ -1,7 +1,7 @@
 //! Exchanges the MAC in a stored stamp for a signature from admission, so that the cluster accepts the stamp.
 
 use confman_api::client::OperatorClient;
-use confman_api::internal::{RegisterStampKey, ReviewOf, ReviewRequest, StampKey};
+use confman_api::internal::{RegisterStampKey, ReviewRequest, ReviewSource, StampKey};
 use confman_api::stamp::{GovernanceStatement, Signed, Statement};
 use confman_translate::mac::mac_of;
 use confman_translate::text::truncate;
@@ -88,8 +88,8 @@ impl<'a> StampSigner<'a> {
     /// Like `sign`, for the stamp of a review. Does nothing for a review without a stamp.
     pub(crate) async fn sign_review(&self, command: &mut ReviewRequest) -> Result<CommandResult<()>, Error> {
         match &mut command.review {
-            ReviewOf::Stamped(stamp) => self.sign(stamp.as_mut()).await,
-            ReviewOf::Authenticated(_) => Ok(CommandResult::Accepted(())),
+            ReviewSource::Stamped(stamp) => self.sign(stamp.as_mut()).await,
+            ReviewSource::Authenticated(_) => Ok(CommandResult::Accepted(())),
         }
     }
 }

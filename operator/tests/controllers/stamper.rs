@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::ids::{ClusterId, NamespacePath, RequestId, Timestamp};
-use confman_api::internal::{Decision, ReviewOf, ReviewRequest, StampKey};
+use confman_api::internal::{Decision, ReviewRequest, ReviewSource, StampKey};
 use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampedUser};
 use confman_crds::{
@@ -155,7 +155,7 @@ impl Stamper {
         let signed = translate::to_signed_review(&serde_json::from_value(review).expect("a review"), &stamp);
         ReviewRequest {
             request_id: RequestId::parse(&stamp.object_uid).expect("an id"),
-            review: ReviewOf::Stamped(Box::new(signed.expect("a stamp"))),
+            review: ReviewSource::Stamped(Box::new(signed.expect("a stamp"))),
             verdict: None,
         }
     }

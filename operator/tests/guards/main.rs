@@ -3,7 +3,7 @@
 
 use confman_api::client::ClientError;
 use confman_api::ids::RequestId;
-use confman_api::internal::{Rejection, ReviewOf, ReviewRequest};
+use confman_api::internal::{Rejection, ReviewRequest, ReviewSource};
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use confman_operator::node_client::clients::NodeClients;
 use confman_operator_testing::api::{ApiExt as _, conditions, has_condition, json_patch};
@@ -111,7 +111,7 @@ async fn assert_nodes_reject_direct_stamp(world: &World, nodes: &LocalNodes, req
     let stamp = to_signed_review(&approval.expect("a review"), &stamp.expect("a stamp")).expect("a statement");
     let command = ReviewRequest {
         request_id: RequestId::parse(&stamp.statement.object_uid).expect("an id"),
-        review: ReviewOf::Stamped(Box::new(stamp)),
+        review: ReviewSource::Stamped(Box::new(stamp)),
         verdict: None,
     };
     let node_clients = NodeClients::new(

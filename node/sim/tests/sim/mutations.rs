@@ -41,7 +41,7 @@ fn first_violating_seed(name: &str, invariant: &str) -> Option<u64> {
 #[test]
 #[ignore = "up to 300 seeds for each mutation"]
 fn long_each_mutation_violates_its_invariant() {
-    let only = std::env::var("MISTAKE").ok();
+    let only = std::env::var("MUTATION").ok();
     let mut missed = Vec::new();
     for (mutation, invariant) in DETECTED_BY {
         let name = mutation.name();

@@ -2,7 +2,7 @@
 //! request or approve is decided by the nodes, not here.
 
 use confman_api::internal::{
-    Decision, PublishRequestView, RequestState, ReviewOf, ReviewRequest, StepKind, SubmitRequest, WithdrawCause,
+    Decision, PublishRequestView, RequestState, ReviewRequest, ReviewSource, StepKind, SubmitRequest, WithdrawCause,
     WithdrawRequest,
 };
 use confman_api::principal::Principal;
@@ -145,7 +145,7 @@ fn review_action(observed: &Observed, review: &Review) -> ReviewAction {
         Decision::Approve | Decision::Reject | Decision::Publish | Decision::Undo => {
             let command = ReviewRequest {
                 request_id,
-                review: ReviewOf::Stamped(Box::new(signed)),
+                review: ReviewSource::Stamped(Box::new(signed)),
                 verdict: None,
             };
             ReviewAction::Review(review.clone(), Box::new(command))

@@ -17,7 +17,7 @@ use crate::ids::Timestamp;
 use crate::namespace::{Channel, ConfigNamespace};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
-use crate::proposal::{AuthenticatedReview, Review as Given, ReviewRequest};
+use crate::proposal::{AuthenticatedReview, Review as ProposedReview, ReviewRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState, Step as RequestStep, StepKind, Subject};
 use crate::reviewers::{
     can_review, check_distinguishable, find_contributor_name, has_approved, resolve_step_authors, review_action,
@@ -72,13 +72,13 @@ impl<'a> Review<'a> {
         let identity = &context.cluster()?.identity;
         let request = context.load_request(&command.request_id)?;
         let (reviewer, digest, comment) = match &command.review {
-            Given::Stamped(signed) => {
+            ProposedReview::Stamped(signed) => {
                 verify_review_stamp(context, signed, &request, decision)?;
                 let statement = &signed.statement;
                 let reviewer = context.stamped_caller(&statement.user, &signed.key_id)?;
                 (reviewer, statement.digest, statement.comment.as_deref())
             }
-            Given::Authenticated(AuthenticatedReview { actor, digest, comment }) => {
+            ProposedReview::Authenticated(AuthenticatedReview { actor, digest, comment }) => {
                 check_length("comment", comment.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
                 let reviewer = context.authenticated_caller(actor, &request.namespace)?;
                 (reviewer, *digest, comment.as_deref())

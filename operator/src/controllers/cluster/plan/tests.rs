@@ -311,9 +311,15 @@ fn adopted_cluster_is_never_bootstrapped_again() {
         describe_plan(&observed)
     };
     let starting = plan_with(vec![None, Some(node_status(None, None)), None]);
-    assert!(starting.starts_with("apply 6 => Forming(\"Adopting\""), "{starting}");
+    assert!(
+        starting.starts_with("apply 6 => Forming(Cause { reason: Adopting,"),
+        "{starting}"
+    );
     let empty = plan_with(vec![Some(node_status(None, None)); 3]);
-    assert!(empty.starts_with("apply 6 => Stalled(\"NothingToAdopt\""), "{empty}");
+    assert!(
+        empty.starts_with("apply 6 => Stalled(Cause { reason: NothingToAdopt,"),
+        "{empty}"
+    );
     let adopted = plan_with(vec![Some(node_status(None, Some("cluster-0"))); 3]);
     assert!(adopted.starts_with("apply 6 => Exists"), "{adopted}");
 }
