@@ -39,6 +39,10 @@ pub(crate) mod story_shell { pub use crate::story::shell::rc_file as file; }
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
+    use std::collections::BTreeSet;
+    use std::path::{Path, PathBuf};
+    use std::process::Command;
+    use std::time::Duration;
     use confman_api::client::OperatorClient;
     use crate::chaos::background_fault::ActiveBackgroundFault;
     use crate::chaos::cluster::Cluster;
@@ -64,10 +68,6 @@ mod methods {
     use crate::load::large_state::LargeStateReport;
     use crate::load::report::Memory;
     use crate::story::{DemoContext, Step};
-    use std::collections::BTreeSet;
-    use std::path::{Path, PathBuf};
-    use std::process::Command;
-    use std::time::Duration;
 
     impl ActiveBackgroundFault {
         pub fn beside(kind: FaultKind, injector: &mut FaultInjector<'_>) -> anyhow::Result<Option<Self>> { Self::maybe_start(kind, &injector.tally, injector.cluster, &mut injector.random) }

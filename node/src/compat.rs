@@ -28,7 +28,7 @@ pub use self::variable_name as name_of;
 pub(crate) mod http_response_negotiate { pub use crate::http::response::negotiate::{check_representable as refuse_unsuited, format_etag as etag, is_not_modified as is_known, parse_precondition as precondition, select_representation as representation, select_view_representation as view_representation}; }
 pub(crate) mod http_response_reply { pub use crate::http::response::reply::{AGE_HEADER as AGE, DEPRECATED_HEADER as DEPRECATED, INDEX_HEADER as INDEX, JSON_CONTENT_TYPE as JSON, ROTATION_DUE_HEADER as ROTATION_DUE, VERSION_HEADER as VERSION, set_deprecated as mark_deprecated, set_etag as mark_tag, set_freshness_headers as mark_seen, set_no_store as mark_secret, set_rotation_due as mark_rotation_due, set_value_headers as mark_value, unexpected_outcome as unexpected}; }
 pub(crate) mod http_routes_health { pub use crate::http::routes::health::{liveness_probe as alive, readiness_probe as ready, serve_metrics as metrics, serve_openapi as description}; }
-pub(crate) mod http_routes_internal { pub use crate::http::routes::internal::{act_on_request as act, list_namespaces as namespaces, list_stamp_keys as stamp_keys, read_cluster_status as cluster_standing, read_publish_request as publish_request, read_status as status}; }
+pub(crate) mod http_routes_internal { pub use crate::http::routes::internal::{act_on_request as act, list_namespaces as namespaces, list_publish_requests as publish_requests, list_stamp_keys as stamp_keys, read_cluster_status as cluster_standing, read_publish_request as publish_request, read_status as status}; }
 pub(crate) mod http_routes_projection { pub use crate::http::routes::projection::namespace_status as standing; }
 pub(crate) mod http_routes_schemas { pub use crate::http::routes::schemas::set_revision_etag as mark; }
 pub(crate) mod http_routes_write { pub use crate::http::routes::write::{AcceptedWrite as Accepted, IncomingWrite as Incoming, empty_response as empty, json_response as answer, pending_response as pending, written_view as written}; use {confman_api::problem::Problem, confman_core::{access::Action, ids::NamespacePath}, crate::http::routes::write};
@@ -87,99 +87,90 @@ pub(crate) mod telemetry_trace { pub use crate::telemetry::trace::{format_tracep
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
+    use std::io;
+    use std::collections::BTreeMap;
+    use std::net::IpAddr;
+    use std::path::{Path, PathBuf};
+    use std::sync::Arc;
+    use std::time::{Duration, Instant};
     use confman_api::cluster::ClusterStatusView;
-    use confman_api::problem::ProblemType;
+    use confman_api::limits::Limit;
+    use confman_api::problem::{Problem, ProblemType};
+    use confman_api::reading::Consistency;
+    use confman_core::audit::AuditEvent;
     use confman_core::cluster::ClusterRecord;
     use confman_core::digest::Digest;
     use confman_core::identity::Identity;
-    use confman_core::ids::{ClusterId, ConfigKey, LogPosition};
-    use confman_core::principal::Actor;
-    use confman_core::schema::Violation;
-    use confman_core::webhook::{Delivery, DeliveryResult, WebhookEvent, WebhookHost, WebhookTarget};
-    use confman_store::{AuditPosition, Member, Options, SnapshotView};
-    use crate::auth::api_keys::ApiKeys;
-    use crate::auth::authenticator::LoginError;
-    use crate::auth::caller::AuthenticatedCaller;
-    use crate::auth::command::CredentialError;
-    use crate::auth::credential::Credential;
-    use crate::auth::jws::{KeySet, Token};
-    use crate::auth::service_accounts::ServiceAccountIssuer;
-    use crate::budget::MemoryBudget;
-    use crate::cli::args::WebhookArgs;
-    use crate::http::App;
-    use crate::net::remote::RemoteAddress;
-    use crate::net::tls::{NodeCertificate, PublicCertificate};
-    use crate::node::Node;
-    use crate::raft::Raft;
-    use crate::raft::log_integrity::{LogLossError, PersistedRaftState};
-    use crate::raft::peers::MemberClients;
-    use crate::shares::{Quota, Share};
-    use crate::tasks::watch::{Filter, WatchScope, WatchStart, Watcher};
-    use crate::tasks::webhooks::address::AddressRules;
-    use crate::tasks::webhooks::outbox::{Outbox, OutboxError, PendingDeliveries};
-    use crate::tasks::webhooks::payload::EventDetails;
-    use crate::tasks::webhooks::resolve::DnsResolver;
-    use crate::tasks::webhooks::scheduler::TargetId;
-    use crate::telemetry::metrics::MetricDescription;
-    use http::request::Parts;
-    use serde_json::Value;
-    use std::net::IpAddr;
-    use tokio::net::TcpStream;
-    use tokio::sync::Notify;
-    use confman_api::limits::Limit;
-    use confman_api::problem::Problem;
-    use confman_api::reading::Consistency;
-    use confman_core::audit::AuditEvent;
-    use confman_core::ids::{NamespacePath, Timestamp};
+    use confman_core::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, Timestamp};
     use confman_core::namespace::SchemaBinding;
     use confman_core::outcome::Rejection;
-    use confman_core::principal::Principal;
+    use confman_core::principal::{Actor, Principal};
     use confman_core::proposal::Command;
+    use confman_core::schema::Violation;
     use confman_core::value::ConfigValue;
+    use confman_core::webhook::{Delivery, DeliveryResult, WebhookEvent, WebhookHost, WebhookTarget};
     use confman_replication::write::{ProposeError, WriteResult};
     use confman_schema::SchemaSet;
-    use confman_store::StateReader;
+    use confman_store::{AuditPosition, Member, Options, SnapshotView, StateReader};
     use confman_store::types::NodeId;
-    use crate::auth::authenticator::Authenticator;
+    use http::HeaderMap;
+    use http::request::Parts;
+    use serde_json::Value;
+    use tokio::net::TcpStream;
+    use tokio::sync::{Notify, watch};
+    use tokio_util::sync::CancellationToken;
+    use crate::auth::api_keys::ApiKeys;
+    use crate::auth::authenticator::{Authenticator, LoginError};
+    use crate::auth::caller::AuthenticatedCaller;
     use crate::auth::certificates::ClientCa;
     use crate::auth::claims::VerifiedLogin;
+    use crate::auth::command::CredentialError;
+    use crate::auth::credential::Credential;
     use crate::auth::issuers::Issuers;
+    use crate::auth::jws::{KeySet, Token};
     use crate::auth::last_used::LastUsed;
+    use crate::auth::service_accounts::ServiceAccountIssuer;
     use crate::auth::throttle::{LoginAttempt, Throttle};
+    use crate::budget::MemoryBudget;
+    use crate::cli::args::WebhookArgs;
     use crate::cli::dev::DevUsers;
     use crate::egress::EgressProxy;
+    use crate::http::App;
     use crate::http::extract::concurrency::{ConcurrencyLimiter, RequestSlot};
     use crate::http::extract::context::{Caller, RequestContext, propose_problem};
     use crate::http::routes::write::IncomingWrite;
+    use crate::net::remote::RemoteAddress;
     use crate::net::serve::connections::Connection;
+    use crate::net::tls::{NodeCertificate, PublicCertificate};
+    use crate::node::Node;
+    use crate::raft::Raft;
     use crate::raft::bootstrap::Bootstrap;
     use crate::raft::call_error::PeerCallError;
     use crate::raft::clock_skew::CheckedClock;
     use crate::raft::disk_space::DiskSpace;
     use crate::raft::freshness::Freshness;
+    use crate::raft::log_integrity::{LogLossError, PersistedRaftState};
     use crate::raft::membership::{MembershipError, MembershipManager, MembershipOutcome};
-    use crate::raft::peers::{PeerHealth, Peers};
+    use crate::raft::peers::{MemberClients, PeerHealth, Peers};
     use crate::raft::propose::{LeaderChecks, Proposer, WriteOrigin};
     use crate::raft::read::{ReadError, ReadPoint, Reader};
     use crate::raft::report::Reporter;
-    use crate::validate::{SchemaImpact, ValidationError, Validator, compile_with_references};
     use crate::raft::wire::{LocalPeer, MemberReport, MembershipAsk};
     use crate::secrets::{KeyPath, SecretError, Secrets, VoterKeySource};
+    use crate::shares::{Quota, Share};
     use crate::tasks::backup::{BackupOptions, Backups};
     use crate::tasks::rotation::RotationTracker;
-    use crate::tasks::watch::{Change, Feed, Listener, WatchLimitExceeded, WatchLimits, WatchPermit};
-    use crate::tasks::webhooks::{self, WebhookDispatcher, payload::EventDetails, scheduler::DeliveryScheduler, send::Sender};
-    use crate::telemetry::metrics::Metrics;
+    use crate::tasks::watch::{Change, Feed, Filter, Listener, WatchLimitExceeded, WatchLimits, WatchPermit, WatchScope, WatchStart, Watcher};
+    use crate::tasks::webhooks::{WebhookDispatcher, self};
+    use crate::tasks::webhooks::address::AddressRules;
+    use crate::tasks::webhooks::outbox::{Outbox, OutboxError, PendingDeliveries};
+    use crate::tasks::webhooks::payload::EventDetails;
+    use crate::tasks::webhooks::resolve::DnsResolver;
+    use crate::tasks::webhooks::scheduler::TargetId;
+    use crate::telemetry::metrics::{MetricDescription, Metrics};
     use crate::telemetry::spans::{Span, TraceIds};
     use crate::telemetry::trace::Trace;
-    use http::HeaderMap;
-    use std::io;
-    use std::collections::BTreeMap;
-    use std::path::{Path, PathBuf};
-    use std::sync::Arc;
-    use std::time::{Duration, Instant};
-    use tokio::sync::watch;
-    use tokio_util::sync::CancellationToken;
+    use crate::validate::{SchemaImpact, ValidationError, Validator, compile_with_references};
 
     impl Authenticator {
         pub fn key_count(&self) -> usize { self.file_key_count() }
@@ -207,7 +198,7 @@ mod methods {
         pub fn is_late(&self) -> bool { self.is_over_limit() }
         pub fn leave_place(&self) { self.release_slot(); }
     }
-    impl DeliveryScheduler {
+    impl crate::tasks::webhooks::scheduler::DeliveryScheduler {
         pub fn start(&mut self, due: impl IntoIterator<Item = Delivery>, now: Instant) -> Vec<Delivery> { self.start_eligible(due, now) }
         pub fn ended(&mut self, target: &TargetId, succeeded: bool, now: Instant) { self.finish_attempt(target, succeeded, now); }
         pub fn failing(&self) -> usize { self.failing_target_count() }
@@ -329,7 +320,7 @@ mod methods {
         pub fn open(&self, key_path: KeyPath<'_>, value: &ConfigValue) -> Result<ConfigValue, SecretError> { self.decrypt(key_path, value) }
         pub async fn follow(self, path: PathBuf, voters: impl VoterKeySource, stop: CancellationToken) { self.reload_periodically(path, voters, stop).await; }
     }
-    impl Sender {
+    impl crate::tasks::webhooks::send::Sender {
         #[must_use] pub fn through(self, proxy: Option<EgressProxy>) -> Self { self.with_proxy(proxy) }
         #[must_use] pub fn within( self, timeout: Duration) -> Self { self.with_timeout(timeout) }
     }

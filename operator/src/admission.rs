@@ -17,7 +17,7 @@ mod governance;
 mod key_ring;
 mod keys;
 mod login;
-mod lookup;
+pub(crate) mod lookup;
 mod metrics;
 mod publish_request;
 mod review;

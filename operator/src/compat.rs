@@ -182,33 +182,12 @@ pub(crate) mod in_certificates { pub use crate::certificates::LeafCertificate as
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
-    use confman_api::stamp::{Signed, Statement};
-    use confman_crds::ClusterRef;
-    use crate::admission::ApiServerLookup;
-    use crate::admission::args::AdmissionArgs;
-    use crate::admission::lookup::TargetCluster;
-    use crate::runtime::caches::config_set_summary::ConfigSetSummary;
-    use crate::telemetry::metrics::MetricsRegistry;
+    use std::fmt::Debug;
+    use std::time::{Duration, Instant};
     use confman_api::digest::Digest;
     use confman_api::publish_request::PublishRequestView;
-    use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-    use crate::admission::{AdmissionResult, Denial, ApiServerLookup, Metrics, ServingCertificate, Signer, UserInfo};
-    use crate::certificates::{Authority, CertificateError, LeafCertificate};
-    use crate::names::ClusterNames;
-    use crate::node_client::command_result::CommandResult;
-    use crate::node_client::result_cache::{CachedResults, ResultCache};
-    use crate::runtime::backoff::Backoffs;
-    use crate::runtime::caches::applied::AppliedCache;
-    use crate::runtime::caches::request_summary::RequestSummary;
-    use crate::runtime::caches::revisions::{DeclarationChange, DeclarationCache};
-    use crate::runtime::caches::settled::SyncedRequests;
-    use crate::runtime::caches::stores::Stores;
-    use crate::runtime::context::{Context, EventSpec};
-    use crate::runtime::guards::AdmissionGuards;
-    use crate::runtime::rate_limit::RateLimiter;
-    use crate::runtime::request_queue::FairQueue;
-    use crate::telemetry::metrics::{ControllerKind, ObjectHealth};
-    use crate::uid_map::UidMap;
+    use confman_api::stamp::{Signed, Statement};
+    use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster, PublishRequest};
     use futures::channel::mpsc::UnboundedSender;
     use jiff::Timestamp;
     use k8s_openapi::NamespaceResourceScope;
@@ -217,9 +196,27 @@ mod methods {
     use kube::runtime::watcher;
     use kube::runtime::reflector::ObjectRef;
     use serde::de::DeserializeOwned;
-    use std::fmt::Debug;
-    use std::time::{Duration, Instant};
     use tokio_util::sync::CancellationToken;
+    use crate::admission::{AdmissionResult, ApiServerLookup, Denial, Metrics, ServingCertificate, Signer, UserInfo};
+    use crate::admission::args::AdmissionArgs;
+    use crate::admission::lookup::TargetCluster;
+    use crate::certificates::{Authority, CertificateError, LeafCertificate};
+    use crate::names::ClusterNames;
+    use crate::node_client::command_result::CommandResult;
+    use crate::node_client::result_cache::{CachedResults, ResultCache};
+    use crate::runtime::backoff::Backoffs;
+    use crate::runtime::caches::applied::AppliedCache;
+    use crate::runtime::caches::config_set_summary::ConfigSetSummary;
+    use crate::runtime::caches::request_summary::RequestSummary;
+    use crate::runtime::caches::revisions::{DeclarationCache, DeclarationChange};
+    use crate::runtime::caches::settled::SyncedRequests;
+    use crate::runtime::caches::stores::Stores;
+    use crate::runtime::context::{Context, EventSpec};
+    use crate::runtime::guards::AdmissionGuards;
+    use crate::runtime::rate_limit::RateLimiter;
+    use crate::runtime::request_queue::FairQueue;
+    use crate::telemetry::metrics::{ControllerKind, MetricsRegistry, ObjectHealth};
+    use crate::uid_map::UidMap;
 
     impl AdmissionGuards {
         pub fn installed_in(namespace: &str) -> anyhow::Result<Self> { Self::for_installation(namespace) }

@@ -38,38 +38,30 @@ pub(crate) mod schema { pub use crate::schema::TOO_MANY_VIOLATIONS_KEYWORD as TO
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
+    use std::sync::Arc;
     use crate::access::{Action, Role};
     use crate::api_key::{ApiKeyRecord, InactiveKeyError};
     use crate::audit::{AuditEvent, AuditStub, ChainError, VerifiedChain};
-    use crate::cluster::ClusterRecord;
+    use crate::cluster::{ClusterRecord, StampKey};
     use crate::delegation::Delegations;
-    use crate::identity::{IdentityError, Issuer};
-    use crate::ids::{NamespacePath, Period};
-    use crate::json::{Json, JsonParseError};
-    use crate::login::RequestHead;
-    use crate::loosening::Loosening;
-    use crate::namespace::SchemaReference;
-    use crate::principal::Actor;
-    use crate::proposal::{Command, InitialiseCluster, RetireStampKey};
-    use crate::publish_request::{GovernanceChange, RequestedChange, Step, Terms};
-    use crate::warning::Warning;
-    use crate::webhook::{WebhookError, WebhookHeaders, WebhookTarget, WebhookUrl};
-    use crate::cluster::StampKey;
     use crate::digest::Digest;
     use crate::hold::Hold;
     use crate::idempotency::IdempotencyRecord;
-    use crate::identity::Identity;
-    use crate::ids::{ConfigKey, Timestamp};
-    use crate::login::LoginToken;
+    use crate::identity::{Identity, IdentityError, Issuer};
+    use crate::ids::{ConfigKey, NamespacePath, Period, Timestamp};
+    use crate::json::{Json, JsonParseError};
+    use crate::login::{LoginToken, RequestHead};
+    use crate::loosening::Loosening;
     use crate::memory::MemoryState;
-    use crate::namespace::{ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, Workflow};
-    use crate::principal::Principal;
-    use crate::publish_request::{KeyChange, PublishRequest, RequestSpec};
+    use crate::namespace::{ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, SchemaReference, Workflow};
+    use crate::principal::{Actor, Principal};
+    use crate::proposal::{Command, InitialiseCluster, RetireStampKey};
+    use crate::publish_request::{GovernanceChange, KeyChange, PublishRequest, RequestSpec, RequestedChange, Step, Terms};
     use crate::schema::KeyRules;
     use crate::value::{ConfigValue, ValueError};
     use crate::verdict::Verdict;
-    use crate::webhook::{Delivery, DeliveryResult, TargetHealth, WebhookEvent};
-    use std::sync::Arc;
+    use crate::warning::Warning;
+    use crate::webhook::{Delivery, DeliveryResult, TargetHealth, WebhookError, WebhookEvent, WebhookHeaders, WebhookTarget, WebhookUrl};
 
     impl ConfigValue {
         pub fn is_sealed(&self) -> bool { self.is_encrypted() }

@@ -13,9 +13,9 @@ pub(crate) mod write_dotenv { pub use crate::write::dotenv::variable_name as nam
 mod methods {
     use confman_api::problem::Problem;
     use confman_core::ids::ConfigKey;
+    use crate::Format;
     use crate::spring::SpringError;
     use crate::write::{Layout, RenderError};
-    use crate::Format;
 
     impl Format {
         pub fn is_nested(self) -> bool { self.supports_nesting() }

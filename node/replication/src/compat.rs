@@ -10,15 +10,15 @@ pub(crate) mod leader { pub use crate::leader::{leader_retry_delay as retry_afte
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
+    use std::time::Duration;
     use confman_core::ids::LogPosition;
     use confman_core::outcome::{Outcome, Rejection};
-    use crate::NodeId;
-    use crate::membership::{JoinDecision, MembershipAction, ObservedMembership, RemovalPlan, ReplacementAction};
-    use crate::write::{ProposeError, RetryAction, RetryPolicy, WriteAttempt};
     use openraft::RaftTypeConfig;
     use openraft::errors::Fatal;
     use openraft::raft::WriteResult;
-    use std::time::Duration;
+    use crate::NodeId;
+    use crate::membership::{JoinDecision, MembershipAction, ObservedMembership, RemovalPlan, ReplacementAction};
+    use crate::write::{ProposeError, RetryAction, RetryPolicy, WriteAttempt};
 
     impl RetryPolicy {
         pub fn after(&mut self, attempt: &WriteAttempt, elapsed: Duration) -> RetryAction { self.next_action(attempt, elapsed) }

@@ -6,14 +6,13 @@ pub(crate) mod root { pub use crate::{NamespaceDocument as NamespaceObject, Open
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
-    use confman_core::schema_text::StoredSchemaTexts;
-    use crate::NamespaceDocument;
+    use std::sync::Arc;
     use confman_core::digest::Digest;
     use confman_core::ids::ConfigKey;
     use confman_core::schema::Violation;
+    use confman_core::schema_text::StoredSchemaTexts;
     use confman_core::value::ConfigValue;
-    use crate::{SchemaBreakage, CompiledSchema, NamespaceDocument, OpenRequestChange, SchemaCache, SchemaError, SchemaSet, SchemaValue};
-    use std::sync::Arc;
+    use crate::{CompiledSchema, NamespaceDocument, OpenRequestChange, SchemaBreakage, SchemaCache, SchemaError, SchemaSet, SchemaValue};
 
     impl NamespaceDocument {
         #[must_use] pub fn after(&self, key: &ConfigKey, value: Option<SchemaValue>) -> Self { self.with_change(key, value) }

@@ -23,7 +23,10 @@ pub(crate) mod writer { pub use crate::writer::WriteOutcome as Attempt; }
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
+    use std::collections::BTreeMap;
+    use std::time::Duration;
     use confman_replication::membership::VolumeInfo;
+    use rand::rngs::SmallRng;
     use crate::clients::Client;
     use crate::cluster::Cluster;
     use crate::cluster::network::Links;
@@ -34,9 +37,6 @@ mod methods {
     use crate::record::Record;
     use crate::run::Report;
     use crate::state::{SharedState, StateMachine};
-    use rand::rngs::SmallRng;
-    use std::collections::BTreeMap;
-    use std::time::Duration;
 
     impl Client {
         pub async fn work( self) { self.run().await; }

@@ -21,22 +21,19 @@ pub(crate) mod snapshot { pub use crate::snapshot::{FILES_DIR_NAME as FILES, MAN
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
+    use std::path::{Path, PathBuf};
+    use std::sync::Arc;
+    use std::time::Duration;
     use confman_core::entry::Version;
     use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId};
     use confman_core::proposal::Checkpoint;
     use confman_core::publish_request::PublishRequest;
-    use crate::{ApplyObserver, PageBudget, ReadError};
-    use crate::backup::{BackupContents, BackupError, BackupSource};
-    use crate::codec::LiveRowHead;
-    use std::path::Path;
-    use std::sync::Arc;
     use tokio::sync::watch;
-    use crate::{EncodedProposal, Restore, SnapshotInbox, SnapshotManifest, StateReader, StoreStats};
-    use crate::codec::InlineLiveRow;
+    use crate::{ApplyObserver, EncodedProposal, PageBudget, ReadError, Restore, SnapshotInbox, SnapshotManifest, StateReader, StoreStats};
+    use crate::backup::{BackupContents, BackupError, BackupSource};
+    use crate::codec::{InlineLiveRow, LiveRowHead};
     use crate::keys::Family;
     use crate::types::NodeId;
-    use std::path::PathBuf;
-    use std::time::Duration;
 
     impl EncodedProposal {
         pub fn is_empty(&self) -> bool { self.as_bytes().is_empty() }

@@ -80,7 +80,7 @@ where
     PossibleValuesParser::new(T::VARIANTS.iter().copied()).try_map(|name| name.parse::<T>())
 }
 
-struct SourceFile {
+struct LoadedFile {
     name: String,
     bytes: Vec<u8>,
     key: Option<String>,
@@ -140,7 +140,7 @@ impl Files {
     }
 
     /// Adds the files of `directory` to `files`. `parents` is its path relative to the `--from-file` directory.
-    fn add_directory(&self, directory: &Path, parents: &[String], files: &mut Vec<SourceFile>) -> Result<(), Failure> {
+    fn add_directory(&self, directory: &Path, parents: &[String], files: &mut Vec<LoadedFile>) -> Result<(), Failure> {
         let entries = directory.read_dir().and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let mut entries = entries.map_err(|error| read_error(directory, &error))?;
         entries.sort_by_key(std::fs::DirEntry::file_name);
@@ -186,11 +186,11 @@ fn read_error(path: &Path, why: &dyn std::fmt::Display) -> Failure {
     FailureKind::Usage.with_message(format!("cannot read {}: {why}", path.display()))
 }
 
-fn load_file(path: &Path, key: Option<String>) -> Result<SourceFile, Failure> {
+fn load_file(path: &Path, key: Option<String>) -> Result<LoadedFile, Failure> {
     // One byte over the limit is enough for the importer to reject the file.
     let bytes = read_file_or_stdin(path, limits::MAX_FILE_BYTES as u64 + 1)?;
     let name = path.display().to_string();
-    Ok(SourceFile { name, bytes, key })
+    Ok(LoadedFile { name, bytes, key })
 }
 
 /// Reads at most `max_bytes` of `file`, or of standard input if `file` is `-`.
@@ -205,14 +205,14 @@ pub(crate) fn read_file_or_stdin(file: &Path, max_bytes: u64) -> Result<Vec<u8>,
     Ok(bytes)
 }
 
-async fn load_config_map(connection: &Connection, name: &str) -> Result<Vec<SourceFile>, Failure> {
+async fn load_config_map(connection: &Connection, name: &str) -> Result<Vec<LoadedFile>, Failure> {
     let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
     let what = format!("read ConfigMap {name} in namespace {}", connection.namespace);
     let found = api.get(name).await.map_err(|error| kube_failure(&what, &error))?;
     let (texts, binary) = (found.data.unwrap_or_default(), found.binary_data.unwrap_or_default());
     let texts = texts.into_iter().map(|(key, text)| (key, text.into_bytes()));
     let binary = binary.into_iter().map(|(key, bytes)| (key, bytes.0));
-    let files = texts.chain(binary).map(|(key, bytes)| SourceFile {
+    let files = texts.chain(binary).map(|(key, bytes)| LoadedFile {
         name: format!("configmap/{name}/{key}"),
         bytes,
         key: Some(key),

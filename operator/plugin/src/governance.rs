@@ -85,7 +85,7 @@ macro_rules! governance_state {
                 reviews: &status.reviews,
                 rejected_reviews: &status.refused_reviews,
                 conditions: &status.conditions,
-                stamp: status.governance_stamp.as_deref(),
+                applied_stamp_digest: status.governance_stamp.as_deref(),
             })
     };
 }
