@@ -108,12 +108,13 @@ spec:
                 type: string
               freeze:
                 description: |-
-                  Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes
-                  immediately. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
+                  Change freeze: stops publishing in this namespace and all descendants. Approved requests wait, and undo still
+                  works. `{}` freezes immediately. Lifting a freeze early needs approval; see
+                  `docs/guides/undo-and-scheduling.md`.
                 nullable: true
                 properties:
                   from:
-                    description: 'Start, in RFC 3339. Default: now.'
+                    description: 'When the freeze starts, as an RFC 3339 time. Default: now.'
                     maxLength: 64
                     nullable: true
                     type: string
@@ -123,15 +124,15 @@ spec:
                     nullable: true
                     type: string
                   until:
-                    description: 'End, in RFC 3339. Default: until the freeze is removed.'
+                    description: 'When the freeze ends, as an RFC 3339 time. Default: it lasts until it is removed.'
                     maxLength: 64
                     nullable: true
                     type: string
                 type: object
               historyRetention:
                 description: |-
-                  Retention of old versions. A version is deleted only when it exceeds both limits. Default: inherited from the
-                  parent, else keep all.
+                  Retention of old versions. A version is deleted only when it exceeds both the version limit and the age limit.
+                  Default: inherited from the parent, else keep all.
                 nullable: true
                 properties:
                   days:
@@ -153,11 +154,11 @@ spec:
               inherit:
                 default: true
                 description: |-
-                  Whether the namespace inherits roles, schemas and values from its ancestors. Their workflow applies either way.
-                  Default: true.
+                  Whether the namespace inherits roles, schemas and values from its ancestors. The ancestors' workflow applies
+                  even if this is false. Default: true.
                 type: boolean
               owner:
-                description: 'Contact of the owning team: at most 256 bytes.'
+                description: 'Contact details of the team that owns the namespace: at most 256 bytes.'
                 maxLength: 256
                 nullable: true
                 type: string
@@ -183,8 +184,8 @@ spec:
                       type: string
                     dialect:
                       description: |-
-                        The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
-                        Default: `sh`.
+                        The parser that a `dotenv` file is quoted for: `sh` (a POSIX shell), `docker` (Docker and kustomize) or `node`
+                        (Node.js). See `docs/reference/formats.md`. Default: `sh`.
                       enum:
                       - sh
                       - docker
@@ -192,7 +193,7 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'Include inherited values. Default: false.'
+                      description: 'Whether to include inherited values. Default: false.'
                       nullable: true
                       type: boolean
                     fileName:
@@ -205,7 +206,7 @@ spec:
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
                       type: string
                     format:
-                      description: '`keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
+                      description: 'File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
                       enum:
                       - keys
                       - json
@@ -220,7 +221,7 @@ spec:
                       nullable: true
                       properties:
                         bake:
-                          description: 'How long all stages must stay healthy after the last has passed. Default: `10m`.'
+                          description: 'Bake time: how long all stages must stay healthy after the last stage has passed. Default: `10m`.'
                           maxLength: 32
                           nullable: true
                           pattern: ^([0-9]+[dhms])+$
@@ -250,7 +251,9 @@ spec:
                                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                                       type: string
                                     query:
-                                      description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                                      description: |-
+                                        `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                                        the result must be within the threshold.
                                       maxLength: 1024
                                       minLength: 1
                                       type: string
@@ -283,8 +286,8 @@ spec:
                                 type: string
                               soak:
                                 description: |-
-                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time of two
-                                  liveness failures, and at least `2m`.
+                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time that the
+                                  stage's slowest liveness probe takes to kill a container twice, and at least `2m`.
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -297,7 +300,7 @@ spec:
                                   description: A workload in the same Kubernetes namespace.
                                   properties:
                                     kind:
-                                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                                       enum:
                                       - Deployment
                                       - StatefulSet
@@ -396,12 +399,12 @@ spec:
                     nullable: true
                     properties:
                       digest:
-                        description: 'SHA-256 of the entry, as from `sha256sum`: `sha256:` and 64 hex digits.'
+                        description: 'SHA-256 of the entry: `sha256:` followed by the 64 hex digits that `sha256sum` prints.'
                         maxLength: 71
                         pattern: ^sha256:[0-9a-f]{64}$
                         type: string
                       key:
-                        description: Key of the entry, such as `schema.json`, with JSON text of at most 1 MiB.
+                        description: Key of the `ConfigMap` entry, such as `schema.json`. The entry holds JSON text of at most 1 MiB.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[-._a-zA-Z0-9]+$
@@ -433,7 +436,7 @@ spec:
                         minLength: 1
                         type: string
                       revision:
-                        description: Revision number, from 1.
+                        description: Revision number of the schema, starting at 1.
                         format: int64
                         minimum: 1.0
                         type: integer
@@ -477,7 +480,9 @@ spec:
                           pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                           type: string
                         query:
-                          description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                          description: |-
+                            `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                            the result must be within the threshold.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -499,7 +504,7 @@ spec:
                       description: A workload in the same Kubernetes namespace.
                       properties:
                         kind:
-                          description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                           enum:
                           - Deployment
                           - StatefulSet
@@ -567,8 +572,8 @@ spec:
                     secretRef:
                       description: |-
                         Secret in the same Kubernetes namespace, labelled `confman.io/use: webhook`. Its entries are `key` (one to four
-                        signing keys, each a line of `whsec_` and base64), `namespace` (the path that may use it, with its descendants)
-                        and, for `{secret}`, `token`.
+                        signing keys, one per line, each `whsec_` followed by base64), `namespace` (the config namespace that may use
+                        the Secret, along with its descendants) and `token` (the value of `{secret}`, if that is used).
                       properties:
                         name:
                           description: Name of the Secret.
@@ -580,7 +585,9 @@ spec:
                       - name
                       type: object
                     url:
-                      description: An https URL with a public address. `{secret}` in its path or query is replaced by the Secret's `token`.
+                      description: |-
+                        The https URL that receives the events; its host must have a public address. `{secret}` in the path or query is
+                        replaced by the Secret's `token`.
                       maxLength: 2048
                       minLength: 1
                       type: string
@@ -654,8 +661,8 @@ spec:
                     type: boolean
                   publish:
                     description: |-
-                      `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
-                      `automatic`.
+                      How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+                      inherited, else `automatic`.
                     enum:
                     - automatic
                     - manual
@@ -669,8 +676,8 @@ spec:
                     type: boolean
                   rollback:
                     description: |-
-                      `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
-                      else `reviewed`.
+                      Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+                      approval. Default: inherited, else `reviewed`.
                     enum:
                     - instant
                     - reviewed
@@ -678,8 +685,8 @@ spec:
                     type: string
                   warnings:
                     description: |-
-                      `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
-                      else `warn`.
+                      Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
+                      Default: inherited, else `warn`.
                     enum:
                     - warn
                     - deny
@@ -704,7 +711,7 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
+                  Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
                   `Delivered`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
@@ -826,8 +833,8 @@ spec:
                       type: string
                     dialect:
                       description: |-
-                        The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
-                        Default: `sh`.
+                        The parser that a `dotenv` file is quoted for: `sh` (a POSIX shell), `docker` (Docker and kustomize) or `node`
+                        (Node.js). See `docs/reference/formats.md`. Default: `sh`.
                       enum:
                       - sh
                       - docker
@@ -835,7 +842,7 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'Include inherited values. Default: false.'
+                      description: 'Whether to include inherited values. Default: false.'
                       nullable: true
                       type: boolean
                     fileName:
@@ -848,7 +855,7 @@ spec:
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
                       type: string
                     format:
-                      description: '`keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
+                      description: 'File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
                       enum:
                       - keys
                       - json
@@ -863,7 +870,7 @@ spec:
                       nullable: true
                       properties:
                         bake:
-                          description: 'How long all stages must stay healthy after the last has passed. Default: `10m`.'
+                          description: 'Bake time: how long all stages must stay healthy after the last stage has passed. Default: `10m`.'
                           maxLength: 32
                           nullable: true
                           pattern: ^([0-9]+[dhms])+$
@@ -893,7 +900,9 @@ spec:
                                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                                       type: string
                                     query:
-                                      description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                                      description: |-
+                                        `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                                        the result must be within the threshold.
                                       maxLength: 1024
                                       minLength: 1
                                       type: string
@@ -926,8 +935,8 @@ spec:
                                 type: string
                               soak:
                                 description: |-
-                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time of two
-                                  liveness failures, and at least `2m`.
+                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time that the
+                                  stage's slowest liveness probe takes to kill a container twice, and at least `2m`.
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -940,7 +949,7 @@ spec:
                                   description: A workload in the same Kubernetes namespace.
                                   properties:
                                     kind:
-                                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                                       enum:
                                       - Deployment
                                       - StatefulSet
@@ -981,12 +990,12 @@ spec:
                 maxItems: 16
                 type: array
               refusedReviews:
-                description: Reviews that the nodes rejected, with the reason.
+                description: Reviews that the nodes did not accept, with the reason.
                 items:
-                  description: A review that the nodes rejected.
+                  description: A review that the nodes did not accept.
                   properties:
                     decision:
-                      description: The `decision` of the rejected review.
+                      description: The `decision` of the review that was not accepted.
                       maxLength: 32
                       type: string
                     message:
@@ -1019,7 +1028,9 @@ spec:
                 x-kubernetes-list-type: map
               reviews:
                 default: []
-                description: Reviews of `governance`. Each admin approves or rejects it by adding one entry in their own name.
+                description: |-
+                  Reviews of the pending change in `governance`. Each admin approves or rejects it by adding one entry in their
+                  own name.
                 items:
                   description: One person's review.
                   properties:
@@ -1058,7 +1069,7 @@ spec:
                           maxLength: 64
                           type: string
                         groups:
-                          description: Groups other than `system:*`.
+                          description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                           items:
                             maxLength: 256
                             type: string
@@ -1077,7 +1088,7 @@ spec:
                           maxLength: 256
                           type: string
                         signature:
-                          description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                          description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                           maxLength: 88
                           type: string
                         time:
@@ -1114,7 +1125,7 @@ spec:
                 - reviewer
                 x-kubernetes-list-type: map
               revision:
-                description: Log index of the last change.
+                description: Raft log index of the namespace's last change.
                 format: int64
                 nullable: true
                 type: integer
@@ -1124,17 +1135,17 @@ spec:
                   description: The progress of one projection's rollout.
                   properties:
                     bakingSince:
-                      description: Time since which all stages have had the content and been healthy. The bake is measured from it.
+                      description: Time since which all stages have had the content and been healthy. The bake period starts at this time.
                       nullable: true
                       type: string
                     blocked:
-                      description: Why the content cannot be read or written.
+                      description: Why the operator cannot read or write the projected content.
                       nullable: true
                       type: string
                     changes:
                       description: |-
-                        Log indexes of the most recent changes in this rollout. A publish that replaces one of them does not wait for
-                        the rollout to finish.
+                        Log indexes of the most recent changes that this rollout delivers. A newer publish normally waits for the
+                        rollout to finish, but not if it overwrites one of these changes.
                       items:
                         format: int64
                         type: integer
@@ -1146,7 +1157,7 @@ spec:
                       description: Digest of the content that is being rolled out.
                       type: string
                     firstRevision:
-                      description: Log index at which the rollout was configured. Earlier changes restarted nothing.
+                      description: Log index at which the rollout was configured. Changes before this index did not restart any workload.
                       format: int64
                       type: integer
                     lastGood:
@@ -1154,7 +1165,7 @@ spec:
                       nullable: true
                       properties:
                         digest:
-                          description: Digest of the content; empty if an earlier release did not retain it.
+                          description: Digest of the content; empty if an earlier operator release did not retain the content.
                           type: string
                         revision:
                           description: Log index of the content.
@@ -1185,7 +1196,7 @@ spec:
                       - reason
                       type: object
                     replaced:
-                      description: Log indexes of the most recent changes that were replaced before their rollout had finished.
+                      description: Log indexes of the most recent changes that were overwritten before their rollout had finished.
                       items:
                         format: int64
                         type: integer
@@ -1220,7 +1231,7 @@ spec:
                               description: The last result of a check.
                               properties:
                                 breaches:
-                                  description: Number of consecutive breaches.
+                                  description: Number of consecutive evaluations in which the check was beyond its threshold.
                                   format: int32
                                   type: integer
                                 checkedAt:
@@ -1232,7 +1243,9 @@ spec:
                                   nullable: true
                                   type: string
                                 failedBefore:
-                                  description: Whether the check already breached in the minute before the change. If so, it triggers no undo.
+                                  description: |-
+                                    Whether the check was already beyond its threshold in the minute before the change. If so, the check does not
+                                    trigger an undo.
                                   nullable: true
                                   type: boolean
                                 interruptions:
@@ -1250,7 +1263,7 @@ spec:
                                   nullable: true
                                   type: string
                                 state:
-                                  description: '`Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
+                                  description: 'State of the check: `Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
                                   enum:
                                   - Pending
                                   - Passing
@@ -1300,7 +1313,9 @@ spec:
                               type: string
                             type: array
                           restart:
-                            description: Value of the pod template annotation `confman.io/config-revision`, until the stage passes.
+                            description: |-
+                              Value that the operator writes to the pod template annotation `confman.io/config-revision` to restart the
+                              stage's workloads. Cleared when the stage passes.
                             nullable: true
                             type: string
                           restoredAt:
@@ -1314,7 +1329,7 @@ spec:
                             format: int64
                             type: integer
                           soakingSince:
-                            description: Time since which the stage has been continuously healthy. The soak is measured from it.
+                            description: Time since which the stage has been continuously healthy. The soak period starts at this time.
                             nullable: true
                             type: string
                           startedAt:
@@ -1322,7 +1337,7 @@ spec:
                             nullable: true
                             type: string
                           untested:
-                            description: Whether the stage passed without running a pod.
+                            description: Whether the stage passed although none of its pods ran the change.
                             type: boolean
                           workloads:
                             description: The progress of the stage's workloads.
@@ -1330,7 +1345,7 @@ spec:
                               description: The progress of one workload in adopting the content of its stage.
                               properties:
                                 crashLoop:
-                                  description: Which pod is crash-looping, while no change is being monitored.
+                                  description: Describes a pod that is crash-looping while no change is being monitored.
                                   nullable: true
                                   type: string
                                 denial:
@@ -1350,7 +1365,7 @@ spec:
                                   format: int32
                                   type: integer
                                 kind:
-                                  description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                                  description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                                   enum:
                                   - Deployment
                                   - StatefulSet
@@ -1364,7 +1379,9 @@ spec:
                                   description: Name of the workload.
                                   type: string
                                 readyPods:
-                                  description: Timestamps of the pods as of the last time that all were ready.
+                                  description: |-
+                                    Pod timestamps recorded when all pods were last ready. The operator compares against them to detect
+                                    interruptions.
                                   nullable: true
                                   properties:
                                     changedAt:
@@ -1378,7 +1395,7 @@ spec:
                                   - createdAt
                                   type: object
                                 state:
-                                  description: '`Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                                  description: 'State of the workload: `Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                                   enum:
                                   - Waiting
                                   - RollingOut
@@ -1444,8 +1461,8 @@ spec:
                 type: array
               signedGovernanceStamp:
                 description: |-
-                  Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
-                  references this digest as its predecessor.
+                  Digest of the governance stamp in effect as admission signed it. Set if the stamp's annotation holds a MAC
+                  instead of the signature. The next stamp references this digest as its predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -1479,7 +1496,9 @@ spec:
                           pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                           type: string
                         query:
-                          description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                          description: |-
+                            `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                            the result must be within the threshold.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -1501,7 +1520,7 @@ spec:
                       description: A workload in the same Kubernetes namespace.
                       properties:
                         kind:
-                          description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                           enum:
                           - Deployment
                           - StatefulSet
@@ -1537,7 +1556,7 @@ spec:
                       description: The last result of a check.
                       properties:
                         breaches:
-                          description: Number of consecutive breaches.
+                          description: Number of consecutive evaluations in which the check was beyond its threshold.
                           format: int32
                           type: integer
                         checkedAt:
@@ -1549,7 +1568,9 @@ spec:
                           nullable: true
                           type: string
                         failedBefore:
-                          description: Whether the check already breached in the minute before the change. If so, it triggers no undo.
+                          description: |-
+                            Whether the check was already beyond its threshold in the minute before the change. If so, the check does not
+                            trigger an undo.
                           nullable: true
                           type: boolean
                         interruptions:
@@ -1567,7 +1588,7 @@ spec:
                           nullable: true
                           type: string
                         state:
-                          description: '`Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
+                          description: 'State of the check: `Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
                           enum:
                           - Pending
                           - Passing
@@ -1620,7 +1641,7 @@ spec:
                       type: string
                     type: array
                   replaced:
-                    description: Log indexes of the newest changes that were replaced during their bake.
+                    description: Log indexes of the newest changes that were overwritten during their bake.
                     items:
                       format: int64
                       type: integer
@@ -1631,12 +1652,12 @@ spec:
                     type: integer
                   startedAt:
                     description: |-
-                      Publish time of the first change that a failure would be blamed on. Checks use the minute before as their
+                      Publish time of the first change after `suspectsAfter`. Checks use the minute before this time as their
                       baseline.
                     nullable: true
                     type: string
                   suspectsAfter:
-                    description: A failure is blamed on the changes after this log index.
+                    description: Log index after which changes are held responsible if the watch fails.
                     format: int64
                     type: integer
                   workloads:
@@ -1645,7 +1666,7 @@ spec:
                       description: The progress of one workload in adopting the content of its stage.
                       properties:
                         crashLoop:
-                          description: Which pod is crash-looping, while no change is being monitored.
+                          description: Describes a pod that is crash-looping while no change is being monitored.
                           nullable: true
                           type: string
                         denial:
@@ -1665,7 +1686,7 @@ spec:
                           format: int32
                           type: integer
                         kind:
-                          description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                           enum:
                           - Deployment
                           - StatefulSet
@@ -1679,7 +1700,9 @@ spec:
                           description: Name of the workload.
                           type: string
                         readyPods:
-                          description: Timestamps of the pods as of the last time that all were ready.
+                          description: |-
+                            Pod timestamps recorded when all pods were last ready. The operator compares against them to detect
+                            interruptions.
                           nullable: true
                           properties:
                             changedAt:
@@ -1693,7 +1716,7 @@ spec:
                           - createdAt
                           type: object
                         state:
-                          description: '`Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                          description: 'State of the workload: `Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                           enum:
                           - Waiting
                           - RollingOut
@@ -1807,7 +1830,7 @@ spec:
                 description: Map of key to bytes in base64.
                 type: object
               edit:
-                description: The last edit of the values. Written by admission only.
+                description: Metadata of the last edit of the values. Written by admission only.
                 nullable: true
                 properties:
                   autoUndo:
@@ -1819,7 +1842,7 @@ spec:
                       type: string
                     type: array
                   deletes:
-                    description: The keys that `prune` deletes.
+                    description: The keys that the edit deletes because `prune` is set.
                     items:
                       type: string
                     type: array
@@ -1840,7 +1863,7 @@ spec:
                         maxLength: 64
                         type: string
                       groups:
-                        description: Groups other than `system:*`.
+                        description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                         items:
                           maxLength: 256
                           type: string
@@ -1858,12 +1881,12 @@ spec:
                         type: string
                       signature:
                         default: ''
-                        description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                        description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                         maxLength: 88
                         type: string
                       specDigest:
                         default: ''
-                        description: Digest of the rest of the spec.
+                        description: Digest of the spec, excluding `requestedBy`.
                         maxLength: 71
                         type: string
                       time:
@@ -1911,7 +1934,9 @@ spec:
                 - name
                 type: object
               onBehalfOf:
-                description: User names of the authors of the last edit, who cannot approve it. Adding one replaces an open request.
+                description: |-
+                  User names of the authors of the last edit, who cannot approve it. Adding a name replaces the open request
+                  with a new one.
                 items:
                   maxLength: 256
                   minLength: 1
@@ -1947,7 +1972,9 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               values:
-                description: Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
+                description: |-
+                  Map of key to a JSON value that contains no `null`. At most 128 KiB per value, and 1 MiB for all values
+                  together.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -1961,7 +1988,9 @@ spec:
             nullable: true
             properties:
               conditions:
-                description: '`Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`, `Stalled`.'
+                description: |-
+                  Conditions: `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
+                  `Stalled` and, with rollouts or a watch, `Delivered`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -2009,7 +2038,7 @@ spec:
                       format: int32
                       type: integer
                     kind:
-                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                       enum:
                       - Deployment
                       - StatefulSet
@@ -2026,7 +2055,7 @@ spec:
                       description: Name of the stage.
                       type: string
                     state:
-                      description: '`Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                      description: 'State of the change in this workload: `Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                       enum:
                       - Waiting
                       - RollingOut
@@ -2053,7 +2082,9 @@ spec:
                   type: string
                 type: array
               effective:
-                description: '`status.effective` of the request for the last edit: the keys whose old or new value is inherited.'
+                description: |-
+                  The keys of the last edit whose old or new value is inherited. Copied from `status.effective` of the edit's
+                  request.
                 items:
                   maxLength: 2048
                   type: string
@@ -2065,7 +2096,9 @@ spec:
                 nullable: true
                 type: integer
               publishedEdit:
-                description: '`spec.edit.requestedBy.nonce` of the last edit that was published, or whose values were already live.'
+                description: |-
+                  Identifies the last edit that was published, or whose values were already live, by its
+                  `spec.edit.requestedBy.nonce`.
                 nullable: true
                 type: string
               publishedKeys:
@@ -2088,8 +2121,8 @@ spec:
                   properties:
                     code:
                       description: |-
-                        `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-                        `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
+                        Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
+                        `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
                         `TooManyWarnings`.
                       maxLength: 64
                       type: string
@@ -2168,9 +2201,9 @@ spec:
             properties:
               adoptClusterId:
                 description: |-
-                  ID of a deleted cluster of this name whose retained Secrets and volumes this one adopts, with all data. The
-                  stored `rootAdmins`, `defaults` and `identity` stay in effect. Keep it in the spec; it is immutable once the
-                  cluster runs.
+                  ID of a deleted cluster of the same name. This cluster adopts its retained Secrets and volumes, with all data,
+                  and the stored `rootAdmins`, `defaults` and `identity` stay in effect. Leave the field in the spec: it is
+                  immutable after bootstrap.
                 maxLength: 64
                 nullable: true
                 pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-[0-9]+)?$
@@ -2181,8 +2214,8 @@ spec:
                 properties:
                   apiKeysSecretRef:
                     description: |-
-                      Secret with one entry per API key: the key's name, and `sha256:HEX` of its text (`confman-node keys`). Default:
-                      `CLUSTER-api-keys`, if it exists.
+                      Secret with one entry per API key. An entry is named after the key and holds its hash as `sha256:HEX`; see
+                      `confman-node keys`. Default: `CLUSTER-api-keys`, if it exists.
                     nullable: true
                     properties:
                       name:
@@ -2235,8 +2268,8 @@ spec:
                         type: object
                       url:
                         description: |-
-                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
-                          `file:///DIRECTORY` with `claimName`.
+                          URL of the location: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`,
+                          `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///DIRECTORY` with `claimName`.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -2345,8 +2378,8 @@ spec:
                         type: boolean
                       publish:
                         description: |-
-                          `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
-                          `automatic`.
+                          How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+                          inherited, else `automatic`.
                         enum:
                         - automatic
                         - manual
@@ -2360,8 +2393,8 @@ spec:
                         type: boolean
                       rollback:
                         description: |-
-                          `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
-                          else `reviewed`.
+                          Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+                          approval. Default: inherited, else `reviewed`.
                         enum:
                         - instant
                         - reviewed
@@ -2369,8 +2402,8 @@ spec:
                         type: string
                       warnings:
                         description: |-
-                          `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
-                          else `warn`.
+                          Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
+                          Default: inherited, else `warn`.
                         enum:
                         - warn
                         - deny
@@ -2412,8 +2445,9 @@ spec:
                 x-kubernetes-list-type: map
               encryptionKeySecretRef:
                 description: |-
-                  Secret with the encryption keys for secret values. Its `keys` entry has `NAME:BASE64` lines of 32 random bytes;
-                  the first encrypts and all decrypt. Without it, nodes reject values that need encryption.
+                  Secret with the encryption keys for secret values. Its `keys` entry has one `NAME:BASE64` line per key of 32
+                  random bytes. The first key encrypts, and every key can decrypt. Without this Secret, nodes reject values that
+                  need encryption.
                 nullable: true
                 properties:
                   name:
@@ -2433,7 +2467,7 @@ spec:
                   aliases:
                     additionalProperties:
                       type: string
-                    description: Map of login to person, both as subjects, so that several logins count as one person.
+                    description: Map of a login's subject to the subject of its person, so that several logins count as one person.
                     maxProperties: 256
                     type: object
                   anonymousReads:
@@ -2442,9 +2476,9 @@ spec:
                     type: boolean
                   awsRoles:
                     description: |-
-                      ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text.
-                      The session name identifies the person across roles. Sessions of other roles count as machines. The `EKS` preset
-                      adds the roles of IAM Identity Center.
+                      ARNs of the AWS IAM roles whose trust policy forces the session name to be the user's name; `*` matches any
+                      text. The session name then identifies the person across these roles. Sessions of other roles count as machines.
+                      The `EKS` preset adds the roles of IAM Identity Center.
                     items:
                       maxLength: 256
                       minLength: 1
@@ -2471,8 +2505,8 @@ spec:
                     type: array
                   humans:
                     description: |-
-                      Which users count as people; only people can approve. Default: all but known machine and shared admin names, as
-                      `preset` defines them.
+                      Which users count as people; only people can approve. Default: every user except the machine and shared admin
+                      accounts that `preset` knows.
                     nullable: true
                     properties:
                       exclude:
@@ -2486,8 +2520,9 @@ spec:
                         type: array
                       include:
                         description: |-
-                          Up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*` matches any text. Bare IDs
-                          need a group or a pattern more specific than `user:*` and `user:REALM/*`. Default: `user:*`.
+                          Users that count as people: up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*`
+                          matches any text. A user name that is a bare ID counts only through a group, or through a pattern more specific
+                          than `user:*` and `user:REALM/*`. Default: `user:*`.
                         items:
                           maxLength: 256
                           minLength: 1
@@ -2653,7 +2688,7 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               limits:
-                description: Disk, login, connection and watch limits of each node.
+                description: Per-node limits on disk usage, failed logins, connections and watch streams.
                 nullable: true
                 properties:
                   diskReserveBytes:
@@ -2667,8 +2702,8 @@ spec:
                     type: integer
                   loginFailures:
                     description: |-
-                      Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled. Default:
-                      20.
+                      Number of failed logins from one address after which further invalid credentials from it get 429. Valid
+                      credentials are never throttled. Default: 20.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -2683,8 +2718,8 @@ spec:
                     type: integer
                   maxConnectionsPerAddress:
                     description: |-
-                      Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free,
-                      so at most half.
+                      Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as the node
+                      still has free, so at most half of `maxConnections`.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -2746,7 +2781,9 @@ spec:
                     pattern: ^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/|/ui/?)?$
                     type: string
                   egressProxy:
-                    description: HTTP proxy for OIDC signing keys, webhooks and backups. Peers, loopback, Services and cloud credential endpoints bypass it.
+                    description: |-
+                      HTTP proxy through which nodes fetch OIDC signing keys, send webhooks and store backups. Traffic to peers,
+                      loopback, Services and cloud credential endpoints bypasses it.
                     nullable: true
                     properties:
                       credentialsSecretRef:
@@ -2778,8 +2815,9 @@ spec:
                         type: string
                       webhookHosts:
                         description: |-
-                          Webhook hosts that are sent to the proxy by name, such as `hooks.slack.com` or `*.logic.azure.com`: at most 64. Nodes cannot check
-                          their addresses, so list only domains that you trust. Other hosts are resolved and checked by the node, and sent by address.
+                          Webhook hosts that nodes let the proxy resolve, such as `hooks.slack.com` or `*.logic.azure.com`: at most 64.
+                          Nodes cannot check the addresses of these hosts, so list only domains that you trust. For any other host, the
+                          node resolves the name, checks the address and gives the proxy that address.
                         items:
                           maxLength: 253
                           minLength: 1
@@ -2865,7 +2903,9 @@ spec:
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences. The scheduler adds up the weights of those that match.
+                            description: |-
+                              Preferred node selector terms. The scheduler scores each Kubernetes node by the total weight of the terms that
+                              it matches.
                             items:
                               description: A weighted node selector term.
                               properties:
@@ -2893,7 +2933,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -2926,7 +2966,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -2981,7 +3021,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -3014,7 +3054,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -3039,7 +3079,9 @@ spec:
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences. The scheduler adds up the weights of those that match.
+                            description: |-
+                              Preferred pod affinity terms. The scheduler scores each Kubernetes node by the weights of the terms that it
+                              satisfies.
                             items:
                               description: A weighted pod affinity term.
                               properties:
@@ -3047,7 +3089,9 @@ spec:
                                   description: The preferred pod affinity term.
                                   properties:
                                     labelSelector:
-                                      description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
+                                      description: |-
+                                        Selects the other pods by label. This cluster's pods have the cluster's name in the label
+                                        `app.kubernetes.io/instance`. Default: no pods.
                                       nullable: true
                                       properties:
                                         matchExpressions:
@@ -3069,7 +3113,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: Empty for `Exists` and `DoesNotExist`.
+                                                description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -3111,7 +3155,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: Empty for `Exists` and `DoesNotExist`.
+                                                description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -3161,10 +3205,12 @@ spec:
                           requiredDuringSchedulingIgnoredDuringExecution:
                             description: 'Hard requirements: a pod stays pending until all are met.'
                             items:
-                              description: A set of pods and a topology domain.
+                              description: 'A pod affinity term: the other pods to consider, and the topology domain in which to join or avoid them.'
                               properties:
                                 labelSelector:
-                                  description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
+                                  description: |-
+                                    Selects the other pods by label. This cluster's pods have the cluster's name in the label
+                                    `app.kubernetes.io/instance`. Default: no pods.
                                   nullable: true
                                   properties:
                                     matchExpressions:
@@ -3186,7 +3232,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -3228,7 +3274,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -3271,7 +3317,9 @@ spec:
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences. The scheduler adds up the weights of those that match.
+                            description: |-
+                              Preferred pod affinity terms. The scheduler scores each Kubernetes node by the weights of the terms that it
+                              satisfies.
                             items:
                               description: A weighted pod affinity term.
                               properties:
@@ -3279,7 +3327,9 @@ spec:
                                   description: The preferred pod affinity term.
                                   properties:
                                     labelSelector:
-                                      description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
+                                      description: |-
+                                        Selects the other pods by label. This cluster's pods have the cluster's name in the label
+                                        `app.kubernetes.io/instance`. Default: no pods.
                                       nullable: true
                                       properties:
                                         matchExpressions:
@@ -3301,7 +3351,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: Empty for `Exists` and `DoesNotExist`.
+                                                description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -3343,7 +3393,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: Empty for `Exists` and `DoesNotExist`.
+                                                description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -3393,10 +3443,12 @@ spec:
                           requiredDuringSchedulingIgnoredDuringExecution:
                             description: 'Hard requirements: a pod stays pending until all are met.'
                             items:
-                              description: A set of pods and a topology domain.
+                              description: 'A pod affinity term: the other pods to consider, and the topology domain in which to join or avoid them.'
                               properties:
                                 labelSelector:
-                                  description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
+                                  description: |-
+                                    Selects the other pods by label. This cluster's pods have the cluster's name in the label
+                                    `app.kubernetes.io/instance`. Default: no pods.
                                   nullable: true
                                   properties:
                                     matchExpressions:
@@ -3418,7 +3470,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -3460,7 +3512,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -3506,7 +3558,9 @@ spec:
                     maxProperties: 32
                     type: object
                   priorityClassName:
-                    description: Priority class of the pods. Choose a higher priority than that of the applications that read from them.
+                    description: |-
+                      Priority class of the pods. Choose a higher priority than that of the applications that read configuration from
+                      this cluster.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -3531,7 +3585,7 @@ spec:
                           nullable: true
                           type: string
                         operator:
-                          description: '`Exists` or `Equal`. Default: `Equal`.'
+                          description: 'How the taint is matched: `Exists` or `Equal`. Default: `Equal`.'
                           enum:
                           - Exists
                           - Equal
@@ -3582,8 +3636,8 @@ spec:
                 type: object
               prometheus:
                 description: |-
-                  The Prometheus that the operator queries for the checks of rollouts and watches. Admins of any namespace can read
-                  its metrics that way. Default: none, and checks block.
+                  The Prometheus that the operator queries for the checks of rollouts and watches. Through such checks, admins of
+                  any config namespace can read its metrics. Default: none, so a rollout or watch with checks is blocked.
                 nullable: true
                 properties:
                   secretRef:
@@ -3613,9 +3667,9 @@ spec:
                 properties:
                   electionTimeoutMilliseconds:
                     description: |-
-                      Minimum election timeout in milliseconds, at least twice the heartbeat interval; the maximum is 7/4 of it.
-                      Followers replace a leader that is silent for the sum of both. Raise it for high latency or stalling hosts.
-                      Default: 400.
+                      Minimum election timeout in milliseconds, at least twice the heartbeat interval. The maximum timeout is 7/4 of
+                      this value. Followers replace a leader that is silent for the minimum plus the maximum. Raise the value for high
+                      latency or stalling hosts. Default: 400.
                     format: int64
                     maximum: 10000.0
                     minimum: 100.0
@@ -3739,8 +3793,8 @@ spec:
                         type: object
                       url:
                         description: |-
-                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
-                          `file:///DIRECTORY` with `claimName`.
+                          URL of the location: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`,
+                          `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///DIRECTORY` with `claimName`.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -3884,16 +3938,16 @@ spec:
                   deletionPolicy:
                     default: Retain
                     description: |-
-                      What happens to a volume when the cluster is deleted or scaled down. `Retain`: it stays until a new node needs
-                      its name. `Delete`: it is deleted with its pod. Default: `Retain`.
+                      What happens to a volume when the cluster is deleted or scaled down. `Retain`: the volume stays until a new node
+                      needs a volume of the same name. `Delete`: the volume is deleted with its pod. Default: `Retain`.
                     enum:
                     - Retain
                     - Delete
                     type: string
                   lostAfterSeconds:
                     description: |-
-                      Seconds to wait after the only Kubernetes node that can mount a volume is removed, before the operator replaces
-                      the volume with an empty one. Default: 600.
+                      Seconds after which a volume counts as lost, once the only Kubernetes node that can mount it is removed. The
+                      operator then replaces the volume with an empty one. Default: 600.
                     format: int64
                     maximum: 604800.0
                     minimum: 0.0
@@ -3920,7 +3974,7 @@ spec:
                   ownNetworks:
                     description: |-
                       Your own public CIDRs that webhooks must not connect to, such as the IPv6 ranges of pods: at most 32. `allow`
-                      overrides it.
+                      takes precedence over this list.
                     items:
                       maxLength: 43
                       minLength: 1
@@ -3940,7 +3994,7 @@ spec:
             description: The observed state of a cluster.
             properties:
               clusterId:
-                description: ID of the cluster in its Raft log; set once, at bootstrap.
+                description: ID of the cluster, as recorded in its Raft log at bootstrap.
                 maxLength: 64
                 nullable: true
                 type: string
@@ -3951,9 +4005,10 @@ spec:
                 type: integer
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum), `AdmissionEnforced` (the
-                  admission policies and webhook are intact; otherwise the operator forwards no requests or reviews),
-                  `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (only people can approve).
+                  Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
+                  `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
+                  or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers` and `IdentityRules` (the identity rules
+                  let only people approve).
                 items:
                   properties:
                     lastTransitionTime:
@@ -4068,7 +4123,7 @@ spec:
                       description: Pod name.
                       type: string
                     role:
-                      description: '`Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.'
+                      description: 'Raft role: `Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.'
                       type: string
                     version:
                       description: Version of `confman-node`, if the node is reachable.
@@ -4095,12 +4150,12 @@ spec:
                 nullable: true
                 type: integer
               refusedReviews:
-                description: Reviews that the nodes rejected, with the reason.
+                description: Reviews that the nodes did not accept, with the reason.
                 items:
-                  description: A review that the nodes rejected.
+                  description: A review that the nodes did not accept.
                   properties:
                     decision:
-                      description: The `decision` of the rejected review.
+                      description: The `decision` of the review that was not accepted.
                       maxLength: 32
                       type: string
                     message:
@@ -4133,7 +4188,9 @@ spec:
                 x-kubernetes-list-type: map
               reviews:
                 default: []
-                description: Reviews of `governance`. Each root admin approves or rejects it by adding one entry in their own name.
+                description: |-
+                  Reviews of the pending change in `governance`. Each root admin approves or rejects it by adding one entry in
+                  their own name.
                 items:
                   description: One person's review.
                   properties:
@@ -4172,7 +4229,7 @@ spec:
                           maxLength: 64
                           type: string
                         groups:
-                          description: Groups other than `system:*`.
+                          description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                           items:
                             maxLength: 256
                             type: string
@@ -4191,7 +4248,7 @@ spec:
                           maxLength: 256
                           type: string
                         signature:
-                          description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                          description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                           maxLength: 88
                           type: string
                         time:
@@ -4229,13 +4286,13 @@ spec:
                 x-kubernetes-list-type: map
               signedGovernanceStamp:
                 description: |-
-                  Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
-                  references this digest as its predecessor.
+                  Digest of the governance stamp in effect as admission signed it. Set if the stamp's annotation holds a MAC
+                  instead of the signature. The next stamp references this digest as its predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
               term:
-                description: Raft term.
+                description: The current Raft term.
                 format: int64
                 nullable: true
                 type: integer
@@ -4298,7 +4355,7 @@ spec:
         description: Binds the user who creates it to a public key for ten minutes. Created by kubectl confman, deleted by admission.
         properties:
           spec:
-            description: A request that admission bind the caller to a public key. It contains nothing secret.
+            description: 'Requests a login: admission binds the caller''s identity to a public key. The spec contains nothing secret.'
             properties:
               clusterRef:
                 description: The cluster to log in to.
@@ -4377,7 +4434,9 @@ spec:
             nullable: true
             properties:
               stamp:
-                description: 'The signed login as JSON: write any text here and admission replaces it. Useless without the private key.'
+                description: |-
+                  The signed login as JSON. To obtain it, write any text to this field; admission replaces the text. The login is
+                  useless without the private key.
                 maxLength: 16384
                 nullable: true
                 type: string
@@ -4506,7 +4565,7 @@ spec:
                       minLength: 1
                       type: string
                     operation:
-                      description: '`Put`, `Delete` or `Rollback`. Default: `Put`.'
+                      description: 'The operation on the key: `Put`, `Delete` or `Rollback`. Default: `Put`.'
                       enum:
                       - Put
                       - Delete
@@ -4530,7 +4589,7 @@ spec:
                       nullable: true
                       type: integer
                     value:
-                      description: Any JSON value.
+                      description: The new value, as any JSON.
                       nullable: true
                       x-kubernetes-preserve-unknown-fields: true
                   required:
@@ -4540,7 +4599,7 @@ spec:
                 minItems: 1
                 type: array
               configSetRef:
-                description: The `ConfigSet` whose edit this is. Only the operator creates such requests.
+                description: The `ConfigSet` whose edit this request publishes. Only the operator creates such requests.
                 nullable: true
                 properties:
                   name:
@@ -4588,7 +4647,7 @@ spec:
                 nullable: true
                 type: string
               key:
-                description: 'The key: up to 253 bytes of visible characters and inner spaces, without `/`.'
+                description: 'The key to change: up to 253 bytes of visible characters and inner spaces, without `/`.'
                 maxLength: 253
                 type: string
               namespaceRef:
@@ -4604,7 +4663,7 @@ spec:
                 - name
                 type: object
               onBehalfOf:
-                description: User names of the people on whose behalf it is submitted. They cannot approve it.
+                description: User names of the people on whose behalf the request is submitted. They cannot approve it.
                 items:
                   maxLength: 256
                   minLength: 1
@@ -4639,7 +4698,7 @@ spec:
                     maxLength: 64
                     type: string
                   groups:
-                    description: Groups other than `system:*`.
+                    description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                     items:
                       maxLength: 256
                       type: string
@@ -4657,12 +4716,12 @@ spec:
                     type: string
                   signature:
                     default: ''
-                    description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                    description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                     maxLength: 88
                     type: string
                   specDigest:
                     default: ''
-                    description: Digest of the rest of the spec.
+                    description: Digest of the spec, excluding `requestedBy`.
                     maxLength: 71
                     type: string
                   time:
@@ -4709,7 +4768,7 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               value:
-                description: Any JSON value.
+                description: The new value, as any JSON.
                 nullable: true
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -4727,7 +4786,7 @@ spec:
           status:
             default:
               reviews: []
-            description: The reviews, and the state of the request in the Raft log.
+            description: 'The observed state of a request: its reviews, and its progress as recorded in the Raft log.'
             properties:
               baseVersions:
                 additionalProperties:
@@ -4738,7 +4797,9 @@ spec:
                 nullable: true
                 type: object
               conditions:
-                description: '`Ready` (published), `Reconciling`, `Stalled`.'
+                description: |-
+                  Conditions: `Ready` (the change is published), `Reconciling`, `Stalled` and, with rollouts or a watch,
+                  `Delivered`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -4791,7 +4852,7 @@ spec:
                       format: int32
                       type: integer
                     kind:
-                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                       enum:
                       - Deployment
                       - StatefulSet
@@ -4808,7 +4869,7 @@ spec:
                       description: Name of the stage.
                       type: string
                     state:
-                      description: '`Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                      description: 'State of the change in this workload: `Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                       enum:
                       - Waiting
                       - RollingOut
@@ -4854,8 +4915,8 @@ spec:
                 type: array
               eligibleApprovers:
                 description: |-
-                  Role subjects that may approve the request, such as `group:leads` or `user:bob`: the first 64. Empty once it is
-                  decided.
+                  Subjects whose role lets them approve the request, such as `group:leads` or `user:bob`: the first 64. Empty once
+                  the request is decided.
                 items:
                   maxLength: 600
                   type: string
@@ -4863,8 +4924,8 @@ spec:
                 type: array
               needsAdmin:
                 description: |-
-                  True while the request is open and would override a descendant's value as `final`. An admin of the config
-                  namespace and of its parent must then be among the approvers.
+                  True while the request is open and a `final` value in it would override a descendant's own value. The approvers
+                  must then include an admin of both the config namespace and its parent.
                 type: boolean
               observedGeneration:
                 description: The `metadata.generation` that this status describes.
@@ -4889,7 +4950,7 @@ spec:
                       format: int64
                       type: integer
                     step:
-                      description: '`Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.'
+                      description: 'Kind of step: `Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.'
                       type: string
                     term:
                       description: Raft term of the step's log entry.
@@ -4908,12 +4969,12 @@ spec:
                 maxItems: 64
                 type: array
               refusedReviews:
-                description: Reviews that the nodes rejected, with the reason.
+                description: Reviews that the nodes did not accept, with the reason.
                 items:
-                  description: A review that the nodes rejected.
+                  description: A review that the nodes did not accept.
                   properties:
                     decision:
-                      description: The `decision` of the rejected review.
+                      description: The `decision` of the review that was not accepted.
                       maxLength: 32
                       type: string
                     message:
@@ -4990,7 +5051,7 @@ spec:
                           maxLength: 64
                           type: string
                         groups:
-                          description: Groups other than `system:*`.
+                          description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                           items:
                             maxLength: 256
                             type: string
@@ -5009,7 +5070,7 @@ spec:
                           maxLength: 256
                           type: string
                         signature:
-                          description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                          description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                           maxLength: 88
                           type: string
                         time:
@@ -5053,7 +5114,9 @@ spec:
                 nullable: true
                 type: string
               undoUntil:
-                description: When the undo window of a published request ends. A later version of one of its keys also prevents the undo.
+                description: |-
+                  End of the undo window of a published request. The undo becomes impossible earlier if one of the request's keys
+                  gets a newer version.
                 maxLength: 32
                 nullable: true
                 type: string
@@ -5063,7 +5126,7 @@ spec:
                 nullable: true
                 type: string
               undone:
-                description: Set once the change is undone. `state` stays `Published`.
+                description: Details of the undo, once the change is undone. `state` stays `Published`.
                 nullable: true
                 properties:
                   by:
@@ -5106,8 +5169,8 @@ spec:
                   properties:
                     code:
                       description: |-
-                        `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-                        `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
+                        Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
+                        `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
                         `TooManyWarnings`.
                       maxLength: 64
                       type: string

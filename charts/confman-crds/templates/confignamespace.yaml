@@ -95,12 +95,13 @@ spec:
                 type: string
               freeze:
                 description: |-
-                  Stops publishing here and in all descendants: approved requests wait, and undo still works. `{}` freezes
-                  immediately. Lifting it early needs approval; see `docs/guides/undo-and-scheduling.md`.
+                  Change freeze: stops publishing in this namespace and all descendants. Approved requests wait, and undo still
+                  works. `{}` freezes immediately. Lifting a freeze early needs approval; see
+                  `docs/guides/undo-and-scheduling.md`.
                 nullable: true
                 properties:
                   from:
-                    description: 'Start, in RFC 3339. Default: now.'
+                    description: 'When the freeze starts, as an RFC 3339 time. Default: now.'
                     maxLength: 64
                     nullable: true
                     type: string
@@ -110,15 +111,15 @@ spec:
                     nullable: true
                     type: string
                   until:
-                    description: 'End, in RFC 3339. Default: until the freeze is removed.'
+                    description: 'When the freeze ends, as an RFC 3339 time. Default: it lasts until it is removed.'
                     maxLength: 64
                     nullable: true
                     type: string
                 type: object
               historyRetention:
                 description: |-
-                  Retention of old versions. A version is deleted only when it exceeds both limits. Default: inherited from the
-                  parent, else keep all.
+                  Retention of old versions. A version is deleted only when it exceeds both the version limit and the age limit.
+                  Default: inherited from the parent, else keep all.
                 nullable: true
                 properties:
                   days:
@@ -140,11 +141,11 @@ spec:
               inherit:
                 default: true
                 description: |-
-                  Whether the namespace inherits roles, schemas and values from its ancestors. Their workflow applies either way.
-                  Default: true.
+                  Whether the namespace inherits roles, schemas and values from its ancestors. The ancestors' workflow applies
+                  even if this is false. Default: true.
                 type: boolean
               owner:
-                description: 'Contact of the owning team: at most 256 bytes.'
+                description: 'Contact details of the team that owns the namespace: at most 256 bytes.'
                 maxLength: 256
                 nullable: true
                 type: string
@@ -170,8 +171,8 @@ spec:
                       type: string
                     dialect:
                       description: |-
-                        The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
-                        Default: `sh`.
+                        The parser that a `dotenv` file is quoted for: `sh` (a POSIX shell), `docker` (Docker and kustomize) or `node`
+                        (Node.js). See `docs/reference/formats.md`. Default: `sh`.
                       enum:
                       - sh
                       - docker
@@ -179,7 +180,7 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'Include inherited values. Default: false.'
+                      description: 'Whether to include inherited values. Default: false.'
                       nullable: true
                       type: boolean
                     fileName:
@@ -192,7 +193,7 @@ spec:
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
                       type: string
                     format:
-                      description: '`keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
+                      description: 'File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
                       enum:
                       - keys
                       - json
@@ -207,7 +208,7 @@ spec:
                       nullable: true
                       properties:
                         bake:
-                          description: 'How long all stages must stay healthy after the last has passed. Default: `10m`.'
+                          description: 'Bake time: how long all stages must stay healthy after the last stage has passed. Default: `10m`.'
                           maxLength: 32
                           nullable: true
                           pattern: ^([0-9]+[dhms])+$
@@ -237,7 +238,9 @@ spec:
                                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                                       type: string
                                     query:
-                                      description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                                      description: |-
+                                        `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                                        the result must be within the threshold.
                                       maxLength: 1024
                                       minLength: 1
                                       type: string
@@ -270,8 +273,8 @@ spec:
                                 type: string
                               soak:
                                 description: |-
-                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time of two
-                                  liveness failures, and at least `2m`.
+                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time that the
+                                  stage's slowest liveness probe takes to kill a container twice, and at least `2m`.
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -284,7 +287,7 @@ spec:
                                   description: A workload in the same Kubernetes namespace.
                                   properties:
                                     kind:
-                                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                                       enum:
                                       - Deployment
                                       - StatefulSet
@@ -383,12 +386,12 @@ spec:
                     nullable: true
                     properties:
                       digest:
-                        description: 'SHA-256 of the entry, as from `sha256sum`: `sha256:` and 64 hex digits.'
+                        description: 'SHA-256 of the entry: `sha256:` followed by the 64 hex digits that `sha256sum` prints.'
                         maxLength: 71
                         pattern: ^sha256:[0-9a-f]{64}$
                         type: string
                       key:
-                        description: Key of the entry, such as `schema.json`, with JSON text of at most 1 MiB.
+                        description: Key of the `ConfigMap` entry, such as `schema.json`. The entry holds JSON text of at most 1 MiB.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[-._a-zA-Z0-9]+$
@@ -420,7 +423,7 @@ spec:
                         minLength: 1
                         type: string
                       revision:
-                        description: Revision number, from 1.
+                        description: Revision number of the schema, starting at 1.
                         format: int64
                         minimum: 1.0
                         type: integer
@@ -464,7 +467,9 @@ spec:
                           pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                           type: string
                         query:
-                          description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                          description: |-
+                            `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                            the result must be within the threshold.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -486,7 +491,7 @@ spec:
                       description: A workload in the same Kubernetes namespace.
                       properties:
                         kind:
-                          description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                           enum:
                           - Deployment
                           - StatefulSet
@@ -554,8 +559,8 @@ spec:
                     secretRef:
                       description: |-
                         Secret in the same Kubernetes namespace, labelled `confman.io/use: webhook`. Its entries are `key` (one to four
-                        signing keys, each a line of `whsec_` and base64), `namespace` (the path that may use it, with its descendants)
-                        and, for `{secret}`, `token`.
+                        signing keys, one per line, each `whsec_` followed by base64), `namespace` (the config namespace that may use
+                        the Secret, along with its descendants) and `token` (the value of `{secret}`, if that is used).
                       properties:
                         name:
                           description: Name of the Secret.
@@ -567,7 +572,9 @@ spec:
                       - name
                       type: object
                     url:
-                      description: An https URL with a public address. `{secret}` in its path or query is replaced by the Secret's `token`.
+                      description: |-
+                        The https URL that receives the events; its host must have a public address. `{secret}` in the path or query is
+                        replaced by the Secret's `token`.
                       maxLength: 2048
                       minLength: 1
                       type: string
@@ -641,8 +648,8 @@ spec:
                     type: boolean
                   publish:
                     description: |-
-                      `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
-                      `automatic`.
+                      How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+                      inherited, else `automatic`.
                     enum:
                     - automatic
                     - manual
@@ -656,8 +663,8 @@ spec:
                     type: boolean
                   rollback:
                     description: |-
-                      `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
-                      else `reviewed`.
+                      Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+                      approval. Default: inherited, else `reviewed`.
                     enum:
                     - instant
                     - reviewed
@@ -665,8 +672,8 @@ spec:
                     type: string
                   warnings:
                     description: |-
-                      `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
-                      else `warn`.
+                      Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
+                      Default: inherited, else `warn`.
                     enum:
                     - warn
                     - deny
@@ -691,7 +698,7 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
+                  Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
                   `Delivered`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
@@ -813,8 +820,8 @@ spec:
                       type: string
                     dialect:
                       description: |-
-                        The parser that a `dotenv` file is quoted for; `docker` also suits kustomize. See `docs/reference/formats.md`.
-                        Default: `sh`.
+                        The parser that a `dotenv` file is quoted for: `sh` (a POSIX shell), `docker` (Docker and kustomize) or `node`
+                        (Node.js). See `docs/reference/formats.md`. Default: `sh`.
                       enum:
                       - sh
                       - docker
@@ -822,7 +829,7 @@ spec:
                       nullable: true
                       type: string
                     effective:
-                      description: 'Include inherited values. Default: false.'
+                      description: 'Whether to include inherited values. Default: false.'
                       nullable: true
                       type: boolean
                     fileName:
@@ -835,7 +842,7 @@ spec:
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
                       type: string
                     format:
-                      description: '`keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
+                      description: 'File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
                       enum:
                       - keys
                       - json
@@ -850,7 +857,7 @@ spec:
                       nullable: true
                       properties:
                         bake:
-                          description: 'How long all stages must stay healthy after the last has passed. Default: `10m`.'
+                          description: 'Bake time: how long all stages must stay healthy after the last stage has passed. Default: `10m`.'
                           maxLength: 32
                           nullable: true
                           pattern: ^([0-9]+[dhms])+$
@@ -880,7 +887,9 @@ spec:
                                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                                       type: string
                                     query:
-                                      description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                                      description: |-
+                                        `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                                        the result must be within the threshold.
                                       maxLength: 1024
                                       minLength: 1
                                       type: string
@@ -913,8 +922,8 @@ spec:
                                 type: string
                               soak:
                                 description: |-
-                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time of two
-                                  liveness failures, and at least `2m`.
+                                  How long the restarted pods must stay healthy before the stage passes, such as `5m`. Default: the time that the
+                                  stage's slowest liveness probe takes to kill a container twice, and at least `2m`.
                                 maxLength: 32
                                 nullable: true
                                 pattern: ^([0-9]+[dhms])+$
@@ -927,7 +936,7 @@ spec:
                                   description: A workload in the same Kubernetes namespace.
                                   properties:
                                     kind:
-                                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                                       enum:
                                       - Deployment
                                       - StatefulSet
@@ -968,12 +977,12 @@ spec:
                 maxItems: 16
                 type: array
               refusedReviews:
-                description: Reviews that the nodes rejected, with the reason.
+                description: Reviews that the nodes did not accept, with the reason.
                 items:
-                  description: A review that the nodes rejected.
+                  description: A review that the nodes did not accept.
                   properties:
                     decision:
-                      description: The `decision` of the rejected review.
+                      description: The `decision` of the review that was not accepted.
                       maxLength: 32
                       type: string
                     message:
@@ -1006,7 +1015,9 @@ spec:
                 x-kubernetes-list-type: map
               reviews:
                 default: []
-                description: Reviews of `governance`. Each admin approves or rejects it by adding one entry in their own name.
+                description: |-
+                  Reviews of the pending change in `governance`. Each admin approves or rejects it by adding one entry in their
+                  own name.
                 items:
                   description: One person's review.
                   properties:
@@ -1045,7 +1056,7 @@ spec:
                           maxLength: 64
                           type: string
                         groups:
-                          description: Groups other than `system:*`.
+                          description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                           items:
                             maxLength: 256
                             type: string
@@ -1064,7 +1075,7 @@ spec:
                           maxLength: 256
                           type: string
                         signature:
-                          description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                          description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                           maxLength: 88
                           type: string
                         time:
@@ -1101,7 +1112,7 @@ spec:
                 - reviewer
                 x-kubernetes-list-type: map
               revision:
-                description: Log index of the last change.
+                description: Raft log index of the namespace's last change.
                 format: int64
                 nullable: true
                 type: integer
@@ -1111,17 +1122,17 @@ spec:
                   description: The progress of one projection's rollout.
                   properties:
                     bakingSince:
-                      description: Time since which all stages have had the content and been healthy. The bake is measured from it.
+                      description: Time since which all stages have had the content and been healthy. The bake period starts at this time.
                       nullable: true
                       type: string
                     blocked:
-                      description: Why the content cannot be read or written.
+                      description: Why the operator cannot read or write the projected content.
                       nullable: true
                       type: string
                     changes:
                       description: |-
-                        Log indexes of the most recent changes in this rollout. A publish that replaces one of them does not wait for
-                        the rollout to finish.
+                        Log indexes of the most recent changes that this rollout delivers. A newer publish normally waits for the
+                        rollout to finish, but not if it overwrites one of these changes.
                       items:
                         format: int64
                         type: integer
@@ -1133,7 +1144,7 @@ spec:
                       description: Digest of the content that is being rolled out.
                       type: string
                     firstRevision:
-                      description: Log index at which the rollout was configured. Earlier changes restarted nothing.
+                      description: Log index at which the rollout was configured. Changes before this index did not restart any workload.
                       format: int64
                       type: integer
                     lastGood:
@@ -1141,7 +1152,7 @@ spec:
                       nullable: true
                       properties:
                         digest:
-                          description: Digest of the content; empty if an earlier release did not retain it.
+                          description: Digest of the content; empty if an earlier operator release did not retain the content.
                           type: string
                         revision:
                           description: Log index of the content.
@@ -1172,7 +1183,7 @@ spec:
                       - reason
                       type: object
                     replaced:
-                      description: Log indexes of the most recent changes that were replaced before their rollout had finished.
+                      description: Log indexes of the most recent changes that were overwritten before their rollout had finished.
                       items:
                         format: int64
                         type: integer
@@ -1207,7 +1218,7 @@ spec:
                               description: The last result of a check.
                               properties:
                                 breaches:
-                                  description: Number of consecutive breaches.
+                                  description: Number of consecutive evaluations in which the check was beyond its threshold.
                                   format: int32
                                   type: integer
                                 checkedAt:
@@ -1219,7 +1230,9 @@ spec:
                                   nullable: true
                                   type: string
                                 failedBefore:
-                                  description: Whether the check already breached in the minute before the change. If so, it triggers no undo.
+                                  description: |-
+                                    Whether the check was already beyond its threshold in the minute before the change. If so, the check does not
+                                    trigger an undo.
                                   nullable: true
                                   type: boolean
                                 interruptions:
@@ -1237,7 +1250,7 @@ spec:
                                   nullable: true
                                   type: string
                                 state:
-                                  description: '`Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
+                                  description: 'State of the check: `Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
                                   enum:
                                   - Pending
                                   - Passing
@@ -1287,7 +1300,9 @@ spec:
                               type: string
                             type: array
                           restart:
-                            description: Value of the pod template annotation `confman.io/config-revision`, until the stage passes.
+                            description: |-
+                              Value that the operator writes to the pod template annotation `confman.io/config-revision` to restart the
+                              stage's workloads. Cleared when the stage passes.
                             nullable: true
                             type: string
                           restoredAt:
@@ -1301,7 +1316,7 @@ spec:
                             format: int64
                             type: integer
                           soakingSince:
-                            description: Time since which the stage has been continuously healthy. The soak is measured from it.
+                            description: Time since which the stage has been continuously healthy. The soak period starts at this time.
                             nullable: true
                             type: string
                           startedAt:
@@ -1309,7 +1324,7 @@ spec:
                             nullable: true
                             type: string
                           untested:
-                            description: Whether the stage passed without running a pod.
+                            description: Whether the stage passed although none of its pods ran the change.
                             type: boolean
                           workloads:
                             description: The progress of the stage's workloads.
@@ -1317,7 +1332,7 @@ spec:
                               description: The progress of one workload in adopting the content of its stage.
                               properties:
                                 crashLoop:
-                                  description: Which pod is crash-looping, while no change is being monitored.
+                                  description: Describes a pod that is crash-looping while no change is being monitored.
                                   nullable: true
                                   type: string
                                 denial:
@@ -1337,7 +1352,7 @@ spec:
                                   format: int32
                                   type: integer
                                 kind:
-                                  description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                                  description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                                   enum:
                                   - Deployment
                                   - StatefulSet
@@ -1351,7 +1366,9 @@ spec:
                                   description: Name of the workload.
                                   type: string
                                 readyPods:
-                                  description: Timestamps of the pods as of the last time that all were ready.
+                                  description: |-
+                                    Pod timestamps recorded when all pods were last ready. The operator compares against them to detect
+                                    interruptions.
                                   nullable: true
                                   properties:
                                     changedAt:
@@ -1365,7 +1382,7 @@ spec:
                                   - createdAt
                                   type: object
                                 state:
-                                  description: '`Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                                  description: 'State of the workload: `Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                                   enum:
                                   - Waiting
                                   - RollingOut
@@ -1431,8 +1448,8 @@ spec:
                 type: array
               signedGovernanceStamp:
                 description: |-
-                  Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
-                  references this digest as its predecessor.
+                  Digest of the governance stamp in effect as admission signed it. Set if the stamp's annotation holds a MAC
+                  instead of the signature. The next stamp references this digest as its predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
@@ -1466,7 +1483,9 @@ spec:
                           pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                           type: string
                         query:
-                          description: '`PromQL` for the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of the result must pass.'
+                          description: |-
+                            `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                            the result must be within the threshold.
                           maxLength: 1024
                           minLength: 1
                           type: string
@@ -1488,7 +1507,7 @@ spec:
                       description: A workload in the same Kubernetes namespace.
                       properties:
                         kind:
-                          description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                           enum:
                           - Deployment
                           - StatefulSet
@@ -1524,7 +1543,7 @@ spec:
                       description: The last result of a check.
                       properties:
                         breaches:
-                          description: Number of consecutive breaches.
+                          description: Number of consecutive evaluations in which the check was beyond its threshold.
                           format: int32
                           type: integer
                         checkedAt:
@@ -1536,7 +1555,9 @@ spec:
                           nullable: true
                           type: string
                         failedBefore:
-                          description: Whether the check already breached in the minute before the change. If so, it triggers no undo.
+                          description: |-
+                            Whether the check was already beyond its threshold in the minute before the change. If so, the check does not
+                            trigger an undo.
                           nullable: true
                           type: boolean
                         interruptions:
@@ -1554,7 +1575,7 @@ spec:
                           nullable: true
                           type: string
                         state:
-                          description: '`Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
+                          description: 'State of the check: `Pending`, `Passing`, `Breaching`, `NoData` or `Error`.'
                           enum:
                           - Pending
                           - Passing
@@ -1607,7 +1628,7 @@ spec:
                       type: string
                     type: array
                   replaced:
-                    description: Log indexes of the newest changes that were replaced during their bake.
+                    description: Log indexes of the newest changes that were overwritten during their bake.
                     items:
                       format: int64
                       type: integer
@@ -1618,12 +1639,12 @@ spec:
                     type: integer
                   startedAt:
                     description: |-
-                      Publish time of the first change that a failure would be blamed on. Checks use the minute before as their
+                      Publish time of the first change after `suspectsAfter`. Checks use the minute before this time as their
                       baseline.
                     nullable: true
                     type: string
                   suspectsAfter:
-                    description: A failure is blamed on the changes after this log index.
+                    description: Log index after which changes are held responsible if the watch fails.
                     format: int64
                     type: integer
                   workloads:
@@ -1632,7 +1653,7 @@ spec:
                       description: The progress of one workload in adopting the content of its stage.
                       properties:
                         crashLoop:
-                          description: Which pod is crash-looping, while no change is being monitored.
+                          description: Describes a pod that is crash-looping while no change is being monitored.
                           nullable: true
                           type: string
                         denial:
@@ -1652,7 +1673,7 @@ spec:
                           format: int32
                           type: integer
                         kind:
-                          description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                           enum:
                           - Deployment
                           - StatefulSet
@@ -1666,7 +1687,9 @@ spec:
                           description: Name of the workload.
                           type: string
                         readyPods:
-                          description: Timestamps of the pods as of the last time that all were ready.
+                          description: |-
+                            Pod timestamps recorded when all pods were last ready. The operator compares against them to detect
+                            interruptions.
                           nullable: true
                           properties:
                             changedAt:
@@ -1680,7 +1703,7 @@ spec:
                           - createdAt
                           type: object
                         state:
-                          description: '`Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                          description: 'State of the workload: `Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                           enum:
                           - Waiting
                           - RollingOut

@@ -59,7 +59,7 @@ spec:
                 description: Map of key to bytes in base64.
                 type: object
               edit:
-                description: The last edit of the values. Written by admission only.
+                description: Metadata of the last edit of the values. Written by admission only.
                 nullable: true
                 properties:
                   autoUndo:
@@ -71,7 +71,7 @@ spec:
                       type: string
                     type: array
                   deletes:
-                    description: The keys that `prune` deletes.
+                    description: The keys that the edit deletes because `prune` is set.
                     items:
                       type: string
                     type: array
@@ -92,7 +92,7 @@ spec:
                         maxLength: 64
                         type: string
                       groups:
-                        description: Groups other than `system:*`.
+                        description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                         items:
                           maxLength: 256
                           type: string
@@ -110,12 +110,12 @@ spec:
                         type: string
                       signature:
                         default: ''
-                        description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                        description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                         maxLength: 88
                         type: string
                       specDigest:
                         default: ''
-                        description: Digest of the rest of the spec.
+                        description: Digest of the spec, excluding `requestedBy`.
                         maxLength: 71
                         type: string
                       time:
@@ -163,7 +163,9 @@ spec:
                 - name
                 type: object
               onBehalfOf:
-                description: User names of the authors of the last edit, who cannot approve it. Adding one replaces an open request.
+                description: |-
+                  User names of the authors of the last edit, who cannot approve it. Adding a name replaces the open request
+                  with a new one.
                 items:
                   maxLength: 256
                   minLength: 1
@@ -199,7 +201,9 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               values:
-                description: Map of key to any JSON value without `null`. At most 128 KiB each, and 1 MiB for all values together.
+                description: |-
+                  Map of key to a JSON value that contains no `null`. At most 128 KiB per value, and 1 MiB for all values
+                  together.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -213,7 +217,9 @@ spec:
             nullable: true
             properties:
               conditions:
-                description: '`Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`, `Stalled`.'
+                description: |-
+                  Conditions: `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
+                  `Stalled` and, with rollouts or a watch, `Delivered`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -261,7 +267,7 @@ spec:
                       format: int32
                       type: integer
                     kind:
-                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                       enum:
                       - Deployment
                       - StatefulSet
@@ -278,7 +284,7 @@ spec:
                       description: Name of the stage.
                       type: string
                     state:
-                      description: '`Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                      description: 'State of the change in this workload: `Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                       enum:
                       - Waiting
                       - RollingOut
@@ -305,7 +311,9 @@ spec:
                   type: string
                 type: array
               effective:
-                description: '`status.effective` of the request for the last edit: the keys whose old or new value is inherited.'
+                description: |-
+                  The keys of the last edit whose old or new value is inherited. Copied from `status.effective` of the edit's
+                  request.
                 items:
                   maxLength: 2048
                   type: string
@@ -317,7 +325,9 @@ spec:
                 nullable: true
                 type: integer
               publishedEdit:
-                description: '`spec.edit.requestedBy.nonce` of the last edit that was published, or whose values were already live.'
+                description: |-
+                  Identifies the last edit that was published, or whose values were already live, by its
+                  `spec.edit.requestedBy.nonce`.
                 nullable: true
                 type: string
               publishedKeys:
@@ -340,8 +350,8 @@ spec:
                   properties:
                     code:
                       description: |-
-                        `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-                        `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
+                        Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
+                        `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
                         `TooManyWarnings`.
                       maxLength: 64
                       type: string

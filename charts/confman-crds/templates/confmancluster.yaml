@@ -46,9 +46,9 @@ spec:
             properties:
               adoptClusterId:
                 description: |-
-                  ID of a deleted cluster of this name whose retained Secrets and volumes this one adopts, with all data. The
-                  stored `rootAdmins`, `defaults` and `identity` stay in effect. Keep it in the spec; it is immutable once the
-                  cluster runs.
+                  ID of a deleted cluster of the same name. This cluster adopts its retained Secrets and volumes, with all data,
+                  and the stored `rootAdmins`, `defaults` and `identity` stay in effect. Leave the field in the spec: it is
+                  immutable after bootstrap.
                 maxLength: 64
                 nullable: true
                 pattern: ^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-[0-9]+)?$
@@ -59,8 +59,8 @@ spec:
                 properties:
                   apiKeysSecretRef:
                     description: |-
-                      Secret with one entry per API key: the key's name, and `sha256:HEX` of its text (`confman-node keys`). Default:
-                      `CLUSTER-api-keys`, if it exists.
+                      Secret with one entry per API key. An entry is named after the key and holds its hash as `sha256:HEX`; see
+                      `confman-node keys`. Default: `CLUSTER-api-keys`, if it exists.
                     nullable: true
                     properties:
                       name:
@@ -113,8 +113,8 @@ spec:
                         type: object
                       url:
                         description: |-
-                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
-                          `file:///DIRECTORY` with `claimName`.
+                          URL of the location: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`,
+                          `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///DIRECTORY` with `claimName`.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -223,8 +223,8 @@ spec:
                         type: boolean
                       publish:
                         description: |-
-                          `automatic`: the last approval publishes the change. `manual`: a publisher does. Default: inherited, else
-                          `automatic`.
+                          How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+                          inherited, else `automatic`.
                         enum:
                         - automatic
                         - manual
@@ -238,8 +238,8 @@ spec:
                         type: boolean
                       rollback:
                         description: |-
-                          `instant`: a publisher can roll back without review. `reviewed`: a rollback needs approval. Default: inherited,
-                          else `reviewed`.
+                          Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+                          approval. Default: inherited, else `reviewed`.
                         enum:
                         - instant
                         - reviewed
@@ -247,8 +247,8 @@ spec:
                         type: string
                       warnings:
                         description: |-
-                          `warn`: submitters and reviewers see warnings. `deny`: nodes reject a change that has one. Default: inherited,
-                          else `warn`.
+                          Whether warnings block a change. `warn`: submitters and reviewers only see them. `deny`: nodes reject the change.
+                          Default: inherited, else `warn`.
                         enum:
                         - warn
                         - deny
@@ -290,8 +290,9 @@ spec:
                 x-kubernetes-list-type: map
               encryptionKeySecretRef:
                 description: |-
-                  Secret with the encryption keys for secret values. Its `keys` entry has `NAME:BASE64` lines of 32 random bytes;
-                  the first encrypts and all decrypt. Without it, nodes reject values that need encryption.
+                  Secret with the encryption keys for secret values. Its `keys` entry has one `NAME:BASE64` line per key of 32
+                  random bytes. The first key encrypts, and every key can decrypt. Without this Secret, nodes reject values that
+                  need encryption.
                 nullable: true
                 properties:
                   name:
@@ -311,7 +312,7 @@ spec:
                   aliases:
                     additionalProperties:
                       type: string
-                    description: Map of login to person, both as subjects, so that several logins count as one person.
+                    description: Map of a login's subject to the subject of its person, so that several logins count as one person.
                     maxProperties: 256
                     type: object
                   anonymousReads:
@@ -320,9 +321,9 @@ spec:
                     type: boolean
                   awsRoles:
                     description: |-
-                      ARNs of the AWS IAM roles whose trust policy enforces the user's name as the session name; `*` matches any text.
-                      The session name identifies the person across roles. Sessions of other roles count as machines. The `EKS` preset
-                      adds the roles of IAM Identity Center.
+                      ARNs of the AWS IAM roles whose trust policy forces the session name to be the user's name; `*` matches any
+                      text. The session name then identifies the person across these roles. Sessions of other roles count as machines.
+                      The `EKS` preset adds the roles of IAM Identity Center.
                     items:
                       maxLength: 256
                       minLength: 1
@@ -349,8 +350,8 @@ spec:
                     type: array
                   humans:
                     description: |-
-                      Which users count as people; only people can approve. Default: all but known machine and shared admin names, as
-                      `preset` defines them.
+                      Which users count as people; only people can approve. Default: every user except the machine and shared admin
+                      accounts that `preset` knows.
                     nullable: true
                     properties:
                       exclude:
@@ -364,8 +365,9 @@ spec:
                         type: array
                       include:
                         description: |-
-                          Up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*` matches any text. Bare IDs
-                          need a group or a pattern more specific than `user:*` and `user:REALM/*`. Default: `user:*`.
+                          Users that count as people: up to 64 `user:` patterns, or `group:` patterns whose members are all people; `*`
+                          matches any text. A user name that is a bare ID counts only through a group, or through a pattern more specific
+                          than `user:*` and `user:REALM/*`. Default: `user:*`.
                         items:
                           maxLength: 256
                           minLength: 1
@@ -531,7 +533,7 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               limits:
-                description: Disk, login, connection and watch limits of each node.
+                description: Per-node limits on disk usage, failed logins, connections and watch streams.
                 nullable: true
                 properties:
                   diskReserveBytes:
@@ -545,8 +547,8 @@ spec:
                     type: integer
                   loginFailures:
                     description: |-
-                      Failed logins from one address before its invalid credentials get 429. Valid ones are never throttled. Default:
-                      20.
+                      Number of failed logins from one address after which further invalid credentials from it get 429. Valid
+                      credentials are never throttled. Default: 20.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -561,8 +563,8 @@ spec:
                     type: integer
                   maxConnectionsPerAddress:
                     description: |-
-                      Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as remain free,
-                      so at most half.
+                      Maximum connections from one address. Trusted proxies and sidecars are exempt. Default: as many as the node
+                      still has free, so at most half of `maxConnections`.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -624,7 +626,9 @@ spec:
                     pattern: ^https?://[A-Za-z0-9.-]+(:[0-9]{1,5})?(/|/ui/?)?$
                     type: string
                   egressProxy:
-                    description: HTTP proxy for OIDC signing keys, webhooks and backups. Peers, loopback, Services and cloud credential endpoints bypass it.
+                    description: |-
+                      HTTP proxy through which nodes fetch OIDC signing keys, send webhooks and store backups. Traffic to peers,
+                      loopback, Services and cloud credential endpoints bypasses it.
                     nullable: true
                     properties:
                       credentialsSecretRef:
@@ -656,8 +660,9 @@ spec:
                         type: string
                       webhookHosts:
                         description: |-
-                          Webhook hosts that are sent to the proxy by name, such as `hooks.slack.com` or `*.logic.azure.com`: at most 64. Nodes cannot check
-                          their addresses, so list only domains that you trust. Other hosts are resolved and checked by the node, and sent by address.
+                          Webhook hosts that nodes let the proxy resolve, such as `hooks.slack.com` or `*.logic.azure.com`: at most 64.
+                          Nodes cannot check the addresses of these hosts, so list only domains that you trust. For any other host, the
+                          node resolves the name, checks the address and gives the proxy that address.
                         items:
                           maxLength: 253
                           minLength: 1
@@ -743,7 +748,9 @@ spec:
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences. The scheduler adds up the weights of those that match.
+                            description: |-
+                              Preferred node selector terms. The scheduler scores each Kubernetes node by the total weight of the terms that
+                              it matches.
                             items:
                               description: A weighted node selector term.
                               properties:
@@ -771,7 +778,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -804,7 +811,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -859,7 +866,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -892,7 +899,7 @@ spec:
                                             - Lt
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`; one integer for `Gt` and `Lt`.
                                             items:
                                               maxLength: 253
                                               type: string
@@ -917,7 +924,9 @@ spec:
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences. The scheduler adds up the weights of those that match.
+                            description: |-
+                              Preferred pod affinity terms. The scheduler scores each Kubernetes node by the weights of the terms that it
+                              satisfies.
                             items:
                               description: A weighted pod affinity term.
                               properties:
@@ -925,7 +934,9 @@ spec:
                                   description: The preferred pod affinity term.
                                   properties:
                                     labelSelector:
-                                      description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
+                                      description: |-
+                                        Selects the other pods by label. This cluster's pods have the cluster's name in the label
+                                        `app.kubernetes.io/instance`. Default: no pods.
                                       nullable: true
                                       properties:
                                         matchExpressions:
@@ -947,7 +958,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: Empty for `Exists` and `DoesNotExist`.
+                                                description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -989,7 +1000,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: Empty for `Exists` and `DoesNotExist`.
+                                                description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -1039,10 +1050,12 @@ spec:
                           requiredDuringSchedulingIgnoredDuringExecution:
                             description: 'Hard requirements: a pod stays pending until all are met.'
                             items:
-                              description: A set of pods and a topology domain.
+                              description: 'A pod affinity term: the other pods to consider, and the topology domain in which to join or avoid them.'
                               properties:
                                 labelSelector:
-                                  description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
+                                  description: |-
+                                    Selects the other pods by label. This cluster's pods have the cluster's name in the label
+                                    `app.kubernetes.io/instance`. Default: no pods.
                                   nullable: true
                                   properties:
                                     matchExpressions:
@@ -1064,7 +1077,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -1106,7 +1119,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -1149,7 +1162,9 @@ spec:
                         nullable: true
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: Preferences. The scheduler adds up the weights of those that match.
+                            description: |-
+                              Preferred pod affinity terms. The scheduler scores each Kubernetes node by the weights of the terms that it
+                              satisfies.
                             items:
                               description: A weighted pod affinity term.
                               properties:
@@ -1157,7 +1172,9 @@ spec:
                                   description: The preferred pod affinity term.
                                   properties:
                                     labelSelector:
-                                      description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
+                                      description: |-
+                                        Selects the other pods by label. This cluster's pods have the cluster's name in the label
+                                        `app.kubernetes.io/instance`. Default: no pods.
                                       nullable: true
                                       properties:
                                         matchExpressions:
@@ -1179,7 +1196,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: Empty for `Exists` and `DoesNotExist`.
+                                                description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -1221,7 +1238,7 @@ spec:
                                                 - DoesNotExist
                                                 type: string
                                               values:
-                                                description: Empty for `Exists` and `DoesNotExist`.
+                                                description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                                 items:
                                                   maxLength: 63
                                                   type: string
@@ -1271,10 +1288,12 @@ spec:
                           requiredDuringSchedulingIgnoredDuringExecution:
                             description: 'Hard requirements: a pod stays pending until all are met.'
                             items:
-                              description: A set of pods and a topology domain.
+                              description: 'A pod affinity term: the other pods to consider, and the topology domain in which to join or avoid them.'
                               properties:
                                 labelSelector:
-                                  description: 'Selects the pods. This cluster''s pods have its name in the label `app.kubernetes.io/instance`. Default: no pods.'
+                                  description: |-
+                                    Selects the other pods by label. This cluster's pods have the cluster's name in the label
+                                    `app.kubernetes.io/instance`. Default: no pods.
                                   nullable: true
                                   properties:
                                     matchExpressions:
@@ -1296,7 +1315,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -1338,7 +1357,7 @@ spec:
                                             - DoesNotExist
                                             type: string
                                           values:
-                                            description: Empty for `Exists` and `DoesNotExist`.
+                                            description: Values to compare with. Empty for `Exists` and `DoesNotExist`.
                                             items:
                                               maxLength: 63
                                               type: string
@@ -1384,7 +1403,9 @@ spec:
                     maxProperties: 32
                     type: object
                   priorityClassName:
-                    description: Priority class of the pods. Choose a higher priority than that of the applications that read from them.
+                    description: |-
+                      Priority class of the pods. Choose a higher priority than that of the applications that read configuration from
+                      this cluster.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -1409,7 +1430,7 @@ spec:
                           nullable: true
                           type: string
                         operator:
-                          description: '`Exists` or `Equal`. Default: `Equal`.'
+                          description: 'How the taint is matched: `Exists` or `Equal`. Default: `Equal`.'
                           enum:
                           - Exists
                           - Equal
@@ -1460,8 +1481,8 @@ spec:
                 type: object
               prometheus:
                 description: |-
-                  The Prometheus that the operator queries for the checks of rollouts and watches. Admins of any namespace can read
-                  its metrics that way. Default: none, and checks block.
+                  The Prometheus that the operator queries for the checks of rollouts and watches. Through such checks, admins of
+                  any config namespace can read its metrics. Default: none, so a rollout or watch with checks is blocked.
                 nullable: true
                 properties:
                   secretRef:
@@ -1491,9 +1512,9 @@ spec:
                 properties:
                   electionTimeoutMilliseconds:
                     description: |-
-                      Minimum election timeout in milliseconds, at least twice the heartbeat interval; the maximum is 7/4 of it.
-                      Followers replace a leader that is silent for the sum of both. Raise it for high latency or stalling hosts.
-                      Default: 400.
+                      Minimum election timeout in milliseconds, at least twice the heartbeat interval. The maximum timeout is 7/4 of
+                      this value. Followers replace a leader that is silent for the minimum plus the maximum. Raise the value for high
+                      latency or stalling hosts. Default: 400.
                     format: int64
                     maximum: 10000.0
                     minimum: 100.0
@@ -1617,8 +1638,8 @@ spec:
                         type: object
                       url:
                         description: |-
-                          `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or
-                          `file:///DIRECTORY` with `claimName`.
+                          URL of the location: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`,
+                          `az://CONTAINER@ACCOUNT.blob.core.windows.net/PREFIX`, or `file:///DIRECTORY` with `claimName`.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -1762,16 +1783,16 @@ spec:
                   deletionPolicy:
                     default: Retain
                     description: |-
-                      What happens to a volume when the cluster is deleted or scaled down. `Retain`: it stays until a new node needs
-                      its name. `Delete`: it is deleted with its pod. Default: `Retain`.
+                      What happens to a volume when the cluster is deleted or scaled down. `Retain`: the volume stays until a new node
+                      needs a volume of the same name. `Delete`: the volume is deleted with its pod. Default: `Retain`.
                     enum:
                     - Retain
                     - Delete
                     type: string
                   lostAfterSeconds:
                     description: |-
-                      Seconds to wait after the only Kubernetes node that can mount a volume is removed, before the operator replaces
-                      the volume with an empty one. Default: 600.
+                      Seconds after which a volume counts as lost, once the only Kubernetes node that can mount it is removed. The
+                      operator then replaces the volume with an empty one. Default: 600.
                     format: int64
                     maximum: 604800.0
                     minimum: 0.0
@@ -1798,7 +1819,7 @@ spec:
                   ownNetworks:
                     description: |-
                       Your own public CIDRs that webhooks must not connect to, such as the IPv6 ranges of pods: at most 32. `allow`
-                      overrides it.
+                      takes precedence over this list.
                     items:
                       maxLength: 43
                       minLength: 1
@@ -1818,7 +1839,7 @@ spec:
             description: The observed state of a cluster.
             properties:
               clusterId:
-                description: ID of the cluster in its Raft log; set once, at bootstrap.
+                description: ID of the cluster, as recorded in its Raft log at bootstrap.
                 maxLength: 64
                 nullable: true
                 type: string
@@ -1829,9 +1850,10 @@ spec:
                 type: integer
               conditions:
                 description: |-
-                  `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum), `AdmissionEnforced` (the
-                  admission policies and webhook are intact; otherwise the operator forwards no requests or reviews),
-                  `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers`, `IdentityRules` (only people can approve).
+                  Conditions: `Ready`, `Reconciling`, `Stalled`, `Available` (the cluster has a leader and quorum),
+                  `AdmissionEnforced` (the admission policies and webhook are intact; otherwise the operator forwards no requests
+                  or reviews), `BackupSucceeded`, `GovernancePending`, `GovernanceDiffers` and `IdentityRules` (the identity rules
+                  let only people approve).
                 items:
                   properties:
                     lastTransitionTime:
@@ -1946,7 +1968,7 @@ spec:
                       description: Pod name.
                       type: string
                     role:
-                      description: '`Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.'
+                      description: 'Raft role: `Leader`, `Follower`, `Candidate`, `Learner` or `Unknown`.'
                       type: string
                     version:
                       description: Version of `confman-node`, if the node is reachable.
@@ -1973,12 +1995,12 @@ spec:
                 nullable: true
                 type: integer
               refusedReviews:
-                description: Reviews that the nodes rejected, with the reason.
+                description: Reviews that the nodes did not accept, with the reason.
                 items:
-                  description: A review that the nodes rejected.
+                  description: A review that the nodes did not accept.
                   properties:
                     decision:
-                      description: The `decision` of the rejected review.
+                      description: The `decision` of the review that was not accepted.
                       maxLength: 32
                       type: string
                     message:
@@ -2011,7 +2033,9 @@ spec:
                 x-kubernetes-list-type: map
               reviews:
                 default: []
-                description: Reviews of `governance`. Each root admin approves or rejects it by adding one entry in their own name.
+                description: |-
+                  Reviews of the pending change in `governance`. Each root admin approves or rejects it by adding one entry in
+                  their own name.
                 items:
                   description: One person's review.
                   properties:
@@ -2050,7 +2074,7 @@ spec:
                           maxLength: 64
                           type: string
                         groups:
-                          description: Groups other than `system:*`.
+                          description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                           items:
                             maxLength: 256
                             type: string
@@ -2069,7 +2093,7 @@ spec:
                           maxLength: 256
                           type: string
                         signature:
-                          description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                          description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                           maxLength: 88
                           type: string
                         time:
@@ -2107,13 +2131,13 @@ spec:
                 x-kubernetes-list-type: map
               signedGovernanceStamp:
                 description: |-
-                  Digest of the signed form of the stamp in effect, if the annotation holds only its MAC. The next stamp
-                  references this digest as its predecessor.
+                  Digest of the governance stamp in effect as admission signed it. Set if the stamp's annotation holds a MAC
+                  instead of the signature. The next stamp references this digest as its predecessor.
                 maxLength: 71
                 nullable: true
                 type: string
               term:
-                description: Raft term.
+                description: The current Raft term.
                 format: int64
                 nullable: true
                 type: integer

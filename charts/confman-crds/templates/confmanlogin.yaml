@@ -29,7 +29,7 @@ spec:
         description: Binds the user who creates it to a public key for ten minutes. Created by kubectl confman, deleted by admission.
         properties:
           spec:
-            description: A request that admission bind the caller to a public key. It contains nothing secret.
+            description: 'Requests a login: admission binds the caller''s identity to a public key. The spec contains nothing secret.'
             properties:
               clusterRef:
                 description: The cluster to log in to.
@@ -108,7 +108,9 @@ spec:
             nullable: true
             properties:
               stamp:
-                description: 'The signed login as JSON: write any text here and admission replaces it. Useless without the private key.'
+                description: |-
+                  The signed login as JSON. To obtain it, write any text to this field; admission replaces the text. The login is
+                  useless without the private key.
                 maxLength: 16384
                 nullable: true
                 type: string

@@ -111,7 +111,7 @@ spec:
                       minLength: 1
                       type: string
                     operation:
-                      description: '`Put`, `Delete` or `Rollback`. Default: `Put`.'
+                      description: 'The operation on the key: `Put`, `Delete` or `Rollback`. Default: `Put`.'
                       enum:
                       - Put
                       - Delete
@@ -135,7 +135,7 @@ spec:
                       nullable: true
                       type: integer
                     value:
-                      description: Any JSON value.
+                      description: The new value, as any JSON.
                       nullable: true
                       x-kubernetes-preserve-unknown-fields: true
                   required:
@@ -145,7 +145,7 @@ spec:
                 minItems: 1
                 type: array
               configSetRef:
-                description: The `ConfigSet` whose edit this is. Only the operator creates such requests.
+                description: The `ConfigSet` whose edit this request publishes. Only the operator creates such requests.
                 nullable: true
                 properties:
                   name:
@@ -193,7 +193,7 @@ spec:
                 nullable: true
                 type: string
               key:
-                description: 'The key: up to 253 bytes of visible characters and inner spaces, without `/`.'
+                description: 'The key to change: up to 253 bytes of visible characters and inner spaces, without `/`.'
                 maxLength: 253
                 type: string
               namespaceRef:
@@ -209,7 +209,7 @@ spec:
                 - name
                 type: object
               onBehalfOf:
-                description: User names of the people on whose behalf it is submitted. They cannot approve it.
+                description: User names of the people on whose behalf the request is submitted. They cannot approve it.
                 items:
                   maxLength: 256
                   minLength: 1
@@ -244,7 +244,7 @@ spec:
                     maxLength: 64
                     type: string
                   groups:
-                    description: Groups other than `system:*`.
+                    description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                     items:
                       maxLength: 256
                       type: string
@@ -262,12 +262,12 @@ spec:
                     type: string
                   signature:
                     default: ''
-                    description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                    description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                     maxLength: 88
                     type: string
                   specDigest:
                     default: ''
-                    description: Digest of the rest of the spec.
+                    description: Digest of the spec, excluding `requestedBy`.
                     maxLength: 71
                     type: string
                   time:
@@ -314,7 +314,7 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               value:
-                description: Any JSON value.
+                description: The new value, as any JSON.
                 nullable: true
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -332,7 +332,7 @@ spec:
           status:
             default:
               reviews: []
-            description: The reviews, and the state of the request in the Raft log.
+            description: 'The observed state of a request: its reviews, and its progress as recorded in the Raft log.'
             properties:
               baseVersions:
                 additionalProperties:
@@ -343,7 +343,9 @@ spec:
                 nullable: true
                 type: object
               conditions:
-                description: '`Ready` (published), `Reconciling`, `Stalled`.'
+                description: |-
+                  Conditions: `Ready` (the change is published), `Reconciling`, `Stalled` and, with rollouts or a watch,
+                  `Delivered`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -396,7 +398,7 @@ spec:
                       format: int32
                       type: integer
                     kind:
-                      description: '`Deployment`, `StatefulSet` or `DaemonSet`.'
+                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
                       enum:
                       - Deployment
                       - StatefulSet
@@ -413,7 +415,7 @@ spec:
                       description: Name of the stage.
                       type: string
                     state:
-                      description: '`Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
+                      description: 'State of the change in this workload: `Waiting`, `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                       enum:
                       - Waiting
                       - RollingOut
@@ -459,8 +461,8 @@ spec:
                 type: array
               eligibleApprovers:
                 description: |-
-                  Role subjects that may approve the request, such as `group:leads` or `user:bob`: the first 64. Empty once it is
-                  decided.
+                  Subjects whose role lets them approve the request, such as `group:leads` or `user:bob`: the first 64. Empty once
+                  the request is decided.
                 items:
                   maxLength: 600
                   type: string
@@ -468,8 +470,8 @@ spec:
                 type: array
               needsAdmin:
                 description: |-
-                  True while the request is open and would override a descendant's value as `final`. An admin of the config
-                  namespace and of its parent must then be among the approvers.
+                  True while the request is open and a `final` value in it would override a descendant's own value. The approvers
+                  must then include an admin of both the config namespace and its parent.
                 type: boolean
               observedGeneration:
                 description: The `metadata.generation` that this status describes.
@@ -494,7 +496,7 @@ spec:
                       format: int64
                       type: integer
                     step:
-                      description: '`Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.'
+                      description: 'Kind of step: `Submitted`, `Approved`, `Rejected`, `Withdrawn`, `Published` or `Superseded`.'
                       type: string
                     term:
                       description: Raft term of the step's log entry.
@@ -513,12 +515,12 @@ spec:
                 maxItems: 64
                 type: array
               refusedReviews:
-                description: Reviews that the nodes rejected, with the reason.
+                description: Reviews that the nodes did not accept, with the reason.
                 items:
-                  description: A review that the nodes rejected.
+                  description: A review that the nodes did not accept.
                   properties:
                     decision:
-                      description: The `decision` of the rejected review.
+                      description: The `decision` of the review that was not accepted.
                       maxLength: 32
                       type: string
                     message:
@@ -595,7 +597,7 @@ spec:
                           maxLength: 64
                           type: string
                         groups:
-                          description: Groups other than `system:*`.
+                          description: The user's groups that match the cluster's `identity.groups`, which by default excludes only `system:*`.
                           items:
                             maxLength: 256
                             type: string
@@ -614,7 +616,7 @@ spec:
                           maxLength: 256
                           type: string
                         signature:
-                          description: Admission's MAC in base64, which it exchanges for a signature once the object is stored.
+                          description: MAC over this stamp, in base64. Admission exchanges the MAC for a signature once the object is stored.
                           maxLength: 88
                           type: string
                         time:
@@ -658,7 +660,9 @@ spec:
                 nullable: true
                 type: string
               undoUntil:
-                description: When the undo window of a published request ends. A later version of one of its keys also prevents the undo.
+                description: |-
+                  End of the undo window of a published request. The undo becomes impossible earlier if one of the request's keys
+                  gets a newer version.
                 maxLength: 32
                 nullable: true
                 type: string
@@ -668,7 +672,7 @@ spec:
                 nullable: true
                 type: string
               undone:
-                description: Set once the change is undone. `state` stays `Published`.
+                description: Details of the undo, once the change is undone. `state` stays `Published`.
                 nullable: true
                 properties:
                   by:
@@ -711,8 +715,8 @@ spec:
                   properties:
                     code:
                       description: |-
-                        `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`, `PlainSecret`,
-                        `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
+                        Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
+                        `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort` or
                         `TooManyWarnings`.
                       maxLength: 64
                       type: string
