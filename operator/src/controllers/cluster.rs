@@ -116,8 +116,8 @@ async fn reconcile_cluster(cluster: &ConfmanCluster, context: &Context) -> Resul
         }
         ClusterPhase::Stalled(..) => STALLED_REQUEUE_INTERVAL,
         ClusterPhase::Forming(cause) if cause.reason == Reason::StampKeysMissing => STALLED_REQUEUE_INTERVAL,
-        ClusterPhase::Exists | ClusterPhase::Paused if is_ready => READY_REQUEUE_INTERVAL,
-        ClusterPhase::Exists | ClusterPhase::Paused => NOT_READY_REQUEUE_INTERVAL,
+        ClusterPhase::Steady | ClusterPhase::Paused if is_ready => READY_REQUEUE_INTERVAL,
+        ClusterPhase::Steady | ClusterPhase::Paused => NOT_READY_REQUEUE_INTERVAL,
         ClusterPhase::Forming(..) | ClusterPhase::Changing(..) => CHANGING_REQUEUE_INTERVAL,
     }))
 }

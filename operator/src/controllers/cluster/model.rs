@@ -306,7 +306,7 @@ pub(crate) enum ClusterPhase {
     /// status are still maintained.
     Paused,
     /// The steady state: the cluster is bootstrapped, and no change is pending.
-    Exists,
+    Steady,
 }
 
 /// An idempotent change to a cluster's membership, pods or volumes.
@@ -322,7 +322,7 @@ pub(crate) enum Operation {
     /// the same name is not deleted.
     ReplacePod { pod: String, uid: String },
     /// Delete a pod and its claim, so that the node restarts with an empty volume.
-    RenewVolume {
+    RecreateVolume {
         pod: String,
         uid: String,
         claim: String,

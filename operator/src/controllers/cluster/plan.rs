@@ -211,7 +211,7 @@ fn plan_running_cluster(observed: &Observed, steps: &mut Vec<Step>) -> ClusterPh
     }
     match Cause::combine(changes.iter().map(|change| &change.cause)) {
         Some(cause) => ClusterPhase::Changing(cause),
-        None => secrets::deferred_tls_phase(observed).unwrap_or(ClusterPhase::Exists),
+        None => secrets::deferred_tls_phase(observed).unwrap_or(ClusterPhase::Steady),
     }
 }
 

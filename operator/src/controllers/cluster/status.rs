@@ -125,7 +125,7 @@ fn desired_conditions(
         (ClusterPhase::Paused, _) if !observed.is_bootstrapped() => Reason::Paused
             .with("spec.paused is true: the cluster is not created yet")
             .reconciling(),
-        (ClusterPhase::Exists | ClusterPhase::Paused, _) => match governance_rejection {
+        (ClusterPhase::Steady | ClusterPhase::Paused, _) => match governance_rejection {
             Some(cause) => cause.stalled(),
             None => readiness_conditions(observed),
         },

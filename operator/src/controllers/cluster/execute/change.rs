@@ -58,7 +58,7 @@ pub(crate) async fn execute(
             delete(&pods, pod, Some(uid)).await?;
             Some(("PodReplaced", pod, "is replaced to apply the current settings"))
         }
-        Operation::RenewVolume {
+        Operation::RecreateVolume {
             pod,
             uid,
             claim,

@@ -41,7 +41,7 @@ pub(crate) fn replace_lost_volume(observed: &Observed, members: Option<&Membersh
         let message = format!("{cause}; it gets an empty one once {unhealthy} has caught up");
         return Some(PendingChange::new(Reason::VolumeLost, Vec::new(), message));
     }
-    let recreate_volume = Operation::RenewVolume {
+    let recreate_volume = Operation::RecreateVolume {
         pod: pod.clone(),
         uid: observed.pods[ordinal].as_ref()?.uid.clone(),
         claim: ClusterNames::for_cluster(&observed.cluster).claim(ordinal),

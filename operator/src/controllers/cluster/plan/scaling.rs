@@ -69,7 +69,7 @@ fn discard_stale_volume(observed: &Observed, ordinal: usize) -> Option<Operation
         return None;
     }
     let pod = observed.pods.get(ordinal)?.as_ref()?;
-    Some(Operation::RenewVolume {
+    Some(Operation::RecreateVolume {
         pod: observed.nodes.get(ordinal)?.pod.clone(),
         uid: pod.uid.clone(),
         claim: ClusterNames::for_cluster(&observed.cluster).claim(ordinal),

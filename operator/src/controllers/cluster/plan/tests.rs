@@ -321,7 +321,7 @@ fn adopted_cluster_is_never_bootstrapped_again() {
         "{empty}"
     );
     let adopted = plan_with(vec![Some(node_status(None, Some("cluster-0"))); 3]);
-    assert!(adopted.starts_with("apply 6 => Exists"), "{adopted}");
+    assert!(adopted.starts_with("apply 6 => Steady"), "{adopted}");
 }
 
 #[test]

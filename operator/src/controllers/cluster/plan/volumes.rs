@@ -44,7 +44,7 @@ pub(crate) fn recreate_unused_claims(observed: &Observed) -> Option<PendingChang
 pub(crate) fn recreate_volume(observed: &Observed, ordinal: usize) -> Option<Operation> {
     let names = ClusterNames::for_cluster(&observed.cluster);
     let pod = observed.pods.get(ordinal)?.as_ref().filter(|pod| !pod.is_terminating)?;
-    Some(Operation::RenewVolume {
+    Some(Operation::RecreateVolume {
         pod: names.pod(ordinal),
         uid: pod.uid.clone(),
         claim: names.claim(ordinal),

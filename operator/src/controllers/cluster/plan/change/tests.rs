@@ -131,7 +131,7 @@ fn describe_changes(observed: &Observed) -> String {
         Operation::RemoveMember { pod, .. } => format!("remove {pod}"),
         Operation::TransferLeadership { pod } => format!("move leader from {pod}"),
         Operation::ReplacePod { pod, .. } => format!("replace {pod}"),
-        Operation::RenewVolume { pod, .. } => format!("renew volume of {pod}"),
+        Operation::RecreateVolume { pod, .. } => format!("renew volume of {pod}"),
         Operation::GrowVolume { claim, size } => format!("grow {claim} to {size}"),
         Operation::RecreateStatefulSet => "remake StatefulSet".to_owned(),
     };
@@ -331,7 +331,7 @@ fn unused_volumes_are_recreated_to_match_spec() {
     let renewed = |observed: &Observed| {
         let operations = operations(observed).into_iter();
         let pods = operations.filter_map(|operation| {
-            if let Operation::RenewVolume { pod, .. } = operation {
+            if let Operation::RecreateVolume { pod, .. } = operation {
                 Some(pod)
             } else {
                 None
