@@ -250,8 +250,8 @@ impl Validator {
         value: &ConfigValue,
     ) -> Result<Vec<Violation>, ValidationError> {
         let edit = Edit::single_value(key, Some(value));
-        // Violations may name any descendant: only editors read drafts, and descendants inherit roles along with
-        // values.
+        // Violations need no filtering: only editors read drafts, and an editor may read every descendant that
+        // inherits the value.
         let verdict = self
             .state
             .read(|view| self.build_verdict(view, namespace, &edit, ValidationPurpose::Write, &|_| true))?;

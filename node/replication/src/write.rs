@@ -63,7 +63,7 @@ pub struct WriteResult {
 /// The result of one attempt to write, before any retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriteAttempt {
-    /// The entry was committed and applied.
+    /// The write has a result: its entry was applied, or the leader rejected it during validation.
     Answered(WriteResult),
     /// Not written, because the node is not the leader. The write can be retried.
     NotLeader,

@@ -7,7 +7,8 @@
 //! so the operator may stop between any two writes.
 //!
 //! In these modules, "content" is the set of rendered files of a projection, identified by its digest. The "last good"
-//! content is the newest that finished its bake.
+//! content is the newest that finished its bake. A "soak" is the time for which each stage is monitored before the next
+//! starts, and the "bake" the time for which all are monitored after the last.
 //!
 //! [`plan`] and [`watch`] are pure state machines over [`facts`]; [`observe`] and [`execute`] do the I/O.
 

@@ -85,7 +85,7 @@ pub enum WithdrawCause {
     ByRequester(Box<Signed<ReviewStatement>>),
     /// The requester withdrew it over HTTP.
     ByActor(AuthenticatedReview),
-    /// The `PublishRequest` object with this UID no longer exists.
+    /// The `PublishRequest` object with this UID was deleted, or its `ConfigSet` is about to delete it.
     ObjectDeleted,
 }
 

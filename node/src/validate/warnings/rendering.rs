@@ -249,8 +249,8 @@ impl<'a> RenderCheck<'a, '_> {
         let Some(prefix) = prefixes.reduce(common_prefix) else {
             return Ok(Vec::new());
         };
-        // The limit loses nothing: a namespace with more than `limits::VIEW` keys has neither a dotenv view nor a
-        // projection.
+        // The limit loses nothing: a namespace with more than `limits::VIEW_KEYS` keys has neither a dotenv view nor
+        // a projection.
         let mut keys = self.view.live_keys(layer, prefix, limits::VIEW_KEYS.value)?;
         let is_deleted = |key: &ConfigKey| layer == self.namespace && self.deleted.contains(&key);
         keys.retain(|key| self.added.contains_key(&alphanumeric_chars(key)) && !is_deleted(key));

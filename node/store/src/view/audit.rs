@@ -65,7 +65,7 @@ impl SnapshotView<'_> {
         })
     }
 
-    /// Like [`Self::audit_events_in_subtree`], but includes ancestors' events that changed the effective values of
+    /// Like [`Self::audit_in_subtree`], but includes ancestors' events that changed the effective values of
     /// `path`.
     pub fn audit_events_with_inherited(
         &self,

@@ -29,7 +29,8 @@ use crate::uid_map::Forget as _;
 const CA_KEY_ENTRY: &str = "ca.key";
 const TOKEN_BYTES: usize = 32;
 
-/// Performs the steps of `plan` in order, and stops at the first error.
+/// Performs the steps of `plan` in order. An error stops it, except a failed node command or prune protection patch,
+/// which is recorded or logged.
 pub(super) async fn execute(plan: &Plan, observed: &Observed, context: &Context) -> Result<ExecutionResult, Error> {
     let mut result = ExecutionResult::default();
     let secrets = ClusterSecrets::new(observed, context);

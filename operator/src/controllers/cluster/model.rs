@@ -300,7 +300,7 @@ pub(crate) enum ClusterPhase {
     Stalled(Cause),
     /// The cluster is being bootstrapped, restored or adopted.
     Forming(Cause),
-    /// The cluster is bootstrapped and converging on the spec.
+    /// The cluster is converging on the spec, or recovering from quorum loss.
     Changing(Cause),
     /// `spec.paused` is set, so members, pods and volumes are not changed. Certificates, keys, prune protection and the
     /// status are still maintained.

@@ -1,8 +1,8 @@
 //! The plan step: a pure function from the observed state to the steps to execute and the cluster's phase.
 //!
-//! Problems that stall the cluster are checked first. Otherwise the plan maintains Secrets and child resources, and
-//! then either bootstraps the cluster, continues a quorum recovery, or makes the next membership, pod or volume change
-//! (see `change`).
+//! An invalid spec, a name conflict or an unusable CA stalls the cluster at once. Otherwise the plan maintains Secrets
+//! and child resources, and then either bootstraps the cluster, continues a quorum recovery, or makes the next
+//! membership, pod or volume change (see `change`).
 
 pub(crate) mod change;
 mod node_loss;

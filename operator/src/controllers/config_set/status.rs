@@ -47,8 +47,8 @@ pub(super) fn compute_status(
             .map(|status| status.effective.clone())
             .unwrap_or_default();
         next.published_keys = published_keys(observed, &old, published_before_withdrawal);
-        // Keep a drifted key listed for as long as it differs, even after a new edit, because the next edit's reason
-        // names the drifted keys.
+        // Keep a drifted key listed until it matches again, even after a new edit, so that the next request's
+        // `reason` can list the drifted keys that it overwrites.
         let differing = observed.comparison.iter().flat_map(|comparison| &comparison.differing);
         let differing: BTreeSet<_> = differing
             .map(ConfigKey::as_str)

@@ -16,8 +16,7 @@ use crate::runtime::conditions::is_true;
 use crate::runtime::connect;
 use crate::runtime::context::Context;
 
-/// Reads the planner's input for `object`. Also returns a client for its cluster, or `None` if that cannot be reached
-/// yet.
+/// Reads the planner's input for `object`. Also returns a client for its cluster, unless that is missing or not ready.
 pub(super) async fn observe(
     object: &ConfigNamespace,
     context: &Context,

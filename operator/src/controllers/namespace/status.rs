@@ -39,8 +39,8 @@ pub(super) fn compute_status(
     };
     if let ClusterView::Namespaces(namespaces, id) = &observed.view {
         next.cluster_id = Some(id.clone());
-        // Record the active stamp even if the new one is rejected: admission chains the next stamp to it, and can learn
-        // it only from the status.
+        // Record the active stamp even if the new one is rejected: the next stamp must reference it, and admission
+        // reads it from the status.
         set_stamp_digests(active_stamp(observed, namespaces), &observed.object, &mut next);
     }
     apply_sync_result(synced, result, &observed.object, &mut next);

@@ -20,7 +20,7 @@ pub(super) enum Observation {
     Deleted,
     /// The object cannot be deserialized; holds the parser's error.
     Unreadable(String),
-    /// The planner's input, and a client if the cluster is reachable.
+    /// The planner's input, and a client unless the cluster is missing or not ready.
     Complete(Box<Observed>, Option<OperatorClient>),
 }
 

@@ -1,4 +1,4 @@
-//! Executes one membership, pod or volume operation, and records an Event for it.
+//! Executes one membership, pod or volume operation, and records an Event for most of them.
 
 use std::fmt::Debug;
 

@@ -150,7 +150,7 @@ pub(crate) fn rejection_condition(observed: &Observed) -> Option<ConditionSpec> 
     None
 }
 
-/// Returns the `QuorumLost` stall with instructions if so many voters are permanently lost that quorum cannot return.
+/// Returns the `QuorumLost` stall with instructions if too many voters lost their volume or host for a quorum.
 pub(crate) fn quorum_loss_phase(observed: &Observed) -> Option<ClusterPhase> {
     if has_quorum(&observed.node_statuses) {
         return None;
