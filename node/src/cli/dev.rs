@@ -170,6 +170,8 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
         .wait(Some(LEADER_TIMEOUT))
         .current_leader(node_id, "this node leads")
         .await?;
+    // After a crash the state lags behind the log, and stale reads would miss the last writes until it catches up.
+    app.raft.ensure_linearizable(confman_replication::read::POLICY).await?;
     // Skip an initialised cluster, whose cluster version may not allow the `InitialiseCluster` command below.
     if app.reader.state().cluster().is_some() {
         return Ok(());
