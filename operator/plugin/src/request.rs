@@ -45,7 +45,7 @@ pub(crate) fn is_duplicate(object: &PublishRequest) -> bool {
 
 /// Parses `status.state`. `None` until the nodes accept the request, and for a state that only a newer operator knows.
 pub(crate) fn state(object: &PublishRequest) -> Option<RequestState> {
-    serde_json::from_value(state_name(object).into()).ok()
+    state_name(object).parse().ok()
 }
 
 /// Returns `status.state` for display, or `Submitted` if the operator has not set it yet.

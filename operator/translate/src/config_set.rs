@@ -129,10 +129,7 @@ fn valid_terms(spec: &ConfigSetSpec) -> Option<Terms> {
 
 fn to_status(set: &ConfigSet) -> ReportedStatus<'_> {
     // An unknown state counts as closed.
-    let is_closed = |state: &str| {
-        let state: Option<RequestState> = serde_json::from_value(state.into()).ok();
-        state.is_none_or(RequestState::is_final)
-    };
+    let is_closed = |state: &str| state.parse().ok().is_none_or(RequestState::is_final);
     set.status
         .as_ref()
         .map_or_else(ReportedStatus::default, |status| ReportedStatus {

@@ -158,8 +158,7 @@ pub async fn list_publish_requests(app: &App, ctx: &RequestContext) -> Result<Re
     let names = RequestState::ALL.map(|state| state.to_string()).join(", ");
     let invalid_state = || bad_parameter("state", "must name a state").limit(format!("one of: {names}"));
     let text = ctx.parameter("state").ok_or_else(invalid_state)?;
-    let state = RequestState::ALL.into_iter().find(|state| state.to_string() == text);
-    let state = state.ok_or_else(invalid_state)?;
+    let state: RequestState = text.parse().map_err(|_| invalid_state())?;
     let after = ctx.parameter("after").map(RequestId::parse).transpose();
     let after = after.map_err(|_| bad_parameter("after", "must be the id of a publish request"))?;
     let limit = ctx.page_limit()?;

@@ -6,7 +6,6 @@ use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone};
 use confman_translate::terms::UNDONE;
 
 use super::status::NOT_LIVE_MESSAGE;
-use crate::request_state::parse_step;
 use crate::runtime::conditions;
 use crate::runtime::context::EventSpec;
 
@@ -28,10 +27,10 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
     let counted = status.counted_approvals.unwrap_or(0);
     let required = status.required_approvals.unwrap_or(0);
     let version = status.published_version.unwrap_or(0);
-    let is_approval = |step: &RecordedStep| parse_step(&step.step) == Some(StepKind::Approved);
+    let is_approval = |step: &RecordedStep| step.step.parse() == Ok(StepKind::Approved);
     let is_approved = status.recorded.iter().any(is_approval);
     let is_ready = conditions::is_true(&status.conditions, "Ready");
-    let (reason, note) = match parse_step(kind) {
+    let (reason, note) = match kind.parse().ok() {
         Some(StepKind::Approved) => (
             "ApprovalRecorded",
             format!("approved by {actor} ({counted} of {required})"),

@@ -145,8 +145,7 @@ impl RequestListQuery {
 }
 
 fn parse_state(text: &str) -> Result<RequestState, Problem> {
-    let found = RequestState::ALL.into_iter().find(|state| state.to_string() == text);
-    found.ok_or_else(|| {
+    text.parse().map_err(|_| {
         let names = RequestState::ALL.map(|state| state.to_string());
         bad_parameter("state", "is not known").limit(format!("one of: {}", names.join(", ")))
     })
