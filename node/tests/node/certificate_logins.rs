@@ -10,6 +10,7 @@ use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose};
 use reqwest::{Client, Method, Response};
 use serde_json::{Value, json};
 
+use crate::bodies::request_path;
 use crate::certificates::{TestCa, tls_client};
 use crate::cluster::{Cluster, Settings};
 
@@ -96,7 +97,7 @@ async fn certificate_users_can_review_and_others_are_rejected() {
         .send(&ada, Method::POST, "/publish-requests", submitted)
         .await;
     let submitted: Value = submitted.expect("an answer").json().await.expect("a request");
-    let path = format!("/publish-requests/{}/approve", submitted["id"].as_str().expect("an id"));
+    let path = format!("{}/approve", request_path(&submitted));
     let decision = json!({"digest": submitted["digest"]});
     let own = tls_cluster.send(&ada, Method::POST, &path, decision.clone()).await;
     let own: Problem = own.expect("an answer").json().await.expect("a problem");

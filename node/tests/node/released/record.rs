@@ -14,6 +14,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{CLUSTER_ID, idempotent_write, post_as, released_node, run, version_two};
+use crate::bodies::request_path;
 use crate::cluster::{Cluster, Settings};
 use crate::metrics::scrape;
 use crate::recovery::{back_up, file_url, send_request, start};
@@ -122,7 +123,7 @@ async fn write_http_requests(cluster: &Cluster, people: &DevUsers) -> String {
         ("/manual", "waiting", "approved", &bob, "approve"),
     ] {
         let request = submit(namespace, key, value).await;
-        let path = format!("/publish-requests/{}/{action}", request["id"].as_str().expect("an id"));
+        let path = format!("{}/{action}", request_path(&request));
         let decision = json!({"digest": request["digest"], "comment": "ok"});
         post_as(cluster, token, &path, &decision).await;
     }
