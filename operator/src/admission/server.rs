@@ -119,7 +119,7 @@ async fn accept_connections(
         tokio::spawn(async move {
             match tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await {
                 Ok(Ok(stream)) => {
-                    let may_review = ReviewAccess(!has_client_ca || stream.get_ref().1.peer_certificates().is_some());
+                    let may_review = CanReview(!has_client_ca || stream.get_ref().1.peer_certificates().is_some());
                     serve_connection(stream, router.layer(Extension(may_review)), closing, CONNECTION_LIMITS).await;
                 }
                 Ok(Err(error)) => tracing::debug!(%error, "a handshake failed"),
@@ -200,7 +200,7 @@ async fn track_request(in_flight: watch::Sender<usize>, request: axum::extract::
 
 /// Whether the peer may call `/review`: it presented the API server's client certificate, or none is required.
 #[derive(Clone, Copy)]
-struct ReviewAccess(bool);
+struct CanReview(bool);
 
 async fn handle_sign(State(admission): State<Admission>, body: Bytes) -> Response {
     let request: SignRequest = match serde_json::from_slice(&body) {
@@ -227,7 +227,7 @@ fn json_response(body: &serde_json::Value) -> Response {
 
 async fn handle_review(
     State(admission): State<Admission>,
-    Extension(ReviewAccess(may_review)): Extension<ReviewAccess>,
+    Extension(CanReview(may_review)): Extension<CanReview>,
     http_request: axum::extract::Request,
 ) -> Response {
     if !may_review {
