@@ -206,6 +206,9 @@ impl Validator {
                 Err(ValidationError::Refused(rejection)) => held.refusal = Some(rejection.to_string()),
                 verdict => held.verdict = verdict?,
             },
+            Command::VerifyPullRequests(verify) => {
+                verify.verdict = self.validate_request(view, &verify.request_id, None)?
+            }
             Command::UndoRequest(undo) => {
                 undo.verdict = self.validate_undo(view, &undo.request_id, http_reviewer(&undo.review))?;
             }
@@ -235,6 +238,7 @@ impl Validator {
             | Command::RecordDelivery(_)
             | Command::RecoverCluster(_)
             | Command::CompareReplicas(_)
+            | Command::ReportPullRequestCheck(_)
             | Command::NoteRotation(_) => {}
             #[cfg(feature = "next-version")]
             Command::NextPutEntry(_) => {}

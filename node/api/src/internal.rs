@@ -53,7 +53,7 @@ use crate::projection::PendingGovernance;
 
 pub use confman_core::cluster::{ClusterGovernance, StampKey};
 pub use confman_core::delegation::Delegations;
-pub use confman_core::identity::{Identity, Preset, aws_session_user, glob_matches};
+pub use confman_core::identity::{Forge, ForgeKind, Identity, Preset, aws_session_user, glob_matches};
 pub use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceSettings};
 pub use confman_core::outcome::{Outcome, Rejection};
 pub use confman_core::proposal::{

@@ -11,10 +11,11 @@ use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{
-    Claim, ConfigNamespace, Freeze, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow, effective_channels,
-    effective_workflow, inheritance_chain, iter_lineage,
+    Claim, ConfigNamespace, Freeze, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow, WorkflowSettings,
+    effective_channels, effective_workflow, inheritance_chain, iter_lineage,
 };
 use confman_core::principal::Principal;
+use confman_core::review_rules::ReviewRules;
 use confman_core::warning::Warning;
 use garde::Validate;
 use serde::{Deserialize, Serialize};
@@ -157,6 +158,7 @@ impl NamespaceView {
             updated_by,
             revision,
             governance_request,
+            pull_requests_merged_after: _,
         } = namespace;
         Self {
             path: path.clone(),
@@ -208,12 +210,36 @@ pub struct SchemaBindingView {
 
 /// The `:workflow` sub-resource of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, from = "WorkflowJson", into = "WorkflowJson")]
 #[garde(allow_unvalidated)]
 pub struct WorkflowView {
     /// The namespace's own workflow. If `null`, only the ancestors' workflow applies.
     #[schema(value_type = Option<WorkflowSchema>)]
     pub workflow: Option<Workflow>,
+    /// `approvers` and `pullRequests`, which are members of `workflow` in JSON.
+    #[schema(ignore, value_type = Object, required = false)]
+    pub review_rules: ReviewRules,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename = "WorkflowView", deny_unknown_fields)]
+struct WorkflowJson {
+    workflow: Option<WorkflowSettings>,
+}
+
+impl From<WorkflowJson> for WorkflowView {
+    fn from(json: WorkflowJson) -> Self {
+        let (workflow, review_rules) = WorkflowSettings::split(json.workflow);
+        Self { workflow, review_rules }
+    }
+}
+
+impl From<WorkflowView> for WorkflowJson {
+    fn from(view: WorkflowView) -> Self {
+        Self {
+            workflow: WorkflowSettings::join(view.workflow, view.review_rules),
+        }
+    }
 }
 
 /// The `:freeze` sub-resource of a namespace.

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
+use crate::approval_status::{PullRequestsView, UnmetRuleView};
 use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
@@ -26,7 +27,7 @@ pub use crate::warning_schema::WarningSchema;
 // Re-exported for admission and clients: the content that stamps and approvals are bound to.
 pub use crate::compat::publish_request::*;
 pub use confman_core::publish_request::{
-    GovernanceChange, KeyChange, KeyChangeContent, Terms, change_set_digest, content_digest, spec_digest,
+    GovernanceChange, KeyChange, KeyChangeContent, Requirements, Terms, change_set_digest, content_digest, spec_digest,
 };
 
 with_terms! {
@@ -116,6 +117,9 @@ with_terms! {
         /// Details of the undo, once the change is undone. `state` stays `Published`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub undone: Option<UndoneView>,
+        /// The pull requests behind the change, in a namespace with `workflow.pullRequests`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub pull_requests: Option<PullRequestsView>,
         /// The request's state transitions, oldest first.
         pub steps: Vec<StepView>,
         /// Details for reviewers. Present when a single request is read.
@@ -210,6 +214,12 @@ pub struct ReviewView {
     /// The principals whose approvals currently count, in order.
     #[schema(value_type = Vec<String>)]
     pub approvals_counted: Vec<Principal>,
+    /// The approver rules that an open request does not meet yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unmet_rules: Vec<UnmetRuleView>,
+    /// How many more approvals `minNativeApprovals` needs in Confman, besides those of the pull requests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub native_approvals_missing: Option<usize>,
     /// Subjects whose role lets them approve, excluding contributors to the change. Groups are not expanded, because
     /// nodes do not know their members. Empty once the request is decided.
     #[schema(value_type = Vec<String>)]
@@ -349,6 +359,20 @@ pub struct PublishRequestItem {
     pub undone: bool,
 }
 
+/// The approvers of the request's pull requests, followed by those in Confman.
+fn all_approvers(request: &PublishRequest) -> Vec<Principal> {
+    let pulls = request
+        .evidence()
+        .into_iter()
+        .flat_map(|evidence| &evidence.pull_requests);
+    let on_forge: BTreeSet<_> = pulls
+        .flat_map(|pull| &pull.record.approvals)
+        .map(|it| &it.principal)
+        .collect();
+    let in_confman = request.approvers().filter(|approver| !on_forge.contains(approver));
+    on_forge.iter().copied().chain(in_confman).cloned().collect()
+}
+
 impl PublishRequestItem {
     /// Builds the listing item for `request`.
     pub fn from_request(request: &PublishRequest) -> Self {
@@ -363,7 +387,7 @@ impl PublishRequestItem {
             reason: request.reason().map(str::to_owned),
             digest: request.digest,
             required_approvals: request.required_approvals,
-            approvers: request.approvers().cloned().collect(),
+            approvers: all_approvers(request),
             published_version: request.published_version,
             keys: request.is_change_set().then(|| request.effective_changes().count()),
             undo_window: request.terms.undo_window,
@@ -527,7 +551,7 @@ impl PublishRequestView {
     /// Builds the view of `request`, hiding secrets. Returns `None` if its value is not JSON, which means a corrupt
     /// record.
     pub fn from_request(request: PublishRequest) -> Option<Self> {
-        let approvers = request.approvers().cloned().collect();
+        let approvers = all_approvers(&request);
         let (key, operation) = (request.key().cloned(), request.operation());
         let reason = request.reason().map(str::to_owned);
         let sensitive = request.has_masked_values();
@@ -564,6 +588,8 @@ impl PublishRequestView {
             is_held: _,
             undone,
             inheritance: _,
+            requirements: _,
+            pull_request_check,
         } = request;
         let (to_version, expected_version, governance) = match subject {
             Subject::Key(spec) if spec.is_change_set() => (None, None, None),
@@ -602,6 +628,7 @@ impl PublishRequestView {
             publish_at: terms.publish_at,
             undo_until,
             undone: undone.map(|undone| UndoneView::from_record(*undone)),
+            pull_requests: pull_request_check.map(|check| PullRequestsView::from_check(*check)),
             steps: steps.into_iter().map(StepView::from_step).collect(),
             review: None,
             warnings: Vec::new(),

@@ -10,7 +10,7 @@ use crate::digest::Digest;
 use crate::entry::VersionHead;
 use crate::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::principal::Principal;
-use crate::publish_request::{Operation, RequestState, Terms};
+use crate::publish_request::{Operation, PullRequestRecord, RequestState, Terms};
 
 pub use self::chain::{ChainError, VerifiedChain, verify};
 pub use crate::compat::audit::*;
@@ -33,7 +33,8 @@ pub enum AuditAction {
     NamespaceReleased,
     #[serde(rename = "request.submitted")]
     RequestSubmitted,
-    /// An approval was counted.
+    /// An approval was counted, or a pull request was verified. Released watchers reject unknown actions, so the two
+    /// share one; see [`AuditWorkflow::pull_request`].
     #[serde(rename = "request.approved")]
     RequestApproved,
     #[serde(rename = "request.rejected")]
@@ -177,6 +178,10 @@ pub struct AuditWorkflow {
     /// The request's terms. An input of `digest`.
     #[serde(default, skip_serializing_if = "Terms::is_empty")]
     pub terms: Terms,
+    /// In a `request.approved` event of the nodes: one verified pull request, with its approvals, if any. The pull
+    /// requests of one log entry replace those of earlier entries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pull_request: Option<Box<PullRequestRecord>>,
 }
 
 /// An audit event. `hash` is SHA-256 over the canonical JSON (RFC 8785) of all other fields.

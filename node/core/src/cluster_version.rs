@@ -2,3 +2,5 @@
 
 /// From this cluster version on, rules apply to effective views rather than to a namespace's own keys.
 pub const EFFECTIVE_VIEWS_VERSION: u16 = 3;
+/// From this cluster version on, there are approver rules, forges and approvals through pull requests.
+pub const REVIEW_RULES_VERSION: u16 = 3;

@@ -220,8 +220,12 @@ impl Effect {
     }
 
     fn affects(&self, view: &ViewEffect) -> bool {
-        view.changes().next().is_some()
-            || self.override_impact.merged.contains(view.path())
+        view.changes().next().is_some() || self.overrides_reach(view)
+    }
+
+    /// Returns whether the edit affects `view` even though the view overrides the key.
+    fn overrides_reach(&self, view: &ViewEffect) -> bool {
+        self.override_impact.merged.contains(view.path())
             || view
                 .layers()
                 .any(|layer| self.override_impact.overridden.contains(&layer.path))

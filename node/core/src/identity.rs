@@ -3,6 +3,7 @@
 //! Anyone who could change them could impersonate anybody, so they are replicated state and change only with the
 //! approval of root admins.
 
+mod forge;
 mod names;
 mod people;
 mod validate;
@@ -11,9 +12,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster_version::REVIEW_RULES_VERSION;
 use crate::principal::Principal;
 
 pub use crate::compat::identity::*;
+pub use forge::{Forge, ForgeKind};
 pub use people::{NonPersonReason, aws_session_user};
 pub use validate::IdentityError;
 
@@ -42,6 +45,9 @@ pub struct Identity {
     /// Patterns of the AWS role ARNs whose session name identifies a person; at most [`Identity::MAX_PATTERNS`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub aws_roles: Vec<String>,
+    /// The Git hosts that `workflow.pullRequests` may name; at most [`Identity::MAX_FORGES`].
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub forges: Vec<Forge>,
 }
 
 /// The platform that authenticates Kubernetes users. It decides which names are people without an explicit rule.
@@ -249,6 +255,7 @@ impl Default for HumanPatterns {
 
 impl Identity {
     pub const MAX_ISSUERS: usize = 16;
+    pub const MAX_FORGES: usize = 8;
     pub const MAX_ALIASES: usize = 4096;
     /// Maximum patterns in `aws_roles` and in each list of [`HumanPatterns`].
     pub const MAX_PATTERNS: usize = 64;
@@ -270,6 +277,9 @@ impl Identity {
                 || issuer.require_email_verified.is_some()
                 || issuer.console.is_some()
         };
+        if !self.forges.is_empty() {
+            return REVIEW_RULES_VERSION;
+        }
         if self.preset.is_some() || self.needs_preset() || self.issuers.iter().any(needs_version_2) {
             return 2;
         }

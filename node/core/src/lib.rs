@@ -40,6 +40,8 @@ pub mod outcome;
 pub mod principal;
 pub mod proposal;
 pub mod publish_request;
+pub mod pull_request;
+pub mod review_rules;
 pub mod reviewers;
 pub mod safeguards;
 pub mod schema;

@@ -2,6 +2,7 @@
 //! object. `lineage` resolves the settings that a namespace inherits.
 
 mod freeze;
+mod json;
 mod lineage;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,15 +11,19 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
-use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use crate::cluster_version::{EFFECTIVE_VIEWS_VERSION, REVIEW_RULES_VERSION};
 use crate::digest::Digest;
+use crate::identity::{Forge, Identity};
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
+use crate::review_rules::{PullRequestSource, ReviewRules};
 use crate::safeguards::{SAFEGUARDS_LABEL, Safeguards};
 use crate::webhook::WebhookTarget;
 
 pub use self::freeze::Freeze;
-pub(crate) use self::lineage::is_new_right;
+use self::json::GovernanceJson;
+pub use self::json::WorkflowSettings;
+pub(crate) use self::lineage::{approver_rules, is_new_right};
 pub use self::lineage::{
     effective_channels, effective_retention, effective_workflow, grants_new_right, inheritance_chain, is_authorized,
     iter_lineage, schema_lineage, strongest_role,
@@ -277,7 +282,7 @@ pub struct NamespaceSettings {
 
 /// The governance fields of a namespace. Omitted fields default to [`Governance::inherited`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields, default = "Governance::inherited")]
+#[serde(from = "GovernanceJson", into = "GovernanceJson")]
 pub struct Governance {
     /// Contact of the owning team, at most 256 bytes.
     pub owner: Option<String>,
@@ -287,17 +292,15 @@ pub struct Governance {
     pub roles: RoleAssignments,
     /// The namespace's own workflow. With `None`, the strictest rules of its ancestors apply.
     pub workflow: Option<Workflow>,
+    /// The rest of the workflow. Must be empty if `workflow` is `None`.
+    pub review_rules: ReviewRules,
     /// The schema for this namespace's values. With `None`, only inherited schemas apply.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub schema: Option<SchemaBinding>,
     /// How long superseded versions are kept. `None` uses the nearest ancestor's setting, or else keeps them forever.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub history_retention: Option<HistoryRetention>,
     /// Whether deleting the `ConfigNamespace` object also deletes the namespace, provided that it is empty.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub goes_with_object: bool,
     /// A period during which nothing is published here or in descendants.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub freeze: Option<Freeze>,
 }
 
@@ -309,6 +312,7 @@ impl Governance {
             inherit: true,
             roles: RoleAssignments::new(),
             workflow: None,
+            review_rules: ReviewRules::default(),
             schema: None,
             history_retention: None,
             goes_with_object: false,
@@ -318,6 +322,9 @@ impl Governance {
 
     /// The minimum cluster version that supports the fields in use.
     pub fn min_cluster_version(&self) -> u16 {
+        if !self.review_rules.is_empty() {
+            return REVIEW_RULES_VERSION;
+        }
         let freeze_version = 1 + u16::from(self.freeze.is_some());
         self.workflow
             .map_or(1, Workflow::min_cluster_version)
@@ -412,6 +419,10 @@ pub struct ConfigNamespace {
     /// change.
     #[serde(default)]
     pub governance_request: Option<RequestId>,
+    /// Only pull requests that were merged later can approve a request. Advances when `workflow.pullRequests` is set,
+    /// when a request is rejected, and past the pull requests of each published request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pull_requests_merged_after: Option<Timestamp>,
 }
 
 impl ConfigNamespace {
@@ -419,6 +430,21 @@ impl ConfigNamespace {
     pub fn own_workflow(&self) -> Option<Workflow> {
         let root_default = self.path.is_root().then_some(Workflow::REVIEWED);
         self.settings.governance.workflow.or(root_default)
+    }
+
+    /// This namespace's `workflow.pullRequests` and its forge; `None` if either is missing.
+    pub fn pull_request_source<'a>(&'a self, identity: &'a Identity) -> Option<(&'a PullRequestSource, &'a Forge)> {
+        let source = self.settings.governance.review_rules.pull_requests.as_ref()?;
+        Some((source, identity.forges.iter().find(|forge| forge.name == source.forge)?))
+    }
+
+    /// This namespace without the pull requests that were merged until `time`; `None` if it does not use them.
+    pub(crate) fn expire_pull_requests(&self, time: Timestamp) -> Option<Self> {
+        self.settings.governance.review_rules.pull_requests.as_ref()?;
+        Some(Self {
+            pull_requests_merged_after: self.pull_requests_merged_after.max(Some(time)),
+            ..self.clone()
+        })
     }
 
     /// The strongest role that this namespace itself assigns to `actor`.

@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::api_key::ApiKeyRecord;
+use crate::cluster_version::REVIEW_RULES_VERSION;
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{Claim, NamespaceSettings};
@@ -25,8 +26,8 @@ pub use entry::{
 };
 pub use maintenance::{Checkpoint, CompareReplicas, RaiseClusterVersion, RecoverCluster};
 pub use request::{
-    AuthenticatedReview, FailedRollout, OpenRequest, PublishHeld, Review, ReviewRequest, SubmitRequest, UndoRollout,
-    WithdrawCause, WithdrawRequest,
+    AuthenticatedReview, FailedRollout, OpenRequest, PublishHeld, ReportPullRequestCheck, Review, ReviewRequest,
+    SubmitRequest, UndoRollout, VerifyPullRequests, WithdrawCause, WithdrawRequest,
 };
 
 /// A command that the leader proposes to the Raft log.
@@ -97,6 +98,10 @@ pub enum Command {
     UndoRequest(ReviewRequest),
     /// Undoes a published request for the operator, after a failed rollout.
     UndoRollout(UndoRollout),
+    /// Counts the approvals of the pull requests behind a request, which may publish it.
+    VerifyPullRequests(VerifyPullRequests),
+    /// Records why no pull request approves a request. Not audited.
+    ReportPullRequestCheck(ReportPullRequestCheck),
     /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -162,13 +167,14 @@ impl Command {
             | Self::RaiseClusterVersion(_) => 1,
             Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
+            Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => REVIEW_RULES_VERSION,
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => 4,
         }
     }
 
-    /// Returns whether this kind of command is audited when it changes the state. Webhook deliveries, divergence checks
-    /// and cluster version changes are not.
+    /// Returns whether this kind of command is audited when it changes the state. Webhook deliveries, divergence checks,
+    /// cluster version changes and status reports are not.
     pub const fn is_audited(&self) -> bool {
         match self {
             Self::InitialiseCluster(_)
@@ -200,10 +206,14 @@ impl Command {
             | Self::PublishHeld(_)
             | Self::UndoRequest(_)
             | Self::UndoRollout(_)
+            | Self::VerifyPullRequests(_)
             | Self::RecoverCluster(_) => true,
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => true,
-            Self::RecordDelivery(_) | Self::CompareReplicas(_) | Self::RaiseClusterVersion(_) => false,
+            Self::RecordDelivery(_)
+            | Self::CompareReplicas(_)
+            | Self::RaiseClusterVersion(_)
+            | Self::ReportPullRequestCheck(_) => false,
         }
     }
 
@@ -250,6 +260,8 @@ impl Command {
             | Self::CompareReplicas(_)
             | Self::PublishHeld(_)
             | Self::UndoRollout(_)
+            | Self::VerifyPullRequests(_)
+            | Self::ReportPullRequestCheck(_)
             | Self::RaiseClusterVersion(_) => None,
         }
     }

@@ -12,15 +12,19 @@ use crate::principal::Principal;
 use crate::value::ConfigValue;
 
 mod changes;
+mod evidence;
 mod governance;
 mod inheritance;
+mod requirements;
 mod terms;
 mod undo;
 
 pub use crate::compat::publish_request::*;
 pub use changes::{KeyChange, KeyChangeRef, KeyState, RequestedChange, change_set_digest};
+pub use evidence::{CoveringPullRequest, Evidence, ForgeApproval, PullRequestCheck, PullRequestRecord};
 pub use governance::{ClusterChange, GovernanceChange, SettingsChange};
 pub use inheritance::Inheritance;
+pub use requirements::{RequiredRule, Requirements};
 pub use terms::Terms;
 pub use undo::UndoRecord;
 
@@ -256,6 +260,11 @@ pub struct PublishRequest {
     /// The request's dependencies on other namespaces. `None` before cluster version 3, or if it cannot alter a view.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inheritance: Option<Box<Inheritance>>,
+    #[serde(default, skip_serializing_if = "Requirements::is_empty")]
+    pub requirements: Requirements,
+    /// `None` until the leader has asked the forge, and in a namespace without `workflow.pullRequests`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pull_request_check: Option<Box<PullRequestCheck>>,
 }
 
 impl PublishRequest {
@@ -266,6 +275,11 @@ impl PublishRequest {
 
     pub fn approvers(&self) -> impl Iterator<Item = &Principal> {
         self.approvals().map(|step| &step.actor)
+    }
+
+    /// The verified pull requests behind this request, whether or not they still count.
+    pub fn evidence(&self) -> Option<&Evidence> {
+        self.pull_request_check.as_ref()?.evidence()
     }
 
     /// The object UID and requester that a review stamp must name, or `None` if the request did not come from an

@@ -10,25 +10,45 @@ pub use crate::compat::reviewers::*;
 use crate::identity::Identity;
 use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
 use crate::principal::{Actor, Principal, PrincipalKind};
-use crate::publish_request::{Operation, PublishRequest, RequestState, Step, Subject};
+use crate::publish_request::{
+    CoveringPullRequest, Evidence, Operation, PublishRequest, RequestState, RequiredRule, Step, Subject,
+};
+
+mod counting;
+
+use counting::{Approval, Candidates};
 
 /// The approvals of a request that currently count, and how many it needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Approvals {
-    /// The people whose approvals count, in order and without duplicates.
+    /// The people whose approvals count, in order and without duplicates. With several pull requests, those of the one
+    /// that lacks the most.
     pub approvers: Vec<Principal>,
-    /// Every principal that the counted approvals resolve to under the current aliases. One approval can resolve to
-    /// two.
+    /// Every principal that the approvals given in Confman resolve to under the current aliases. One approval can
+    /// resolve to two.
     pub persons: BTreeSet<Principal>,
     pub required: u8,
     /// True if all required admins have approved. Only governance changes, and final values that override a
     /// descendant's, require any.
     pub has_all_sides: bool,
+    pub unmet_rules: Vec<UnmetRule>,
+    /// How many more approvals `minNativeApprovals` needs in Confman.
+    pub missing_native: usize,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnmetRule {
+    pub required: RequiredRule,
+    /// The approvers who count towards the rule so far.
+    pub approvers: Vec<Principal>,
 }
 
 impl Approvals {
     pub fn are_enough(&self) -> bool {
-        self.has_all_sides && self.approvers.len() >= usize::from(self.required)
+        self.has_all_sides
+            && self.approvers.len() >= usize::from(self.required)
+            && self.unmet_rules.is_empty()
+            && self.missing_native == 0
     }
 }
 
@@ -49,9 +69,7 @@ pub(crate) fn required_approval_count(lineage: &[Arc<ConfigNamespace>], is_human
 
 /// Returns whether the actor of `step` counts as a person under the current identity settings.
 pub(crate) fn is_by_person(identity: &Identity, step: &Step) -> bool {
-    let login = step.login.as_ref().unwrap_or(&step.actor);
-    // The recorded actor may have come from an alias or a session, so its name alone may be ambiguous.
-    identity.check_person(login, &step.groups).is_ok() && identity.may_be_human(&step.actor)
+    Approval::from_step(step).is_by_person(identity)
 }
 
 /// Returns whether the requester does not count as a person under the current identity settings.
@@ -59,13 +77,151 @@ pub(crate) fn is_submitted_by_machine(request: &PublishRequest, identity: &Ident
     !request.steps.first().is_some_and(|first| is_by_person(identity, first))
 }
 
+/// The approvals that `request` needs without pull requests: the stricter of the policy at submission and the current one.
+pub(crate) fn required_in_confman(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+) -> u8 {
+    match request.subject {
+        Subject::Key(_) => {
+            let current = required_approval_count(lineage, !is_submitted_by_machine(request, identity));
+            request.required_approvals.max(current)
+        }
+        Subject::Governance(_) => request.required_approvals,
+    }
+}
+
+/// The request's evidence, unless the request is open and `workflow.pullRequests` or its forge has changed since.
+pub fn current_evidence<'a>(
+    request: &'a PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+) -> Option<&'a Evidence> {
+    request.evidence().filter(|evidence| {
+        let current = lineage.first().and_then(|own| own.pull_request_source(identity));
+        request.state.is_final() || current.is_some_and(|(source, forge)| source.digest(forge) == evidence.source)
+    })
+}
+
 /// Counts the approvals of `request`, under the stricter of the policy at submission and the current one.
+///
+/// The approvals given in Confman may be enough by themselves. Otherwise, each pull request behind the request must
+/// have enough together with them. Pull requests are counted separately because none approves another's changes, and
+/// because the author of one may well approve the next.
+pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
+    let native = count_native_approvals(request, lineage, identity);
+    let evidence = current_evidence(request, lineage, identity).filter(|_| !native.are_enough());
+    let pulls = evidence.into_iter().flat_map(|evidence| &evidence.pull_requests);
+    let counts = pulls.map(|pull| count_with_pull_request(request, pull, lineage, identity, &native));
+    let weakest = counts.reduce(|one, other| {
+        let lacks_more =
+            usize::from(other.required) + one.approvers.len() >= usize::from(one.required) + other.approvers.len();
+        let (mut weaker, stronger) = if lacks_more { (other, one) } else { (one, other) };
+        for unmet in stronger.unmet_rules {
+            if !weaker.unmet_rules.iter().any(|known| known.required == unmet.required) {
+                weaker.unmet_rules.push(unmet);
+            }
+        }
+        weaker
+    });
+    weakest.unwrap_or(native)
+}
+
+/// Counts the approvals of `pull` together with the `native` ones.
+fn count_with_pull_request(
+    request: &PublishRequest,
+    pull: &CoveringPullRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+    native: &Approvals,
+) -> Approvals {
+    let counted_steps = request
+        .approvals()
+        .filter(|step| resolve_step_authors(identity, step).is_subset(&native.persons));
+    let forge_approvals = pull.record.approvals.iter().map(Approval::from_forge);
+    let candidates = Candidates {
+        approvals: forge_approvals.chain(counted_steps.map(Approval::from_step)).collect(),
+        contributors: request
+            .contributors
+            .iter()
+            .chain(pull.record.mapped_contributors())
+            .collect(),
+        identity,
+    };
+    let may_review = |actor: &Actor| can_review(request, lineage, actor);
+    // A rule of a descendant may match a key only under another spelling. Every pull request must then meet it.
+    let applies = |required: &&RequiredRule| {
+        pull.keys.iter().any(|key| required.rule.matches(key))
+            || !request
+                .effective_changes()
+                .any(|change| required.rule.matches(change.key))
+    };
+    let drops_extra = pull.record.has_human_author && is_submitted_by_machine(request, identity);
+    Approvals {
+        approvers: candidates.count(&may_review).0,
+        persons: native.persons.clone(),
+        required: native.required.saturating_sub(u8::from(drops_extra)).max(1),
+        // Only admins in Confman can approve what is a governance change.
+        has_all_sides: native.has_all_sides,
+        unmet_rules: unmet_rules(
+            request.requirements.rules.iter().filter(applies),
+            &candidates,
+            &may_review,
+        ),
+        missing_native: usize::from(request.requirements.min_native_approvals).saturating_sub(native.approvers.len()),
+    }
+}
+
+fn unmet_rules<'a>(
+    rules: impl Iterator<Item = &'a RequiredRule>,
+    candidates: &Candidates<'_>,
+    may_review: &dyn Fn(&Actor) -> bool,
+) -> Vec<UnmetRule> {
+    let unmet = rules.filter_map(|required| {
+        let (approvers, _) = candidates.count(&|actor| actor.is_among(&required.rule.subjects) && may_review(actor));
+        (approvers.len() < usize::from(required.rule.count)).then(|| UnmetRule {
+            required: required.clone(),
+            approvers,
+        })
+    });
+    unmet.collect()
+}
+
+/// Returns whether an approval by `actor` would count towards an approver rule that is unmet.
+pub(crate) fn helps_unmet_rule(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+    actor: &Actor,
+) -> bool {
+    let helps = |unmet: &UnmetRule| {
+        actor.is_among(&unmet.required.rule.subjects) && !unmet.approvers.contains(&actor.principal)
+    };
+    !request.requirements.rules.is_empty()
+        && count_native_approvals(request, lineage, identity)
+            .unmet_rules
+            .iter()
+            .any(helps)
+}
+
+/// Counts the approvals given in Confman.
 ///
 /// A governance change needs an admin of the namespace and one of its parent, who may be the same person. On `/` it
 /// needs a second root admin.
-pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
-    let approvers_with = |has_right: &dyn Fn(&Actor) -> bool| valid_approvers(request, identity, has_right);
-    let (approvers, persons) = approvers_with(&|actor| can_review(request, lineage, actor));
+fn count_native_approvals(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+) -> Approvals {
+    let candidates = Candidates {
+        approvals: request.approvals().map(Approval::from_step).collect(),
+        contributors: contributors(request).collect(),
+        identity,
+    };
+    let approvers_with = |has_right: &dyn Fn(&Actor) -> bool| candidates.count(has_right);
+    let may_review = |actor: &Actor| can_review(request, lineage, actor);
+    let (approvers, persons) = approvers_with(&may_review);
     let has_admins = || {
         let has_admin_of = |lineage| {
             !approvers_with(&|actor| is_authorized(iter_lineage(lineage), actor, Action::Govern))
@@ -86,23 +242,16 @@ pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>
         };
         approvers_with(&is_admin).0.len() > usize::from(is_submitted_by_machine(request, identity))
     };
-    match request.subject {
-        Subject::Key(_) => {
-            let current_required = required_approval_count(lineage, !is_submitted_by_machine(request, identity));
-            let required = request.required_approvals.max(current_required);
-            Approvals {
-                approvers,
-                persons,
-                required,
-                has_all_sides: !request.needs_admin() || has_admins(),
-            }
-        }
-        Subject::Governance(_) => Approvals {
-            approvers,
-            persons,
-            required: request.required_approvals,
-            has_all_sides: has_admins() && (!request.needs_admin() || has_enough_admins()),
+    Approvals {
+        approvers,
+        persons,
+        required: required_in_confman(request, lineage, identity),
+        has_all_sides: match request.subject {
+            Subject::Key(_) => !request.needs_admin() || has_admins(),
+            Subject::Governance(_) => has_admins() && (!request.needs_admin() || has_enough_admins()),
         },
+        unmet_rules: unmet_rules(request.requirements.rules.iter(), &candidates, &may_review),
+        missing_native: 0,
     }
 }
 
@@ -144,7 +293,8 @@ pub fn is_waiting_for(
         RequestState::PendingReview => {
             identity.check_person(&login.principal, &login.groups).is_ok()
                 && find_contributor_name(request, identity, &login.principal).is_none()
-                && !has_approved(request, lineage, identity, &actor.principal)
+                && (!has_approved(request, lineage, identity, &actor.principal)
+                    || helps_unmet_rule(request, lineage, identity, &actor))
                 && check_distinguishable(request, identity, &login.principal).is_ok()
                 && can_review(request, lineage, &actor)
         }
@@ -180,9 +330,16 @@ pub(crate) fn can_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespac
     }
 }
 
-/// Everyone who may not approve `request`.
+/// Everyone who may not approve `request` in Confman, which includes the authors of its pull requests.
 fn contributors(request: &PublishRequest) -> impl Iterator<Item = &Principal> {
-    request.contributors.iter()
+    let pulls = request
+        .evidence()
+        .into_iter()
+        .flat_map(|evidence| &evidence.pull_requests);
+    request
+        .contributors
+        .iter()
+        .chain(pulls.flat_map(|pull| pull.record.mapped_contributors()))
 }
 
 /// The contributors, resolved under the current aliases.
@@ -214,7 +371,7 @@ pub(crate) fn check_distinguishable(
     login: &Principal,
 ) -> Result<(), Principal> {
     let approvers = request.approvals().flat_map(Step::actor_and_login);
-    let others = request.contributors.iter().chain(approvers);
+    let others = contributors(request).chain(approvers);
     let everyone: Vec<_> = others.chain([login]).collect();
     identity.check_comparable(&everyone)
 }
@@ -222,60 +379,7 @@ pub(crate) fn check_distinguishable(
 /// Resolves the step's recorded actor and login under the current aliases. If the two now resolve to different people,
 /// each counts as the step's author.
 pub(crate) fn resolve_step_authors(identity: &Identity, step: &Step) -> BTreeSet<Principal> {
-    step.actor_and_login()
-        .map(|name| identity.resolve_person(name))
-        .collect()
-}
-
-/// Returns the approvers whose approvals currently count, in order, and the set of all principals that those approvals
-/// resolve to.
-///
-/// An approval does not count if its author has lost the role, now resolves to a contributor, or has already approved.
-/// If an alias has changed since the approval, the old and the new person must each pass these checks.
-fn valid_approvers(
-    request: &PublishRequest,
-    identity: &Identity,
-    has_right: &dyn Fn(&Actor) -> bool,
-) -> (Vec<Principal>, BTreeSet<Principal>) {
-    let contributors = resolved_contributors(request, identity);
-    let counts = |approval: &Step, person: &Principal, others: &BTreeSet<Principal>| {
-        is_by_person(identity, approval)
-            && !contributors.contains(person)
-            && is_distinguishable(request, identity, others, person)
-            && has_right(&approval_actor(approval, person))
-    };
-    let mut seen = BTreeSet::new();
-    let mut approvers = Vec::new();
-    for approval in request.approvals() {
-        let persons = resolve_step_authors(identity, approval);
-        if !persons.iter().all(|person| counts(approval, person, &seen)) {
-            continue;
-        }
-        if seen.is_disjoint(&persons) {
-            approvers.push(identity.resolve_person(&approval.actor));
-        }
-        seen.extend(persons);
-    }
-    (approvers, seen)
-}
-
-/// Returns whether `person` is provably distinct from the contributors and from the `others` who approved.
-fn is_distinguishable(
-    request: &PublishRequest,
-    identity: &Identity,
-    others: &BTreeSet<Principal>,
-    person: &Principal,
-) -> bool {
-    let everyone: Vec<_> = request.contributors.iter().chain(others).chain([person]).collect();
-    identity.check_comparable(&everyone).is_ok()
-}
-
-fn approval_actor(approval: &Step, person: &Principal) -> Actor {
-    Actor {
-        principal: person.clone(),
-        groups: approval.groups.clone(),
-        ip: None,
-    }
+    Approval::from_step(step).resolve_authors(identity)
 }
 
 /// The lineage of the parent; `None` for `/`.

@@ -106,6 +106,10 @@ pub struct StoredSchema {
 
 /// A row change that apply returns for the store to write. A put replaces the row with the same key.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "the variants are public, and changes are short-lived"
+)]
 pub enum Change {
     PutCluster(ClusterRecord),
     /// Stores a stamp key under its `key_id`.

@@ -12,6 +12,7 @@ use confman_api::namespace::{
     WarningMode, Workflow,
 };
 use confman_api::principal::{KUBERNETES_REALM, Principal};
+use confman_api::review_rules::ReviewRules;
 use confman_api::schema_text::canonical_text;
 use confman_crds::{
     Channel, ConfigNamespaceSpec, DeletionPolicy, Freeze as FreezeSpec, HistoryRetention as RetentionSpec,
@@ -70,6 +71,7 @@ fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldErr
         history_retention: spec.history_retention.as_ref().map(retention).transpose()?,
         goes_with_object: spec.deletion_policy == Some(DeletionPolicy::Delete),
         freeze: spec.freeze.as_ref().map(convert_freeze).transpose()?,
+        review_rules: ReviewRules::default(),
     })
 }
 

@@ -3,6 +3,7 @@
 
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{NamespaceSettings, RoleAssignments, SchemaBinding, Workflow};
+use confman_core::review_rules::ReviewRules;
 use confman_core::webhook::WebhookTarget;
 use reqwest::Method;
 use serde::Serialize;
@@ -85,15 +86,26 @@ impl Client {
         self.get_subresource(namespace, "workflow").await
     }
 
-    /// Replaces the workflow; a loosening change awaits approval. `expected` is the required revision of the namespace.
+    /// Like [`Self::replace_workflow`], for a workflow without `approvers` and `pullRequests`.
     pub async fn set_workflow(
         &self,
         namespace: &NamespacePath,
         workflow: Option<Workflow>,
         expected: Option<u64>,
     ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
-        self.put_subresource(namespace, "workflow", &WorkflowView { workflow }, expected)
+        let review_rules = ReviewRules::default();
+        self.replace_workflow(namespace, &WorkflowView { workflow, review_rules }, expected)
             .await
+    }
+
+    /// Replaces the workflow; a loosening change awaits approval. `expected` is the required revision of the namespace.
+    pub async fn replace_workflow(
+        &self,
+        namespace: &NamespacePath,
+        workflow: &WorkflowView,
+        expected: Option<u64>,
+    ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
+        self.put_subresource(namespace, "workflow", workflow, expected).await
     }
 
     /// Reads a namespace's own schema binding. The view's `schema` is `None` if the namespace binds none.

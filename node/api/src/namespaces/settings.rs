@@ -122,6 +122,48 @@ pub struct WorkflowSchema {
     /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. Default: inherited,
     /// else true in a cluster created at cluster version 3 and false in an upgraded one.
     protect_inherited: Option<bool>,
+    /// Approver rules: at most 32. Every rule that matches a changed key applies, as do those of the ancestors.
+    #[schema(required = false)]
+    approvers: Vec<ApproverRuleSchema>,
+    /// Counts the approvals of the merged pull requests behind a request. Not inherited. Default: off.
+    pull_requests: Option<PullRequestSourceSchema>,
+}
+
+/// Requires approvals from certain people for certain keys.
+#[derive(ToSchema)]
+#[schema(as = ApproverRule)]
+#[expect(dead_code, reason = "only its schema is used")]
+pub(crate) struct ApproverRuleSchema {
+    /// 1 to 16 key patterns, such as `db.*`; `*` matches any text.
+    keys: Vec<String>,
+    /// 1 to 32 users and groups, such as `group:dba`. They also need the role `publisher`.
+    subjects: Vec<String>,
+    /// How many of the approvers must be among `subjects`.
+    #[schema(required = false, default = 1, minimum = 1, maximum = 16)]
+    count: u8,
+}
+
+/// The files in Git that define the namespace's values.
+#[derive(ToSchema)]
+#[schema(as = PullRequestSource, rename_all = "camelCase")]
+#[expect(dead_code, reason = "only its schema is used")]
+pub(crate) struct PullRequestSourceSchema {
+    /// Name of a forge in the cluster's identity settings.
+    forge: String,
+    /// The repository, as `OWNER/NAME`.
+    repository: String,
+    /// The repository's numeric ID, which pins it.
+    #[schema(minimum = 1)]
+    repository_id: u64,
+    /// The branch that pull requests are merged into.
+    branch: String,
+    /// 1 to 16 paths: a `ConfigSet` manifest, followed by its patches. Later files take precedence.
+    files: Vec<String>,
+    /// Name of the `ConfigSet` in the first file, if that has several.
+    config_set: Option<String>,
+    /// How many approvals must be given in Confman, whatever the pull requests got.
+    #[schema(required = false, default = 0, maximum = 16)]
+    min_native_approvals: u8,
 }
 
 /// The channels through which requests can be submitted and reviewed. At least one must be enabled.

@@ -5,6 +5,7 @@ use utoipa::openapi::{ComponentsBuilder, ObjectBuilder, Ref, Schema};
 
 use super::{API_KEY_SCHEME, BASIC_SCHEME, BEARER_SCHEME, problems};
 use crate::api_keys::{ApiKeyView, IssueKeyBody, KeyIssuedView};
+use crate::approval_status::{PullRequestState, PullRequestView, PullRequestsView, UnmetRuleView};
 use crate::audit::{
     ActorType, AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditHeadView, AuditResourceSchema,
     AuditVerifyView, AuditWorkflowSchema, BrokenView, OmissionReason,
@@ -23,8 +24,9 @@ use crate::history::{VersionDiffView, VersionView};
 use crate::internal::MemberRole;
 use crate::listing::Pagination;
 use crate::namespaces::settings::{
-    ChannelsSchema, FreezeSchema, GovernanceSchema, HistoryRetentionSchema, NamespaceSettingsSchema, RolesSchema,
-    SchemaBindingSchema, SchemaReferenceSchema, WebhookTargetSchema, WorkflowSchema,
+    ApproverRuleSchema, ChannelsSchema, FreezeSchema, GovernanceSchema, HistoryRetentionSchema,
+    NamespaceSettingsSchema, PullRequestSourceSchema, RolesSchema, SchemaBindingSchema, SchemaReferenceSchema,
+    WebhookTargetSchema, WorkflowSchema,
 };
 use crate::namespaces::{
     CreateNamespaceBody, EffectiveSettingsView, FreezeSettingView, FreezeView, NamespaceView, NamespaceWrittenView,
@@ -62,6 +64,10 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<ImpactView>()
         .schema_from::<EffectiveChangeView>()
         .schema_from::<ChangedValueView>()
+        .schema_from::<PullRequestsView>()
+        .schema_from::<PullRequestState>()
+        .schema_from::<PullRequestView>()
+        .schema_from::<UnmetRuleView>()
         .schema_from::<UndoneView>()
         .schema_from::<WaitingView>()
         .schema_from::<RefusalsView>()
@@ -88,6 +94,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<GovernanceSchema>()
         .schema_from::<RolesSchema>()
         .schema_from::<WorkflowSchema>()
+        .schema_from::<ApproverRuleSchema>()
+        .schema_from::<PullRequestSourceSchema>()
         .schema_from::<FreezeSchema>()
         .schema_from::<FreezeSettingView>()
         .schema_from::<FreezeView>()

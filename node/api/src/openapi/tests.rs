@@ -10,6 +10,7 @@ use confman_core::namespace::{
     SchemaReference, WarningMode, Workflow,
 };
 use confman_core::principal::Principal;
+use confman_core::review_rules::ReviewRules;
 use serde_json::{Value, json};
 
 /// Settings with every field set. Free-form map keys reuse existing field names, so that they add none of their own.
@@ -49,6 +50,7 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
                 until: Some(Timestamp::from_millis(2)),
                 reason: Some("Black Friday".to_owned()),
             }),
+            review_rules: ReviewRules::default(),
         },
     }
 }

@@ -32,6 +32,8 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::PublishHeld(command) => request::publish_held::apply(context, command),
         Command::UndoRequest(command) => request::undo_request::apply(context, command),
         Command::UndoRollout(command) => request::undo_rollout::apply(context, command),
+        Command::VerifyPullRequests(command) => request::verify_pull_requests::apply(context, command),
+        Command::ReportPullRequestCheck(command) => request::verify_pull_requests::report(context, command),
         Command::RollBackEntry(command) => entry::roll_back_entry::apply(context, command),
         Command::PutNamespace(command) => namespace::put_namespace::apply(context, command),
         Command::DeleteNamespace(command) => namespace::delete_namespace::apply(context, command),

@@ -103,8 +103,8 @@ pub(crate) fn final_override_reason(effect: &Effect, caller: Option<&Caller>) ->
 /// Returns whether an instant rollback to `version` must be reviewed after all.
 ///
 /// A rollback may restore only values that every protected namespace it changes has approved. So it needs review if it
-/// reveals an inherited value, if `version` had too few approvals, or if a final key would override a descendant's
-/// value.
+/// reveals an inherited value, if `version` had too few approvals, if an approver rule applies, or if a final key
+/// would override a descendant's value.
 pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster: &ClusterRecord) -> bool {
     let reveals_inherited_value =
         |view: &ViewEffect| view.changes().any(|it| it.after().is_some_and(|after| !after.is_new()));
@@ -119,6 +119,7 @@ pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster:
     !effect.overridden_descendants().is_empty()
         || (own.required_approvals() > 0 && is_protected(own.lineage(), cluster) && reveals_inherited_value(own))
         || effect.protected_views(cluster).any(needs_review)
+        || effect.protected_rules(cluster).next().is_some()
 }
 
 /// Rejects a direct write whose `effect` on descendants needs approval.
@@ -130,9 +131,13 @@ pub(crate) fn check_effect_needs_no_approval<V: StateView>(
     let Some(effect) = effect else {
         return Ok(());
     };
-    let mut protected = effect.protected_views(context.cluster()?);
+    let cluster = context.cluster()?;
     let cause = final_override_reason(effect, Some(caller)).or_else(|| {
-        let name = path_or_placeholder(protected.find(|view| view.required_approvals() > 0)?, Some(caller));
+        let view = effect
+            .protected_views(cluster)
+            .find(|view| view.required_approvals() > 0);
+        let view = view.or_else(|| Some(effect.protected_rules(cluster).next()?.view))?;
+        let name = path_or_placeholder(view, Some(caller));
         Some(format!("{name} inherits it and has workflow.protectInherited"))
     });
     cause.map_or(Ok(()), |cause| {

@@ -10,7 +10,7 @@ use crate::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
 use crate::namespace::{inheritance_chain, iter_lineage};
 use crate::outcome::Outcome;
 use crate::principal::Principal;
-use crate::publish_request::{PublishRequest, RequestedChange};
+use crate::publish_request::{PublishRequest, PullRequestRecord, RequestedChange};
 use crate::state::{Change, StateView};
 use crate::webhook::{Delivery, TargetHealth, TargetName, WebhookEvent, deliveries_for};
 
@@ -105,6 +105,7 @@ impl AuditEventBuilder {
             set_size: (!is_single).then(size),
             set_position: None,
             terms: request.terms,
+            pull_request: None,
         });
         self.resource.key = request.key().cloned();
         self
@@ -119,6 +120,14 @@ impl AuditEventBuilder {
             workflow.set_position = workflow.set_size.map(|_| position);
         }
         self.key(change.key)
+    }
+
+    /// Call it after `for_request`.
+    pub(crate) fn pull_request(mut self, record: PullRequestRecord) -> Self {
+        if let Some(workflow) = &mut self.workflow {
+            workflow.pull_request = Some(Box::new(record));
+        }
+        self
     }
 
     pub(crate) fn comment(mut self, comment: Option<&str>) -> Self {

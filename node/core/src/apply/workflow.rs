@@ -1,5 +1,6 @@
 //! The life cycle of a publish request, shared by the command handlers: open, review, count approvals, publish, undo.
 
+pub(super) mod approval;
 pub(super) mod decide;
 pub(super) mod opening;
 pub(super) mod publication;

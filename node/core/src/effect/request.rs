@@ -8,7 +8,7 @@ use crate::cluster::ClusterRecord;
 use crate::digest::Digest;
 use crate::entry::Origin;
 use crate::ids::ConfigKey;
-use crate::namespace::ConfigNamespace;
+use crate::namespace::{ConfigNamespace, approver_rules};
 use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, Subject};
 use crate::reviewers::is_submitted_by_machine;
 use crate::state::StateView;
@@ -79,12 +79,38 @@ impl PublishRequest {
             self.inheritance.get_or_insert_default().counts_publishers = true;
         }
         self.required_approvals = self.required_approvals.max(required);
+        self.raise_review_rules(effect, cluster);
         if !effect.override_impact.is_empty() {
             self.inheritance
                 .get_or_insert_default()
                 .reach
                 .merge(&effect.override_impact);
         }
+    }
+
+    /// Adds the approver rules and `minNativeApprovals` of the request's lineage and of the protected namespaces that
+    /// `effect` changes.
+    pub(crate) fn raise_review_rules(&mut self, effect: &Effect, cluster: &ClusterRecord) {
+        let mut requirements = std::mem::take(&mut self.requirements);
+        for (namespace, rule) in approver_rules(effect.own.lineage()) {
+            if self.effective_changes().any(|change| rule.matches(change.key)) {
+                requirements.add(namespace, rule);
+            }
+        }
+        for protected in effect.protected_rules(cluster) {
+            requirements.add(protected.namespace, protected.rule);
+        }
+        if self.spec().is_some() {
+            let views = std::iter::once(&effect.own).chain(effect.protected_views(cluster));
+            let sources =
+                views.filter_map(|view| view.namespace.settings.governance.review_rules.pull_requests.as_ref());
+            let minimums = sources.map(|source| source.min_native_approvals);
+            requirements.min_native_approvals = minimums.fold(requirements.min_native_approvals, u8::max);
+        } else if !requirements.rules.is_empty() {
+            // A rule's subjects need not be admins.
+            self.inheritance.get_or_insert_default().counts_publishers = true;
+        }
+        self.requirements = requirements;
     }
 
     /// The approvals that the protected namespaces changed by `effect` require. If they require any, a request

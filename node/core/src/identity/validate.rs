@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{ANONYMOUS_REALM, CERTIFICATE_REALM, Identity, Issuer, IssuerKeys, IssuerSubjects, glob_matches};
+use super::{ANONYMOUS_REALM, CERTIFICATE_REALM, Forge, Identity, Issuer, IssuerKeys, IssuerSubjects, glob_matches};
 use crate::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -38,6 +38,22 @@ pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError
         )?;
         require(urls.insert(issuer.url.as_str()), format!("{path}.url"), must_be_unique)?;
     }
+    let limit = format!("at most {} forges", Identity::MAX_FORGES);
+    require(identity.forges.len() <= Identity::MAX_FORGES, "forges", limit)?;
+    for (index, forge) in identity.forges.iter().enumerate() {
+        let path = format!("forges[{index}]");
+        validate_forge(&path, forge)?;
+        // An issuer with the same realm could log in as any of the forge's accounts.
+        let limit = "different from every other forge's name and every issuer's realm";
+        require(realms.insert(forge.name.as_str()), format!("{path}.name"), limit)?;
+    }
+    let mut targets = identity.aliases.values();
+    let has_forge_target = targets.any(|person| identity.forges.iter().any(|forge| forge.name == person.realm));
+    require(
+        !has_forge_target,
+        "aliases",
+        "from a forge's account to a person, not the reverse",
+    )?;
     validate_pem("clientCaPem", identity.client_ca_pem.as_deref())?;
     let is_user = |pattern: &str| pattern.starts_with("user:");
     let is_subject = |pattern: &str| is_user(pattern) || pattern.starts_with("group:");
@@ -56,15 +72,35 @@ pub(super) fn validate_identity(identity: &Identity) -> Result<(), IdentityError
     validate_aliases(identity)
 }
 
+fn validate_realm(field: String, realm: &str) -> Result<(), IdentityError> {
+    let reserved = [KUBERNETES_REALM, CERTIFICATE_REALM, ANONYMOUS_REALM];
+    let limit = format!("1 to 63 of [a-z0-9.-], and none of {}", reserved.join(", "));
+    require(is_realm(realm) && !reserved.contains(&realm), field, limit)
+}
+
+fn validate_forge(path: &str, forge: &Forge) -> Result<(), IdentityError> {
+    let field = |name: &str| format!("{path}.{name}");
+    validate_realm(field("name"), &forge.name)?;
+    validate_url(&field("url"), &forge.url)?;
+    require(!forge.url.ends_with('/'), field("url"), "without a trailing slash")?;
+    validate_pem(&field("caPem"), forge.ca_pem.as_deref())?;
+    let members = || forge.groups.values().flatten();
+    let is_valid = forge.groups.len() <= Identity::MAX_PATTERNS
+        && members().count() <= Identity::MAX_ALIASES
+        && forge.groups.keys().all(|group| group.kind == PrincipalKind::Group)
+        && members().all(|member| member.kind == PrincipalKind::User && member.realm != forge.name);
+    let limit = format!(
+        "a map from at most {} groups to at most {} people, such as group:dba: [user:dana]",
+        Identity::MAX_PATTERNS,
+        Identity::MAX_ALIASES
+    );
+    require(is_valid, field("groups"), limit)
+}
+
 fn validate_issuer(path: &str, issuer: &Issuer) -> Result<(), IdentityError> {
     let field = |name: &str| format!("{path}.{name}");
     match issuer.subjects {
-        IssuerSubjects::People | IssuerSubjects::Machines => {
-            let reserved = [KUBERNETES_REALM, CERTIFICATE_REALM, ANONYMOUS_REALM];
-            let limit = format!("1 to 63 of [a-z0-9.-], and none of {}", reserved.join(", "));
-            let is_valid = is_realm(&issuer.realm) && !reserved.contains(&issuer.realm.as_str());
-            require(is_valid, field("realm"), limit)?;
-        }
+        IssuerSubjects::People | IssuerSubjects::Machines => validate_realm(field("realm"), &issuer.realm)?,
         IssuerSubjects::ServiceAccounts => {
             let limit = format!("{KUBERNETES_REALM} for service accounts");
             require(issuer.realm == KUBERNETES_REALM, field("realm"), limit)?;

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use super::{Channels, ConfigNamespace, HistoryRetention, RoleAssignments, Workflow};
 use crate::access::{Action, Role, allows};
+use crate::ids::NamespacePath;
 use crate::principal::{Actor, Principal};
+use crate::review_rules::ApproverRule;
 
 pub fn iter_lineage(lineage: &[Arc<ConfigNamespace>]) -> impl Iterator<Item = &ConfigNamespace> + Clone {
     lineage.iter().map(Arc::as_ref)
@@ -54,6 +56,17 @@ pub fn effective_workflow<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamesp
         .filter_map(ConfigNamespace::own_workflow)
         .reduce(Workflow::merge_strictest)
         .unwrap_or(Workflow::REVIEWED)
+}
+
+/// The approver rules that apply in the first namespace of `lineage`, regardless of `inherit`, each with the namespace
+/// that sets it.
+pub(crate) fn approver_rules(
+    lineage: &[Arc<ConfigNamespace>],
+) -> impl Iterator<Item = (&NamespacePath, &ApproverRule)> {
+    lineage.iter().flat_map(|namespace| {
+        let rules = &namespace.settings.governance.review_rules.approvers;
+        rules.iter().map(|rule| (&namespace.path, rule))
+    })
 }
 
 /// The first namespace of `lineage` and the ancestors that it inherits from, ending with the first that has

@@ -250,6 +250,9 @@ pub enum Rejection {
     /// The request cannot be undone now.
     #[error("cannot undo the request: {detail}")]
     UndoUnavailable { detail: String },
+    /// Merged pull requests do not account for the request's change, so it needs ordinary review.
+    #[error("{detail}")]
+    NotCoveredByPullRequests { detail: String },
 }
 
 const ADMIN_NEEDED_SUFFIX: &str = ", including one from an admin of the namespace and of its parent";

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, RequestId};
 use crate::principal::Actor;
-use crate::publish_request::RequestSpec;
+use crate::publish_request::{PullRequestCheck, RequestSpec};
+use crate::pull_request::{Manifest, MergedPullRequest};
 use crate::stamp::{RequesterStatement, ReviewStatement, Signed};
 use crate::verdict::Verdict;
 
@@ -100,6 +101,33 @@ pub struct PublishHeld {
     /// Why the leader could not validate the request. If set, the request is superseded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
+}
+
+/// What the leader read from the forge about a pending request. Only the leader proposes it, never for a caller.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct VerifyPullRequests {
+    pub request_id: RequestId,
+    /// The request's content digest.
+    pub digest: Digest,
+    /// The [`crate::review_rules::PullRequestSource::digest`] of the settings that the leader used.
+    pub source: Digest,
+    /// The manifest at the tip of the branch.
+    pub manifest: Manifest,
+    /// The pull requests that [`crate::pull_request::Baseline::cover`] selected.
+    pub pull_requests: Vec<MergedPullRequest>,
+    /// The leader's schema validation result; `None` if no schema applies.
+    #[serde(default)]
+    pub verdict: Option<Verdict>,
+}
+
+/// Why the leader found no evidence for a pending request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ReportPullRequestCheck {
+    pub request_id: RequestId,
+    /// Any result but `Verified`.
+    pub check: PullRequestCheck,
 }
 
 /// Undoes a request that was approved with `autoUndo`.

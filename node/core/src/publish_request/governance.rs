@@ -13,6 +13,7 @@ use crate::namespace::{Claim, NamespaceSettings};
 /// A governance change that needs approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::large_enum_variant, reason = "requests store it in a box")]
 pub enum GovernanceChange {
     Settings(SettingsChange),
     /// New metadata for a key, such as `final` or its pins.

@@ -130,6 +130,7 @@ pub fn stored_namespace(path: NamespacePath, governance: Governance) -> ConfigNa
         updated_by: Principal::user("ada"),
         revision: 1,
         governance_request: None,
+        pull_requests_merged_after: None,
     }
 }
 

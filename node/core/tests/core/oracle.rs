@@ -115,6 +115,8 @@ impl Oracle {
             | Command::PublishHeld(_)
             | Command::UndoRequest(_)
             | Command::UndoRollout(_)
+            | Command::VerifyPullRequests(_)
+            | Command::ReportPullRequestCheck(_)
             | Command::RecoverCluster(_)
             | Command::CompareReplicas(_)
             | Command::RaiseClusterVersion(_) => unreachable!("histories do not try {:?}", entry.proposal.command),

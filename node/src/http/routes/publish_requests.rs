@@ -9,15 +9,18 @@ mod restore;
 mod review;
 
 use axum::body::Body;
+use confman_api::approval_status::PullRequestsView;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestView;
 use confman_api::reading::Consistency;
 use confman_api::target;
 use confman_core::access::Action;
+use confman_core::cluster::ClusterRecord;
 use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{effective_workflow, iter_lineage};
-use confman_core::publish_request::PublishRequest;
+use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::reviewers::current_evidence;
 use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
 use http::Response;
@@ -104,11 +107,26 @@ pub(super) async fn view_with_review(
         .first()
         .is_some_and(|namespace| request.predates_namespace(namespace));
     let undo_until = request.undo_deadline(effective_workflow(iter_lineage(&lineage)).effective_max_undo_window());
+    let cluster = app.reader.state().cluster();
+    let uses_pull_requests = lineage
+        .first()
+        .is_some_and(|own| own.settings.governance.review_rules.pull_requests.is_some());
+    // A pending request shows only a result that is still valid under the current settings.
+    let is_outdated = |cluster: &ClusterRecord| {
+        request.evidence().is_some() && current_evidence(&request, &lineage, &cluster.identity).is_none()
+    };
+    let lacks_result = request.state == RequestState::PendingReview
+        && request.spec().is_some()
+        && (!uses_pull_requests || request.pull_request_check.is_none() || cluster.as_deref().is_some_and(is_outdated));
+    let mut view = request_view(request)?;
+    if lacks_result {
+        view.pull_requests = uses_pull_requests.then_some(PullRequestsView::CHECKING);
+    }
     Ok(PublishRequestView {
         undo_until: undo_until.filter(|_| !is_recreated),
         review: Some(review),
         warnings,
-        ..request_view(request)?
+        ..view
     })
 }
 

@@ -24,10 +24,12 @@ use confman_core::namespace::{
 use confman_core::outcome::Outcome;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, InitialiseCluster, Precondition, Proposal, PutEntry, Review, ReviewRequest};
+use confman_core::publish_request::Requirements;
 use confman_core::publish_request::{
     Decision, GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec,
     RequestState, SettingsChange, Step, StepKind, Subject, Terms, UndoRecord,
 };
+use confman_core::review_rules::ReviewRules;
 use confman_core::schema::KeyRules;
 use confman_core::stamp::{ReviewStatement, Signed, StampedUser};
 use confman_core::state::StoredSchema;
@@ -135,6 +137,7 @@ fn settings() -> NamespaceSettings {
                 max_undo_window: None,
                 protect_inherited: None,
             }),
+            review_rules: ReviewRules::default(),
         },
     }
 }
@@ -164,6 +167,7 @@ pub fn namespace(namespace_path: &str) -> ConfigNamespace {
         updated_by: Principal::from_kubernetes_username("system:serviceaccount:apps:web"),
         revision: 12,
         governance_request: Some(request_id("pr-11")),
+        pull_requests_merged_after: None,
     }
 }
 
@@ -333,6 +337,8 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         is_held: false,
         undone: None,
         inheritance: None,
+        pull_request_check: None,
+        requirements: Requirements::default(),
     }
 }
 
@@ -372,6 +378,7 @@ pub fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
             set_size: None,
             set_position: None,
             terms: Terms::default(),
+            pull_request: None,
         }),
         comment: Some("more patience".to_owned()),
         trace_id: Some("0af7651916cd43dd8448eb211c80319c".to_owned()),

@@ -3,12 +3,14 @@
 use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditHead, AuditResource, AuditWorkflow};
 use confman_core::publish_request::{Operation, RequestState};
 
+use super::document::decode_optional_json;
 use super::field::{
     Tagged, decode_digest, decode_optional, decode_optional_digest, decode_repeated, decode_time, decode_u8,
     encode_digest, parse_id, parse_optional_id, required, tags,
 };
 use super::proto::{
-    AuditActorBody, AuditChangeBody, AuditEventBody, AuditHeadBody, AuditResourceBody, AuditWorkflowBody, TermsBody,
+    AuditActorBody, AuditChangeBody, AuditEventBody, AuditHeadBody, AuditResourceBody, AuditWorkflowBody, DocumentBody,
+    TermsBody,
 };
 use super::{CodecError, Kind, Record};
 
@@ -116,6 +118,7 @@ impl From<&AuditWorkflow> for AuditWorkflowBody {
             set_size,
             set_position,
             terms,
+            pull_request,
         } = workflow;
         Self {
             request_id: request_id.to_string(),
@@ -129,6 +132,7 @@ impl From<&AuditWorkflow> for AuditWorkflowBody {
             set_size: *set_size,
             set_position: *set_position,
             terms: TermsBody::from_terms(*terms),
+            pull_request: pull_request.as_ref().map(DocumentBody::from_value),
         }
     }
 }
@@ -151,6 +155,7 @@ impl TryFrom<AuditWorkflowBody> for AuditWorkflow {
             set_size: body.set_size,
             set_position: body.set_position,
             terms: TermsBody::decode_terms(body.terms),
+            pull_request: decode_optional_json(body.pull_request.as_ref(), "event.workflow.pullRequest")?,
         })
     }
 }

@@ -1,7 +1,7 @@
 //! Protobuf conversions for config namespaces, their settings and their claims.
 
 use confman_core::access::Role;
-use confman_core::ids::{NamespacePath, Period};
+use confman_core::ids::{NamespacePath, Period, Timestamp};
 use confman_core::namespace::{
     Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode,
     WarningMode, Workflow,
@@ -115,6 +115,7 @@ impl From<&Governance> for GovernanceBody {
             inherit,
             roles,
             workflow,
+            review_rules,
             schema,
             history_retention,
             goes_with_object,
@@ -129,6 +130,7 @@ impl From<&Governance> for GovernanceBody {
             inherit: *inherit,
             roles: roles.collect(),
             workflow: workflow.map(Into::into),
+            review_rules: (!review_rules.is_empty()).then(|| DocumentBody::from_value(review_rules)),
             schema: schema.as_ref().map(DocumentBody::from_value),
             history_retention: history_retention.map(Into::into),
             goes_with_object: *goes_with_object,
@@ -149,6 +151,8 @@ impl TryFrom<GovernanceBody> for Governance {
             inherit: body.inherit,
             roles: roles.collect::<Result<_, CodecError>>()?,
             workflow: decode_optional(body.workflow)?,
+            review_rules: decode_optional_json(body.review_rules.as_ref(), "governance.reviewRules")?
+                .unwrap_or_default(),
             schema: decode_optional_json(body.schema.as_ref(), "governance.schema")?,
             history_retention: body.history_retention.map(Into::into),
             goes_with_object: body.goes_with_object,
@@ -205,6 +209,7 @@ impl Record for ConfigNamespace {
             updated_by,
             revision,
             governance_request,
+            pull_requests_merged_after,
         } = self;
         ConfigNamespaceBody {
             path: path.to_string(),
@@ -217,6 +222,7 @@ impl Record for ConfigNamespace {
             updated_by: Some(updated_by.into()),
             revision: *revision,
             governance_request: governance_request.as_ref().map(ToString::to_string),
+            pull_requests_merged_after: pull_requests_merged_after.map(Timestamp::as_millis),
         }
     }
 
@@ -232,6 +238,7 @@ impl Record for ConfigNamespace {
             updated_by: required(body.updated_by, "namespace.updatedBy")?.try_into()?,
             revision: body.revision,
             governance_request: parse_optional_id(body.governance_request.as_deref(), "namespace.governanceRequest")?,
+            pull_requests_merged_after: body.pull_requests_merged_after.map(decode_time),
         })
     }
 }

@@ -116,6 +116,8 @@ impl From<&Command> for CommandBody {
             Command::RaiseClusterVersion(command) => Self::RaiseClusterVersion(DocumentBody::from_value(command)),
             Command::GovernCluster(command) => Self::GovernCluster(DocumentBody::from_value(command)),
             Command::PublishHeld(command) => Self::PublishHeld(DocumentBody::from_value(command)),
+            Command::VerifyPullRequests(command) => Self::VerifyPullRequests(DocumentBody::from_value(command)),
+            Command::ReportPullRequestCheck(command) => Self::ReportPullRequestCheck(DocumentBody::from_value(command)),
             Command::UndoRequest(command) => Self::UndoRequest(command.into()),
             Command::UndoRollout(command) => Self::UndoRollout(DocumentBody::from_value(command)),
             #[cfg(feature = "next-version")]
@@ -158,6 +160,10 @@ impl TryFrom<CommandBody> for Command {
             CommandBody::CompareReplicas(body) => Self::CompareReplicas(body.read("command.compareReplicas")?),
             CommandBody::GovernCluster(body) => Self::GovernCluster(body.read("command.governCluster")?),
             CommandBody::PublishHeld(body) => Self::PublishHeld(body.read("command.publishHeld")?),
+            CommandBody::VerifyPullRequests(body) => Self::VerifyPullRequests(body.read("command.verifyPullRequests")?),
+            CommandBody::ReportPullRequestCheck(body) => {
+                Self::ReportPullRequestCheck(body.read("command.reportPullRequestCheck")?)
+            }
             CommandBody::UndoRequest(body) => Self::UndoRequest(body.try_into()?),
             CommandBody::UndoRollout(body) => Self::UndoRollout(body.read("command.undoRollout")?),
             CommandBody::RaiseClusterVersion(body) => {

@@ -262,6 +262,8 @@ impl Record for PublishRequest {
             is_held,
             undone,
             inheritance,
+            requirements,
+            pull_request_check,
         } = self;
         let (spec, governance) = match subject {
             Subject::Key(spec) => (Some(spec.into()), None),
@@ -291,6 +293,8 @@ impl Record for PublishRequest {
             is_held: *is_held,
             undone: undone.as_ref().map(DocumentBody::from_value),
             inheritance: inheritance.as_ref().map(DocumentBody::from_value),
+            requirements: (!requirements.is_empty()).then(|| DocumentBody::from_value(requirements)),
+            pull_request_check: pull_request_check.as_ref().map(DocumentBody::from_value),
         }
     }
 
@@ -324,6 +328,8 @@ impl Record for PublishRequest {
             is_held: body.is_held,
             undone: decode_optional_json(body.undone.as_ref(), "request.undone")?,
             inheritance: decode_optional_json(body.inheritance.as_ref(), "request.inheritance")?,
+            requirements: decode_optional_json(body.requirements.as_ref(), "request.requirements")?.unwrap_or_default(),
+            pull_request_check: decode_optional_json(body.pull_request_check.as_ref(), "request.pullRequestCheck")?,
         })
     }
 }

@@ -8,4 +8,5 @@ pub(super) mod reject_request;
 pub(super) mod submit_request;
 pub(super) mod undo_request;
 pub(super) mod undo_rollout;
+pub(super) mod verify_pull_requests;
 pub(super) mod withdraw_request;

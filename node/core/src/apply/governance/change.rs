@@ -18,7 +18,9 @@ use crate::loosening::Loosening;
 use crate::namespace::{Claim, ConfigNamespace, NamespaceSettings, effective_retention, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::{Actor, Principal};
-use crate::publish_request::{GovernanceChange, PublishRequest, RequestState, SettingsChange, Subject, Terms};
+use crate::publish_request::{
+    GovernanceChange, PublishRequest, RequestState, Requirements, SettingsChange, Subject, Terms,
+};
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
 use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
@@ -60,7 +62,8 @@ impl DesiredNamespace<'_> {
     }
 }
 
-/// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin go into a governance request.
+/// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin, and
+/// `workflow.pullRequests`, go into a governance request.
 pub(crate) fn create_namespace<V: StateView>(
     context: &Context<'_, V>,
     desired: &DesiredNamespace<'_>,
@@ -96,14 +99,20 @@ pub(crate) fn create_namespace<V: StateView>(
         updated_by: desired.caller.principal().clone(),
         revision: context.position.index,
         governance_request: None,
+        pull_requests_merged_after: None,
     };
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
     let partial = initial_roles::split_initial_roles(context, &lineage_of(&namespace))?;
     if let Some(partial) = &partial {
+        namespace.settings.governance.roles.clone_from(&partial.granted);
+    }
+    let source = namespace.settings.governance.review_rules.pull_requests.take();
+    let reason = partial.map(|partial| partial.reason);
+    let reason = reason.or_else(|| source.map(|_| format!("{} is new", desired.path)));
+    if reason.is_some() {
         // The claim and stamp take effect only with the approval, as they do when an object adopts an existing
         // namespace.
         (namespace.claim, namespace.governance_stamp) = (None, None);
-        namespace.settings.governance.roles.clone_from(&partial.granted);
     }
     let groups = granting_groups(actor, Action::Govern, ancestors);
     let event = AuditEventBuilder::new(AuditAction::NamespaceCreated, desired.caller.principal(), desired.path)
@@ -112,12 +121,12 @@ pub(crate) fn create_namespace<V: StateView>(
     let mut journal = Journal::new(context);
     write_namespace(&mut journal, namespace.clone());
     journal.record_event(event);
-    let Some(partial) = partial else {
+    let Some(reason) = reason else {
         return Ok(journal.finish(declared_outcome(&namespace)));
     };
     let loosened = find_loosenings(context, &namespace, desired.settings, ancestors)?;
     let mut change = desired.to_settings_change(loosened, &[]);
-    change.loosens = format!("{}: {}", partial.reason, change.loosens);
+    change.loosens = format!("{reason}: {}", change.loosens);
     let change = GovernanceChange::Settings(change);
     open_governance_request(context, journal, desired.caller, &lineage_of(&namespace), change)
 }
@@ -337,6 +346,8 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
         is_held: false,
         undone: None,
         inheritance: None,
+        requirements: Requirements::default(),
+        pull_request_check: None,
     };
     let reason = request.reason().map(str::to_owned);
     let submitted = submission_step(context, identity, caller, reason.as_deref());

@@ -45,9 +45,13 @@ pub(crate) fn apply_settings<V: StateView>(
         // The object may have been recreated for another path since the request was opened.
         check_may_declare(context, claim, &namespace.path)?;
     }
+    let [before, after] = [&namespace.settings.governance, governance].map(|it| it.review_rules.pull_requests.as_ref());
+    let is_new_source = after.is_some_and(|after| before.is_none_or(|before| !before.has_same_files(after)));
+    let enabled_at = is_new_source.then_some(context.time);
     write_namespace(
         journal,
         ConfigNamespace {
+            pull_requests_merged_after: namespace.pull_requests_merged_after.max(enabled_at),
             claim: change.claim.clone(),
             settings: change.settings.clone(),
             // Replace the stamp too: the previous one covered only the previous settings.

@@ -17,6 +17,7 @@ use crate::namespace::{
 };
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
+use crate::review_rules::InvalidRule;
 use crate::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, SAFEGUARDS_MIN_CLUSTER_VERSION, Safeguards};
 use crate::schema::max_schema_bytes;
 use crate::schema_text::load_referenced;
@@ -47,6 +48,7 @@ pub(crate) fn check_settings<V: StateView>(
                 inherit: _,
                 roles,
                 workflow,
+                review_rules,
                 schema,
                 history_retention,
                 goes_with_object: _,
@@ -79,7 +81,14 @@ pub(crate) fn check_settings<V: StateView>(
     }
     check_retention("historyRetention", *history_retention)?;
     freeze.as_ref().map_or(Ok(()), check_freeze)?;
-    workflow.map_or(Ok(()), |workflow| check_workflow("workflow", workflow))
+    review_rules.validate().map_err(|InvalidRule { field, constraint }| {
+        invalid_field(&format!("workflow.{field}"), format!("it must be {constraint}"))
+    })?;
+    match workflow {
+        Some(workflow) => check_workflow("workflow", *workflow),
+        None if review_rules.is_empty() => Ok(()),
+        None => Err(invalid_field("workflow", "approvers and pullRequests need a workflow")),
+    }
 }
 
 fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {
@@ -399,6 +408,7 @@ pub(crate) fn find_loosenings<V: StateView>(
             context.time,
         ))
         .chain(weakened)
+        .chain(before.review_rules.find_loosenings(&new.review_rules))
         .collect())
 }
 

@@ -1,7 +1,7 @@
 //! Counts a request's approvals under the current policy and roles, and detects when the request's base has changed.
 
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, invalid_field};
 use crate::apply::governance::base::content_digest;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
@@ -11,8 +11,8 @@ use crate::ids::NamespacePath;
 use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::publish_request::{PublishRequest, RequestSpec, RequestState, StepKind, Subject};
-use crate::reviewers::{Approvals, count_approvals};
+use crate::publish_request::{PublishRequest, RequestSpec, RequestState, Requirements, StepKind, Subject};
+use crate::reviewers::{Approvals, count_approvals, required_in_confman};
 use crate::state::{Change, StateView};
 
 use super::review::Review;
@@ -33,8 +33,10 @@ pub(crate) fn tally_approvals<V: StateView>(
     if let Some(effect) = effect {
         request.raise_requirements(effect, context.cluster()?);
     }
-    let approvals = count_approvals(request, lineage, &context.cluster()?.identity);
-    request.required_approvals = approvals.required;
+    check_rule_count(request)?;
+    let identity = &context.cluster()?.identity;
+    request.required_approvals = required_in_confman(request, lineage, identity);
+    let approvals = count_approvals(request, lineage, identity);
     let waits_for_publisher = match request.subject {
         Subject::Key(_) => {
             request.waits_for_publisher || effective_workflow(iter_lineage(lineage)).waits_for_publisher()
@@ -55,14 +57,36 @@ pub(crate) fn require_approvals<V: StateView>(
     effect: Option<&Effect>,
 ) -> ApplyResult<Vec<Principal>, V> {
     let approvals = tally_approvals(context, request, lineage, effect)?.approvals;
-    if !approvals.are_enough() {
+    if !approvals.has_all_sides || approvals.approvers.len() < usize::from(approvals.required) {
         Err(Rejection::NotEnoughApprovals {
             counted: u8::try_from(approvals.approvers.len()).unwrap_or(u8::MAX),
             required: approvals.required,
             needs_admin: !approvals.has_all_sides,
         })?;
     }
+    if !approvals.are_enough() {
+        // The rule's namespace is left out, since it may be a descendant that the caller cannot read.
+        let rule = approvals
+            .unmet_rules
+            .first()
+            .map(|unmet| unmet.required.rule.to_string());
+        let missing = rule.unwrap_or_else(|| format!("{} more of its approvals in Confman", approvals.missing_native));
+        Err(Rejection::ApprovalRequired {
+            namespace: request.namespace.clone(),
+            cause: format!("it needs {missing}"),
+        })?;
+    }
     Ok(approvals.approvers)
+}
+
+pub(crate) fn check_rule_count(request: &PublishRequest) -> Result<(), Rejection> {
+    let limit = Requirements::MAX_RULES;
+    if request.requirements.rules.len() > limit {
+        let detail =
+            format!("more than {limit} different approver rules apply; split the change, or make it further down");
+        return Err(invalid_field("changes", detail));
+    }
+    Ok(())
 }
 
 /// Returns why the request is stale, or `None` if its base and the inherited values that it reveals are unchanged.

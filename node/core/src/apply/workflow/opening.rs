@@ -23,8 +23,8 @@ use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::{
-    KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, StepKind, Subject,
-    spec_digest,
+    KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Requirements, StepKind,
+    Subject, spec_digest,
 };
 use crate::reviewers::{is_by_person, required_approval_count};
 use crate::state::{Change, StateView};
@@ -32,7 +32,7 @@ use crate::value::ConfigValue;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
-use super::decide::find_revision_mismatch;
+use super::decide::{check_rule_count, find_revision_mismatch};
 use super::publish::check_not_final;
 use super::spec::check_key_count;
 use super::terms::{self, check_terms};
@@ -108,6 +108,7 @@ pub(crate) fn open_request<V: StateView>(
     let mut request = build_request(context, submission, keys, contributors, &initial_state)?;
     if let Some(effect) = &effect {
         request.record_effect(effect, context.cluster()?);
+        check_rule_count(&request)?;
     }
     store_request(context, caller, lineage, request)
 }
@@ -333,6 +334,8 @@ fn build_request<V: StateView>(
         is_held: false,
         undone: None,
         inheritance: None,
+        requirements: Requirements::default(),
+        pull_request_check: None,
     };
     request.set_key_states(states);
     request.digest = request.digest_of_changes(&cluster.cluster_id);

@@ -143,6 +143,9 @@ fn publish_keys<V: StateView>(
     request.state = RequestState::Published;
     request.steps.push(publisher.published_step(context));
     journal.put_all(applied_spec_row(request));
+    let last_used = request.evidence().and_then(|evidence| evidence.pull_requests.last());
+    let expired = last_used.and_then(|last| lineage.first()?.expire_pull_requests(last.record.merged_at));
+    journal.put_all(expired.map(Box::new).map(Change::PutNamespace));
     let event = publisher.audit_event(AuditAction::ConfigPublished, request, lineage);
     for ((position, requested), change) in (1..).zip(request.effective_changes()).zip(changes) {
         journal.record_event(event.clone().for_change(&requested, position).change(change));

@@ -150,12 +150,15 @@ impl<'a> Review<'a> {
     }
 
     /// Builds the history step for this review. The step records the reviewer's groups that grant the right to review,
-    /// and those that count as people.
+    /// those that count as people, and those that an approver rule names.
     pub(crate) fn to_step<V: StateView>(&self, context: &Context<'_, V>, kind: StepKind) -> RequestStep {
         let reviewer = self.reviewer.principal();
         let login = &self.reviewer.login;
         let mut groups = self.authorizing_groups();
         groups.extend(self.identity.people_groups(&self.reviewer.actor.groups).cloned());
+        let rules = &self.request.requirements.rules;
+        let is_in_rule = |group: &&Principal| rules.iter().any(|required| required.rule.subjects.contains(group));
+        groups.extend(self.reviewer.actor.groups.iter().filter(is_in_rule).cloned());
         RequestStep {
             login: (login != reviewer).then(|| login.clone()),
             groups,

@@ -16,6 +16,7 @@ use crate::apply::validation::{
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use crate::effect::{Edit, Effect};
+use crate::ids::NamespacePath;
 use crate::namespace::{effective_workflow, iter_lineage, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
@@ -120,6 +121,17 @@ pub(crate) fn check_undo_effect<V: StateView>(
             .unwrap_or_default();
         reject(format!(
             "it would change the values of {name}, which requires more approvals than the request got"
+        ))?;
+    }
+    // As with `minApprovers`, stricter rules in the request's own lineage leave the undo that was approved in place.
+    let is_own = |path: &NamespacePath| lineage.iter().any(|namespace| namespace.path == *path);
+    let new_rule = effect
+        .protected_rules(cluster)
+        .find(|it| !is_own(it.namespace) && !request.requirements.contains(it.rule));
+    if let Some(new) = new_rule {
+        let name = path_or_placeholder(new.view, caller);
+        reject(format!(
+            "it would change the values of {name}, which has an approver rule that the request did not need to meet"
         ))?;
     }
     for view in effect.protected_views(cluster) {

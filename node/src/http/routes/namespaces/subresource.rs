@@ -80,6 +80,7 @@ pub(super) fn read(
         }),
         Subresource::Workflow => reply::json(&WorkflowView {
             workflow: governance.workflow,
+            review_rules: governance.review_rules.clone(),
         }),
         Subresource::Freeze => reply::json(&FreezeSettingView {
             freeze: governance.freeze.clone(),
@@ -102,7 +103,10 @@ pub(super) fn replace(
         Subresource::Whole => settings = body::parse_json(bytes)?,
         Subresource::Roles => settings.governance.roles = body::parse_request::<RolesView>(bytes)?.roles,
         Subresource::Schema => settings.governance.schema = body::parse_request::<SchemaBindingView>(bytes)?.schema,
-        Subresource::Workflow => settings.governance.workflow = body::parse_request::<WorkflowView>(bytes)?.workflow,
+        Subresource::Workflow => {
+            let view: WorkflowView = body::parse_request(bytes)?;
+            (settings.governance.workflow, settings.governance.review_rules) = (view.workflow, view.review_rules);
+        }
         Subresource::Freeze => settings.governance.freeze = parse_freeze(bytes)?,
         Subresource::Webhooks => settings.webhooks = body::parse_request::<WebhooksView>(bytes)?.webhooks,
     }

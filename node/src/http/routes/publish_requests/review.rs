@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
+use confman_api::approval_status::UnmetRuleView;
 use confman_api::diff::{DiffEntryView, DiffView};
 use confman_api::limits;
 use confman_api::publish_request::{ReviewView, WaitingView};
@@ -12,7 +13,7 @@ use confman_core::diff::diff;
 use confman_core::effect::{Effect, FROZEN_DESCENDANT_MESSAGE};
 use confman_core::hold::Hold;
 use confman_core::identity::Identity;
-use confman_core::ids::ConfigKey;
+use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::json::pointer_token;
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
 use confman_core::reviewers::{count_approvals, eligible_subjects};
@@ -88,7 +89,12 @@ pub(super) fn review_view(
         Some(Hold::Frozen(..)) => hold.map(WaitingView::from_hold),
         Some(Hold::Scheduled(_)) | None => descendant_freeze.or(hold.map(WaitingView::from_hold)),
     };
+    let is_open = !request.state.is_final();
+    let may_name = |path: &NamespacePath| !path.is_below(&request.namespace) || may_read(path);
+    let unmet_rules = counted.unmet_rules.into_iter().filter(|_| is_open);
     Ok(ReviewView {
+        unmet_rules: unmet_rules.map(|unmet| UnmetRuleView::new(unmet, may_name)).collect(),
+        native_approvals_missing: Some(counted.missing_native).filter(|missing| is_open && *missing > 0),
         diff,
         last_version,
         approvals_needed: counted.required,

@@ -86,6 +86,10 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         is_sensitive: false,
         waits_for_publisher: false,
         inheritance: None,
+        pull_request_check: None,
+        requirements: confman_api::publish_request::Requirements::default(),
+        pull_request_check: None,
+        requirements: confman_api::publish_request::Requirements::default(),
     });
     let request = request.expect("a view");
     let review = ReviewView {
@@ -103,6 +107,8 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         refusals: None,
         effective: Vec::new(),
         needs_admin: false,
+        native_approvals_missing: None,
+        unmet_rules: Vec::new(),
     };
     RequestLookup::Found(Box::new(PublishRequestView {
         review: Some(review),
@@ -136,6 +142,8 @@ fn undoable_view(undone_by: Option<&str>) -> RequestLookup {
             at: Timestamp::from_millis(0),
             position: LogPosition { term: 1, index: 20 },
             comment: Some("too high".to_owned()),
+            native_approvals_missing: None,
+            unmet_rules: Vec::new(),
         });
     }
     view

@@ -94,6 +94,7 @@ fn root_namespace<V: StateView>(context: &Context<'_, V>, command: &InitialiseCl
         updated_at: context.time,
         updated_by: Principal::operator(),
         revision: context.position.index,
+        pull_requests_merged_after: None,
         governance_request: None,
     }
 }

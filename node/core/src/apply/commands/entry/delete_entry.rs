@@ -19,7 +19,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Publish, &lineage, &command.namespace)?;
     check_channel(&lineage, &caller, true)?;
-    check_no_approval_needed(&lineage, &command.namespace)?;
+    check_no_approval_needed(&lineage, &command.namespace, &command.key)?;
     let live = context.live_head(&command.namespace, &command.key)?;
     check_precondition(command.expected, live_digest(live.as_ref()))?;
     let live = live.ok_or_else(|| Rejection::KeyNotFound {

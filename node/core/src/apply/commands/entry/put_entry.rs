@@ -15,8 +15,8 @@ use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
 use crate::effect::Edit;
 use crate::entry::VersionHead;
-use crate::ids::NamespacePath;
-use crate::namespace::{effective_workflow, iter_lineage};
+use crate::ids::{ConfigKey, NamespacePath};
+use crate::namespace::{approver_rules, effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::{Precondition, PutEntry};
 use crate::state::StateView;
@@ -27,7 +27,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Publish, &lineage, &command.namespace)?;
     check_channel(&lineage, &caller, true)?;
-    check_no_approval_needed(&lineage, &command.namespace)?;
+    check_no_approval_needed(&lineage, &command.namespace, &command.key)?;
     check_key_is_not_namespace(context, &command.namespace, &command.key)?;
     let live = context.live_head(&command.namespace, &command.key)?;
     check_precondition(command.expected, live_digest(live.as_ref()))?;
@@ -82,15 +82,23 @@ impl UnreviewedWriteKind {
     };
 }
 
-/// Rejects a direct write to a namespace whose workflow requires approval.
-pub(crate) fn check_no_approval_needed(lineage: &Lineage, namespace: &NamespacePath) -> Result<(), Rejection> {
-    if effective_workflow(iter_lineage(lineage)).require_approval {
-        return Err(Rejection::ApprovalRequired {
-            namespace: namespace.clone(),
-            cause: String::new(),
-        });
-    }
-    Ok(())
+/// Rejects a direct write to a namespace whose workflow requires approval, or of a key that has an approver rule.
+pub(crate) fn check_no_approval_needed(
+    lineage: &Lineage,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+) -> Result<(), Rejection> {
+    let cause = if effective_workflow(iter_lineage(lineage)).require_approval {
+        String::new()
+    } else if let Some((_, rule)) = approver_rules(lineage).find(|(_, rule)| rule.matches(key)) {
+        format!("workflow.approvers requires {rule}")
+    } else {
+        return Ok(());
+    };
+    Err(Rejection::ApprovalRequired {
+        namespace: namespace.clone(),
+        cause,
+    })
 }
 
 /// Checks an `If-Match` or `If-None-Match` precondition against the `current` digest.

@@ -15,7 +15,7 @@ use crate::apply::workflow::opening::{Submission, load_rollback_target, open_req
 use crate::apply::workflow::publish::{NewVersion, check_not_final};
 use crate::audit::AuditAction;
 use crate::effect::Edit;
-use crate::namespace::{effective_workflow, iter_lineage};
+use crate::namespace::{approver_rules, effective_workflow, iter_lineage};
 use crate::proposal::RollBackEntry;
 use crate::publish_request::{Operation, RequestSpec, Terms};
 use crate::state::StateView;
@@ -29,7 +29,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
     let lineage = context.existing_lineage(&command.namespace)?;
     authorize(&caller.actor, Action::Rollback, &lineage, &command.namespace)?;
     check_key_is_not_namespace(context, &command.namespace, &command.key)?;
-    let mut is_instant = effective_workflow(iter_lineage(&lineage)).allows_instant_rollback();
+    let mut is_instant = effective_workflow(iter_lineage(&lineage)).allows_instant_rollback()
+        && !approver_rules(&lineage).any(|(_, rule)| rule.matches(&command.key));
     let mut effect = None;
     // A version that is no longer retained is rejected below.
     let version = context

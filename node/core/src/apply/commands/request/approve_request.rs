@@ -3,23 +3,23 @@
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};
-use crate::apply::inheritance::{effect_of_request, is_frozen};
+use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::workflow::decide::{ApprovalTally, stale_reason, supersede_request, tally_approvals};
-use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
+use crate::apply::workflow::approval::{Approved, advance_request, tally_and_set_state};
+use crate::apply::workflow::decide::{stale_reason, supersede_request};
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
-use crate::hold::Hold;
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
-use crate::publish_request::{Decision, RequestState, StepKind};
-use crate::state::{Change, StateView};
+use crate::publish_request::{Decision, StepKind};
+use crate::reviewers::helps_unmet_rule;
+use crate::state::StateView;
 use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
-    let review = Review::load(context, command, Decision::Approve)?;
+    let mut review = Review::load(context, command, Decision::Approve)?;
     review.check_digest()?;
-    if review.is_duplicate_approval() {
+    if review.is_duplicate_approval() && !helps_new_rule(context, &review, command)? {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_approver()?;
@@ -27,6 +27,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let effect = effect.as_ref();
     if let Some(note) = stale_reason(context, &review.request, effect)? {
         return Ok(supersede_request(context, review, &note));
+    }
+    if let Some(effect) = effect {
+        // The step keeps only the groups that the request's rules name, so it needs the current rules.
+        review.request.raise_review_rules(effect, context.cluster()?);
     }
     let approval = review.to_step(context, StepKind::Approved);
     let groups = approval.groups.clone();
@@ -38,38 +42,40 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         ..
     } = review;
     request.steps.push(approval);
-    let ApprovalTally {
-        approvals,
-        waits_for_publisher,
-    } = tally_approvals(context, &mut request, &lineage, effect)?;
-    request.state = if approvals.are_enough() {
-        RequestState::Approved
-    } else {
-        RequestState::PendingReview
-    };
+    let tally = tally_and_set_state(context, &mut request, &lineage, effect)?;
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::RequestApproved, reviewer.principal(), &request.namespace);
     journal.record_event(event.caller(&reviewer, groups).for_request(&request).comment(comment));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
-    let is_ready = approvals.are_enough() && !waits_for_publisher;
-    // A freeze on the namespace does not hold back governance requests, since lifting the freeze is one. Such a request
-    // is held only if it changes frozen values.
-    let hold = request
-        .spec()
-        .and_then(|_| Hold::find(request.terms.publish_at, &lineage, context.time));
-    request.is_held = is_ready && (hold.is_some() || is_frozen(context, effect)?);
-    if is_ready && !request.is_held {
-        let publisher = approvals.approvers.last().unwrap_or(&request.requested_by).clone();
-        let publication = Publication {
-            request: &mut request,
-            lineage: &lineage,
-            publisher: Publisher::LastApprover(&publisher),
-            approvers: approvals.approvers,
-            verdict: command.verdict.as_ref(),
-            effect,
-        };
-        publish_request(context, &mut journal, publication)?;
+    let approved = Approved {
+        request,
+        lineage: &lineage,
+        tally,
+        verdict: command.verdict.as_ref(),
+        effect,
+    };
+    advance_request(context, journal, approved)
+}
+
+/// Returns whether repeating an approval would help meet an approver rule. It does if the rule was added after the first
+/// approval, which therefore did not record the group that the rule names.
+fn helps_new_rule<V: StateView>(
+    context: &Context<'_, V>,
+    review: &Review<'_>,
+    command: &ReviewRequest,
+) -> ApplyResult<bool, V> {
+    if review.request.state.is_final() {
+        return Ok(false);
     }
-    journal.put(Change::PutRequest(Box::new(request.clone())));
-    Ok(journal.finish(Outcome::Request(Box::new(request))))
+    let Some(effect) = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())? else {
+        return Ok(false);
+    };
+    let (mut request, cluster) = (review.request.clone(), context.cluster()?);
+    request.raise_review_rules(&effect, cluster);
+    Ok(helps_unmet_rule(
+        &request,
+        &review.lineage,
+        &cluster.identity,
+        &review.reviewer.actor,
+    ))
 }

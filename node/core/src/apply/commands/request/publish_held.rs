@@ -107,6 +107,7 @@ fn describe_rejection(rejection: &Rejection) -> String {
         Rejection::NotEnoughApprovals { counted, required, .. } => {
             format!("{counted} approvals count, {required} are needed")
         }
+        Rejection::ApprovalRequired { cause, .. } => cause.clone(),
         Rejection::FinalKey { key, ancestor } => format!("{key} is final in {ancestor}"),
         Rejection::NotSealed { key, .. } => format!("{key} has become a secret, and its value is not encrypted"),
         Rejection::NameTaken { path } => format!("{path} has become a namespace"),

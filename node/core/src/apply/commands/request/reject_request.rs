@@ -32,6 +32,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let event = AuditEventBuilder::new(AuditAction::RequestRejected, reviewer.principal(), &request.namespace);
     journal.record_event(event.caller(&reviewer, groups).for_request(&request).comment(comment));
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Rejected)?;
+    // Otherwise, submitting the manifest again would have its pull requests overrule the rejection.
+    let namespace = lineage.first().filter(|_| request.spec().is_some());
+    let namespace = namespace.and_then(|namespace| namespace.expire_pull_requests(context.time));
+    journal.put_all(namespace.map(Box::new).map(Change::PutNamespace));
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

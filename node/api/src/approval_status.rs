@@ -1,0 +1,141 @@
+//! The parts of a request's view that show its pull requests and its approver rules.
+
+use std::collections::BTreeSet;
+
+use confman_core::ids::{NamespacePath, Timestamp};
+use confman_core::principal::Principal;
+use confman_core::publish_request::{CoveringPullRequest, PullRequestCheck};
+use confman_core::reviewers::UnmetRule;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// What the nodes found out about the pull requests behind a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PullRequestsView {
+    /// The result of the last check.
+    pub state: PullRequestState,
+    /// For `NotCovered` and `ForgeUnavailable`: the reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// For `Verified`: the pull requests, oldest first. Each needs enough approvals by itself.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub items: Vec<PullRequestView>,
+}
+
+/// `Checking`: the forge has not answered yet. `Verified`: merged pull requests made exactly this change, although they
+/// may have too few approvals. `NotCovered`: the request needs ordinary review. `ForgeUnavailable`: the nodes keep
+/// trying, and ordinary review works meanwhile.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub enum PullRequestState {
+    /// The forge has not answered yet.
+    Checking,
+    /// Merged pull requests made exactly this change.
+    Verified,
+    /// The request needs ordinary review.
+    NotCovered,
+    /// The forge gave no complete answer.
+    ForgeUnavailable,
+}
+
+/// A merged pull request that made a part of the request's change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PullRequestView {
+    /// The repository, as `OWNER/NAME`.
+    pub repository: String,
+    /// The pull request's number.
+    pub number: u32,
+    /// The https URL of the pull request's page.
+    pub url: String,
+    /// The pull request's last commit.
+    pub commit: String,
+    /// Time of the merge.
+    #[schema(value_type = String, format = DateTime)]
+    pub merged_at: Timestamp,
+    /// The people whose approvals counted at verification.
+    #[schema(value_type = Vec<String>)]
+    pub approvers: Vec<Principal>,
+    /// Why a review does not count, or why the author is not established.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+}
+
+impl PullRequestsView {
+    /// The view of a request that the leader has not checked yet.
+    pub const CHECKING: Self = Self {
+        state: PullRequestState::Checking,
+        message: None,
+        items: Vec::new(),
+    };
+
+    pub(crate) fn from_check(check: PullRequestCheck) -> Self {
+        let (state, message, items) = match check {
+            PullRequestCheck::Verified(evidence) => (PullRequestState::Verified, None, evidence.pull_requests),
+            PullRequestCheck::NotCovered(reason) => (PullRequestState::NotCovered, Some(reason), Vec::new()),
+            PullRequestCheck::ForgeUnavailable(reason) => {
+                (PullRequestState::ForgeUnavailable, Some(reason), Vec::new())
+            }
+        };
+        Self {
+            state,
+            message,
+            items: items.into_iter().map(PullRequestView::from_evidence).collect(),
+        }
+    }
+}
+
+impl PullRequestView {
+    fn from_evidence(CoveringPullRequest { record, notes, .. }: CoveringPullRequest) -> Self {
+        Self {
+            repository: record.repository,
+            number: record.number,
+            url: record.url,
+            commit: record.commit,
+            merged_at: record.merged_at,
+            approvers: record
+                .approvals
+                .into_iter()
+                .map(|approval| approval.principal)
+                .collect(),
+            notes,
+        }
+    }
+}
+
+/// An approver rule that the request's approvals do not meet yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UnmetRuleView {
+    /// The namespace that sets the rule. Absent for a descendant that the caller may not read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub namespace: Option<NamespacePath>,
+    /// The rule's key patterns.
+    pub keys: Vec<String>,
+    /// The users and groups whose approvals count towards the rule.
+    #[schema(value_type = Vec<String>)]
+    pub subjects: BTreeSet<Principal>,
+    /// The number of approvals that the rule requires.
+    pub count: u8,
+    /// The approvers who count towards the rule so far.
+    #[schema(value_type = Vec<String>)]
+    pub approvers: Vec<Principal>,
+    /// What is missing, such as `1 approval from group:dba for db.*`.
+    pub message: String,
+}
+
+impl UnmetRuleView {
+    /// Builds the view of `unmet`, naming its namespace only if `may_name` allows that.
+    pub fn new(unmet: UnmetRule, may_name: impl Fn(&NamespacePath) -> bool) -> Self {
+        let mut rule = unmet.required.rule;
+        let count = rule.count;
+        rule.count = count.saturating_sub(u8::try_from(unmet.approvers.len()).unwrap_or(u8::MAX));
+        Self {
+            namespace: Some(unmet.required.namespace).filter(may_name),
+            message: rule.to_string(),
+            keys: rule.keys,
+            subjects: rule.subjects,
+            count,
+            approvers: unmet.approvers,
+        }
+    }
+}

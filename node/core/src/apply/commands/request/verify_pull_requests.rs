@@ -1,0 +1,145 @@
+//! Records the pull requests behind a request, or why there are none. If their approvals are enough, the request
+//! advances as it does on its last approval.
+
+use crate::apply::StateUpdate;
+use crate::apply::context::{
+    ApplyError, ApplyResult, Context, Lineage, check_digest_matches, check_length, invalid_field,
+};
+use crate::apply::inheritance::effect_of_request;
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::workflow::approval::{Approved, advance_request, tally_and_set_state};
+use crate::apply::workflow::decide::stale_reason;
+use crate::audit::AuditAction;
+use crate::ids::RequestId;
+use crate::outcome::{Outcome, Rejection};
+use crate::principal::Principal;
+use crate::proposal::{ReportPullRequestCheck, VerifyPullRequests};
+use crate::publish_request::{Evidence, PublishRequest, PullRequestCheck, RequestState};
+use crate::pull_request::{Baseline, MAX_PULL_REQUESTS, ReviewContext};
+use crate::reviewers::current_evidence;
+use crate::state::{Change, StateView};
+use crate::webhook::WebhookEvent;
+
+pub(crate) fn apply<V: StateView>(
+    context: &Context<'_, V>,
+    command: &VerifyPullRequests,
+) -> ApplyResult<StateUpdate, V> {
+    let stored = load_pending(context, &command.request_id)?;
+    check_digest_matches(stored.digest, command.digest)?;
+    let lineage = context.existing_lineage(&stored.namespace)?;
+    let effect = effect_of_request(context, &stored, &lineage, command.verdict.as_ref())?;
+    let effect = effect.as_ref();
+    if let Some(reason) = stale_reason(context, &stored, effect)? {
+        Err(not_covered(reason))?;
+    }
+    let evidence = build_evidence(context, &stored, &lineage, command)?;
+    let mut request = stored.clone();
+    request.pull_request_check = Some(Box::new(PullRequestCheck::Verified(evidence.clone())));
+    let tally = tally_and_set_state(context, &mut request, &lineage, effect)?;
+    if request == stored {
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(stored))));
+    }
+    let mut journal = Journal::new(context);
+    let event = AuditEventBuilder::new(AuditAction::RequestApproved, &Principal::nodes(), &request.namespace);
+    let event = event.for_request(&request);
+    for pull in evidence.pull_requests {
+        let is_approved = !pull.record.approvals.is_empty();
+        journal.record_event(event.clone().pull_request(pull.record));
+        if is_approved {
+            journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
+        }
+    }
+    let approved = Approved {
+        request,
+        lineage: &lineage,
+        tally,
+        verdict: command.verdict.as_ref(),
+        effect,
+    };
+    advance_request(context, journal, approved)
+}
+
+/// Stores why a request has no evidence, so that every node can show it. Evidence that still counts is kept.
+pub(crate) fn report<V: StateView>(
+    context: &Context<'_, V>,
+    command: &ReportPullRequestCheck,
+) -> ApplyResult<StateUpdate, V> {
+    let mut request = load_pending(context, &command.request_id)?;
+    match &command.check {
+        PullRequestCheck::Verified(_) => Err(invalid_field("check", "evidence cannot be reported"))?,
+        PullRequestCheck::NotCovered(message) | PullRequestCheck::ForgeUnavailable(message) => {
+            check_length("check", Some(message), PullRequestCheck::MAX_MESSAGE_BYTES)?;
+        }
+    }
+    let lineage = context.existing_lineage(&request.namespace)?;
+    let has_evidence = current_evidence(&request, &lineage, &context.cluster()?.identity).is_some();
+    if has_evidence || request.pull_request_check.as_deref() == Some(&command.check) {
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
+    }
+    request.pull_request_check = Some(Box::new(command.check.clone()));
+    let mut journal = Journal::new(context);
+    journal.put(Change::PutRequest(Box::new(request.clone())));
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
+}
+
+fn not_covered(detail: impl Into<String>) -> Rejection {
+    Rejection::NotCoveredByPullRequests { detail: detail.into() }
+}
+
+fn load_pending<V: StateView>(context: &Context<'_, V>, id: &RequestId) -> ApplyResult<PublishRequest, V> {
+    let request = context.load_request(id)?;
+    if request.state != RequestState::PendingReview {
+        Err(Rejection::RequestNotPending { state: request.state })?;
+    }
+    Ok(request)
+}
+
+fn build_evidence<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+    command: &VerifyPullRequests,
+) -> ApplyResult<Evidence, V> {
+    let identity = &context.cluster()?.identity;
+    let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
+    let (source, forge) = namespace
+        .pull_request_source(identity)
+        .filter(|(source, forge)| source.digest(forge) == command.source)
+        .ok_or_else(|| not_covered("workflow.pullRequests or its forge has changed"))?;
+    let baseline = Baseline::load(context.view, request, namespace).map_err(ApplyError::Storage)?;
+    let baseline = baseline.map_err(not_covered)?;
+    let pulls = command.pull_requests.iter();
+    let candidates: Vec<_> = pulls.map(|pull| (pull.merged_at, &pull.change)).collect();
+    let mut coverage = baseline.cover(&command.manifest, &candidates).map_err(not_covered)?;
+    if !(1..=MAX_PULL_REQUESTS).contains(&coverage.len()) {
+        let count = coverage.len();
+        Err(not_covered(format!(
+            "the change comes from {count} pull requests, and must come from 1 to {MAX_PULL_REQUESTS}"
+        )))?;
+    }
+    let reviews = ReviewContext {
+        request,
+        lineage,
+        identity,
+        source,
+        forge,
+    };
+    let mut pull_requests = Vec::new();
+    for (index, pull) in command.pull_requests.iter().enumerate() {
+        let Some(keys) = coverage.remove(&index) else { continue };
+        for key in baseline.unpruned_keys(&command.manifest, &pull.change) {
+            if context.live_head(&request.namespace, key)?.is_some() {
+                let number = pull.number;
+                Err(not_covered(format!(
+                    "pull request {number} prunes {key}, but the request leaves it live"
+                )))?;
+            }
+        }
+        pull_requests.push(reviews.evaluate(pull, keys).map_err(not_covered)?);
+    }
+    pull_requests.sort_by_key(|pull| (pull.record.merged_at, pull.record.number));
+    Ok(Evidence {
+        source: command.source,
+        pull_requests,
+    })
+}

@@ -1,0 +1,94 @@
+//! What a request records about the pull requests behind it.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::digest::Digest;
+use crate::ids::{ConfigKey, Timestamp};
+use crate::principal::Principal;
+
+/// The result of the leader's last attempt to find the pull requests behind a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum PullRequestCheck {
+    /// Merged pull requests made exactly this change. They may still have too few approvals.
+    Verified(Evidence),
+    /// Why the request needs ordinary review.
+    NotCovered(String),
+    /// Why the forge gave no complete answer. The leader keeps trying.
+    ForgeUnavailable(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Evidence {
+    /// The [`crate::review_rules::PullRequestSource::digest`] of the settings at verification.
+    pub source: Digest,
+    /// Oldest first, and never empty. Each needs enough approvals by itself.
+    pub pull_requests: Vec<CoveringPullRequest>,
+}
+
+/// A verified pull request, and the part of the request that it accounts for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct CoveringPullRequest {
+    pub record: PullRequestRecord,
+    /// The keys whose approver rules it must meet.
+    pub keys: BTreeSet<ConfigKey>,
+    /// Why a review does not count, or why the author is not established; one sentence each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+}
+
+/// A merged pull request with its authors and approvers, as the audit log records it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct PullRequestRecord {
+    pub forge: String,
+    pub repository: String,
+    pub repository_id: u64,
+    pub number: u32,
+    /// Built from the cluster's settings rather than taken from the forge, so it is always an https URL.
+    pub url: String,
+    /// The pull request's last commit.
+    pub commit: String,
+    pub merge_commit: String,
+    pub merged_at: Timestamp,
+    /// The author, the pushers and the commits' authors: their forge logins, and the people that those map to.
+    pub contributors: BTreeSet<Principal>,
+    /// True if the author and every pusher map to people. A machine's request then needs no extra approval.
+    pub has_human_author: bool,
+    /// The approvals that counted at verification.
+    pub approvals: Vec<ForgeApproval>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ForgeApproval {
+    /// The person that `login` mapped to.
+    pub principal: Principal,
+    /// `user:FORGE/NUMERIC_ID`.
+    pub login: Principal,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub groups: BTreeSet<Principal>,
+}
+
+impl PullRequestCheck {
+    pub const MAX_MESSAGE_BYTES: usize = 1024;
+
+    pub const fn evidence(&self) -> Option<&Evidence> {
+        match self {
+            Self::Verified(evidence) => Some(evidence),
+            Self::NotCovered(_) | Self::ForgeUnavailable(_) => None,
+        }
+    }
+}
+
+impl PullRequestRecord {
+    /// The contributors that are known outside the forge. An unmapped account is left out: it can approve nothing, and
+    /// as a name from another realm it would make every approver indistinguishable from it.
+    pub(crate) fn mapped_contributors(&self) -> impl Iterator<Item = &Principal> {
+        self.contributors.iter().filter(|name| name.realm != self.forge)
+    }
+}

@@ -1,0 +1,210 @@
+//! Decides whether merged pull requests account for everything that a request changes. Every refusal is a sentence for
+//! the request's status, and names keys but never values.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::facts::{Manifest, ManifestChange, ManifestTerms};
+use crate::digest::Digest;
+use crate::ids::{ConfigKey, RequestId, Timestamp};
+use crate::namespace::ConfigNamespace;
+use crate::publish_request::{Operation, PublishRequest, RequestedChange, Terms};
+use crate::state::StateView;
+use crate::value::ConfigValue;
+
+/// How long before a request's submission a pull request may have been merged: 30 days.
+const MAX_AGE_MS: i64 = 30 * 24 * 3600 * 1000;
+
+/// For each pull request that a request rests on, its index among the candidates and the keys that it accounts for.
+pub type Coverage = BTreeMap<usize, BTreeSet<ConfigKey>>;
+
+/// A candidate pull request: when it was merged, and what it changed.
+type Candidate<'a> = (Timestamp, &'a ManifestChange);
+
+/// A request and the state that it would replace, as far as pull requests must account for them.
+#[derive(Clone, Debug)]
+pub struct Baseline {
+    values: BTreeMap<ConfigKey, Digest>,
+    changes: BTreeMap<ConfigKey, KeyBaseline>,
+    terms: Terms,
+    submitted_at: Timestamp,
+    merged_after: Timestamp,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct KeyBaseline {
+    live: Option<Digest>,
+    /// When the key was last written other than through a pull request. An earlier pull request does not count, or it
+    /// could repeat a change that was undone.
+    written_at: Option<Timestamp>,
+}
+
+impl Baseline {
+    /// Reads the baseline of `request`, which is in `namespace`. The inner error says why no pull request can cover it.
+    pub fn load<V: StateView>(
+        view: &V,
+        request: &PublishRequest,
+        namespace: &ConfigNamespace,
+    ) -> Result<Result<Self, String>, V::Error> {
+        let Some(spec) = request.spec() else {
+            return Ok(Err("pull requests never approve governance changes".to_owned()));
+        };
+        if let Some(reason) = request.changes().find_map(|change| ineligible_reason(&change)) {
+            return Ok(Err(reason));
+        }
+        let (mut changes, mut from_pull_request) = (BTreeMap::new(), BTreeMap::new());
+        for change in request.effective_changes() {
+            let base = view.version(&request.namespace, change.key, change.base_version)?;
+            let is_from_git = match base.as_ref().and_then(|base| base.request_id.as_ref()) {
+                Some(id) => is_from_pull_request(view, id, &mut from_pull_request)?,
+                None => false,
+            };
+            let baseline = KeyBaseline {
+                live: base.as_ref().and_then(|base| base.digest),
+                written_at: base.filter(|_| !is_from_git).map(|base| base.published_at),
+            };
+            changes.insert(change.key.clone(), baseline);
+        }
+        let submitted_at = request.steps.first().map(|step| step.at).unwrap_or_default();
+        let oldest = Timestamp::from_millis(submitted_at.as_millis().saturating_sub(MAX_AGE_MS));
+        let values = request
+            .changes()
+            .filter_map(|change| Some((change.key.clone(), change.value?.digest())));
+        Ok(Ok(Self {
+            values: values.collect(),
+            changes,
+            terms: spec.terms,
+            submitted_at,
+            merged_after: namespace.pull_requests_merged_after.unwrap_or(oldest).max(oldest),
+        }))
+    }
+
+    /// Only pull requests that were merged after this time can count.
+    pub const fn merged_after(&self) -> Timestamp {
+        self.merged_after
+    }
+
+    /// Checks that the request is the `manifest` at the tip of the branch. That rules out a part of a change, and a
+    /// change that Git has replaced since.
+    pub fn check_manifest(&self, manifest: &Manifest) -> Result<(), String> {
+        let mut keys = self.values.keys().chain(manifest.values.keys());
+        if let Some(key) = keys.find(|key| self.values.get(*key) != manifest.values.get(*key)) {
+            return Err(format!("{key} differs between the request and the files on the branch"));
+        }
+        if self.normalize(manifest.terms).request != self.terms {
+            return Err(
+                "undoWindow, autoUndo or publishAt differs between the request and the files on the branch".to_owned(),
+            );
+        }
+        match self.changes.keys().find(|key| !self.values.contains_key(*key)) {
+            Some(key) if !manifest.terms.prune => Err(format!(
+                "the request deletes {key}, but the files on the branch do not set prune"
+            )),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Finds the `candidates` that together make the request's change, or says what they leave uncovered.
+    ///
+    /// The candidates must include every pull request that changed the manifest since the oldest of them.
+    pub fn cover(&self, manifest: &Manifest, candidates: &[Candidate<'_>]) -> Result<Coverage, String> {
+        self.check_manifest(manifest)?;
+        let mut newest_first: Vec<(usize, Candidate<'_>)> = candidates.iter().copied().enumerate().collect();
+        newest_first.retain(|(_, (merged_at, _))| *merged_at > self.merged_after);
+        newest_first.sort_by_key(|(_, (merged_at, _))| Reverse(*merged_at));
+        let mut coverage = Coverage::new();
+        for (key, baseline) in &self.changes {
+            for index in trace_key(key, *baseline, self.values.get(key).copied(), &newest_first)? {
+                coverage.entry(index).or_default().insert(key.clone());
+            }
+        }
+        let terms = self.normalize(manifest.terms);
+        let has_terms = |change: &ManifestChange| self.normalize(change.terms_after) == terms;
+        let mut covering = newest_first.iter().filter(|(index, _)| coverage.contains_key(index));
+        if !covering.all(|(_, (_, change))| has_terms(change)) {
+            // The reviewers of some values saw other terms, so those of the terms answer for every key.
+            let mut changes = newest_first.iter().map(|(index, (_, change))| (*index, *change));
+            let last = changes.find(|(_, change)| change.terms_before != change.terms_after);
+            let (index, _) = last
+                .filter(|(_, change)| has_terms(change))
+                .ok_or("no merged pull request has the current prune, undoWindow, autoUndo and publishAt")?;
+            coverage.insert(index, self.changes.keys().cloned().collect());
+        }
+        Ok(coverage)
+    }
+
+    /// The keys that `change` removes with `prune` set, and that the request does not delete. Its reviewers did not
+    /// approve leaving them live.
+    pub(crate) fn unpruned_keys<'a>(
+        &'a self,
+        manifest: &'a Manifest,
+        change: &'a ManifestChange,
+    ) -> impl Iterator<Item = &'a ConfigKey> {
+        let keys = change.values.keys().filter(|_| manifest.terms.prune);
+        keys.filter(|key| !self.values.contains_key(*key) && !self.changes.contains_key(*key))
+    }
+
+    /// Drops a `publishAt` that had passed at submission, as admission does with one that is left over.
+    fn normalize(&self, mut terms: ManifestTerms) -> ManifestTerms {
+        if terms.request.past_schedule(self.submitted_at).is_some() {
+            terms.request.publish_at = None;
+        }
+        terms
+    }
+}
+
+fn ineligible_reason(change: &RequestedChange<'_>) -> Option<String> {
+    let key = change.key;
+    if change.value.and_then(ConfigValue::protection).is_some() {
+        return Some(format!("{key} is a secret, and pull requests never approve those"));
+    }
+    (change.operation == Operation::Rollback).then(|| format!("pull requests never approve a rollback, as of {key}"))
+}
+
+/// Returns whether the versions that name request `id` came from its pull requests, rather than from its undo.
+fn is_from_pull_request<V: StateView>(
+    view: &V,
+    id: &RequestId,
+    cache: &mut BTreeMap<RequestId, bool>,
+) -> Result<bool, V::Error> {
+    if let Some(known) = cache.get(id) {
+        return Ok(*known);
+    }
+    let request = view.request(id)?;
+    let result = request.is_some_and(|request| request.evidence().is_some() && request.undone.is_none());
+    cache.insert(id.clone(), result);
+    Ok(result)
+}
+
+/// Follows `key` back from the `requested` value to the live one, and returns the pull requests on the way.
+fn trace_key(
+    key: &ConfigKey,
+    baseline: KeyBaseline,
+    requested: Option<Digest>,
+    newest_first: &[(usize, Candidate<'_>)],
+) -> Result<Vec<usize>, String> {
+    let changes = newest_first.iter();
+    let changes =
+        changes.filter_map(|(index, (merged_at, change))| Some((*index, *merged_at, change.values.get(key)?)));
+    let (mut remaining, too_old): (Vec<_>, Vec<_>) = changes.partition(|(_, at, _)| Some(*at) > baseline.written_at);
+    let (mut value, mut chain) = (requested, Vec::new());
+    while let Some(&(_, newest, _)) = remaining.first() {
+        // A merge queue merges several pull requests within one second, so their order follows from their content.
+        let mut tied = remaining.iter().take_while(|(_, merged_at, _)| *merged_at == newest);
+        let position = tied.position(|(_, _, change)| change.after == value);
+        let position = position.ok_or_else(|| format!("{key} was changed on the branch without a pull request"))?;
+        let (index, _, change) = remaining.remove(position);
+        chain.push(index);
+        value = change.before;
+        if value == baseline.live {
+            return Ok(chain);
+        }
+    }
+    Err(if !too_old.is_empty() {
+        format!("{key} was written in Confman after its pull request was merged")
+    } else if chain.is_empty() {
+        format!("no newly merged pull request changes {key}")
+    } else {
+        format!("the live value of {key} is not the one that its pull request replaced")
+    })
+}

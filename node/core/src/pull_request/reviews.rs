@@ -1,0 +1,168 @@
+//! Decides which reviews of a merged pull request count as approvals, and who wrote it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::facts::{ForgeReview, ForgeUser, MergedPullRequest, ReviewDecision};
+use crate::identity::{Forge, Identity};
+use crate::ids::ConfigKey;
+use crate::namespace::ConfigNamespace;
+use crate::principal::{Actor, Principal};
+use crate::publish_request::{CoveringPullRequest, ForgeApproval, PublishRequest, PullRequestRecord};
+use crate::review_rules::PullRequestSource;
+use crate::reviewers::can_review;
+use crate::text::{is_invisible, truncate};
+
+const MAX_NOTES: usize = 16;
+/// The most accounts that a pull request may have in each capacity, which bounds the audit event.
+const MAX_ACCOUNTS: usize = 100;
+
+/// The settings under which the pull requests behind `request` are evaluated.
+pub(crate) struct ReviewContext<'a> {
+    pub(crate) request: &'a PublishRequest,
+    pub(crate) lineage: &'a [Arc<ConfigNamespace>],
+    pub(crate) identity: &'a Identity,
+    pub(crate) source: &'a PullRequestSource,
+    pub(crate) forge: &'a Forge,
+}
+
+impl ReviewContext<'_> {
+    /// Builds the evidence of `pull`, which accounts for `keys`. The error says why it proves nothing.
+    pub(crate) fn evaluate(
+        &self,
+        pull: &MergedPullRequest,
+        keys: BTreeSet<ConfigKey>,
+    ) -> Result<CoveringPullRequest, String> {
+        let number = pull.number;
+        let pushers = pull.pushers.as_ref().ok_or_else(|| {
+            format!(
+                "the forge does not say who pushed to pull request {number}; use a branch of the repository, not a fork"
+            )
+        })?;
+        let is_commit = |id: &String| matches!(id.len(), 40 | 64) && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+        if !is_commit(&pull.commit) || !is_commit(&pull.merge_commit) {
+            return Err(format!("pull request {number} has an invalid commit ID"));
+        }
+        let latest: BTreeMap<i64, &ForgeReview> = pull.reviews.iter().map(|review| (review.user.id, review)).collect();
+        if pushers.len().max(pull.committers.len()).max(latest.len()) > MAX_ACCOUNTS {
+            return Err(format!(
+                "more than {MAX_ACCOUNTS} accounts took part in pull request {number}"
+            ));
+        }
+        let authors = || [&pull.author].into_iter().chain(pushers);
+        let logins = authors().chain(&pull.committers).map(|user| self.forge.login(user.id));
+        let contributors: BTreeSet<_> = logins
+            .flat_map(|login| [self.identity.resolve_person(&login), login])
+            .collect();
+        let unknown_author = authors().find_map(|user| {
+            let reason = self.map_person(user).err()?;
+            Some(format!(
+                "the author is not established: {} {reason}",
+                display_name(user)
+            ))
+        });
+        let has_human_author = unknown_author.is_none();
+        let (mut approvals, mut notes) = (Vec::<ForgeApproval>::new(), Vec::from_iter(unknown_author));
+        for review in latest.into_values() {
+            match self.to_approval(pull, review, &contributors) {
+                Ok(approval) if approvals.iter().any(|other| other.principal == approval.principal) => {}
+                Ok(approval) => approvals.push(approval),
+                Err(reason) => notes.push(format!("not counted: {} {reason}", display_name(&review.user))),
+            }
+        }
+        notes.truncate(MAX_NOTES);
+        let record = PullRequestRecord {
+            forge: self.forge.name.clone(),
+            repository: self.source.repository.clone(),
+            repository_id: self.source.repository_id,
+            number,
+            url: self.forge.pull_request_url(&self.source.repository, number),
+            commit: pull.commit.clone(),
+            merge_commit: pull.merge_commit.clone(),
+            merged_at: pull.merged_at,
+            contributors,
+            has_human_author,
+            approvals,
+        };
+        Ok(CoveringPullRequest { record, keys, notes })
+    }
+
+    /// Converts an account's latest review. The error completes a sentence that starts with the account's name.
+    fn to_approval(
+        &self,
+        pull: &MergedPullRequest,
+        review: &ForgeReview,
+        contributors: &BTreeSet<Principal>,
+    ) -> Result<ForgeApproval, String> {
+        match review.decision {
+            ReviewDecision::Approved => {}
+            ReviewDecision::ChangesRequested => Err("requested changes")?,
+            ReviewDecision::Dismissed => Err("had their review dismissed")?,
+        }
+        if review.submitted_at > pull.merged_at {
+            Err("approved after the merge")?;
+        }
+        if Some(review.submitted_at) <= pull.retargeted_at {
+            Err("approved before the base branch changed")?;
+        }
+        if review.change != Some(pull.change.digest()) {
+            Err("approved other content than was merged")?;
+        }
+        let login = self.forge.login(review.user.id);
+        if contributors.contains(&self.identity.resolve_person(&login)) {
+            Err("wrote or pushed to the pull request")?;
+        }
+        let actor = self.map_person(&review.user)?;
+        let person = &actor.principal;
+        let mut others = self.request.contributors.iter();
+        if others.any(|other| self.identity.resolve_person(other) == *person) {
+            Err(format!("is {person}, a contributor of the request"))?;
+        }
+        // One person may have several accounts, and their objection from any of them stands.
+        let is_later_objection = |other: &ForgeReview| {
+            other.decision == ReviewDecision::ChangesRequested
+                && other.submitted_at > review.submitted_at
+                && self.identity.resolve_person(&self.forge.login(other.user.id)) == *person
+        };
+        if pull.reviews.iter().any(is_later_objection) {
+            Err("requested changes later")?;
+        }
+        if !can_review(self.request, self.lineage, &actor) {
+            Err(format!(
+                "is {person}, who is not a publisher of {}; a role of a group counts only if the forge's groups list them",
+                self.request.namespace
+            ))?;
+        }
+        Ok(ForgeApproval {
+            principal: actor.principal,
+            login,
+            groups: actor.groups,
+        })
+    }
+
+    /// Maps an account to a person through the aliases. The error completes a sentence that starts with its name.
+    fn map_person(&self, user: &ForgeUser) -> Result<Actor, String> {
+        if user.is_bot {
+            Err("is a bot")?;
+        }
+        let login = self.forge.login(user.id);
+        let person = self.identity.aliases.get(&login);
+        let person = person.ok_or_else(|| format!("has no alias; map {login} in the cluster's identity.aliases"))?;
+        let groups = self.forge.groups_of(person);
+        let checked = self.identity.check_person(&login, &groups);
+        checked.map_err(|_| format!("is {person}, who does not count as a person"))?;
+        Ok(Actor {
+            groups,
+            ..Actor::new(person.clone())
+        })
+    }
+}
+
+fn display_name(user: &ForgeUser) -> String {
+    truncate(
+        &user
+            .name
+            .replace(|letter: char| letter.is_control() || is_invisible(letter), ""),
+        64,
+    )
+}

@@ -1,0 +1,246 @@
+//! The workflow settings that say whose approvals a change needs and where they may be given: `workflow.approvers` and
+//! `workflow.pullRequests`.
+//!
+//! They are not fields of `Workflow`, which is `Copy`. In JSON they are members of `workflow` all the same; see
+//! [`crate::namespace::WorkflowSettings`].
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::digest::Digest;
+use crate::identity::{Forge, glob_matches};
+use crate::ids::ConfigKey;
+use crate::loosening::Loosening;
+use crate::principal::{Principal, PrincipalKind};
+
+/// The largest count of approvals that a setting may require.
+const MAX_COUNT: u8 = 16;
+const MAX_TEXT_BYTES: usize = 256;
+/// The largest integer that JSON parsers represent exactly.
+const MAX_JSON_INTEGER: u64 = (1 << 53) - 1;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct ReviewRules {
+    /// Apply here and in every descendant.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub approvers: Vec<ApproverRule>,
+    /// Applies only here, since the files define the values of one namespace.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pull_requests: Option<PullRequestSource>,
+}
+
+/// Requires `count` of a change's approvers to be among `subjects`, if it changes a key that matches one of `keys`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ApproverRule {
+    /// Patterns in which `*` matches any text.
+    pub keys: Vec<String>,
+    /// Users and groups. A rule grants no role, so they must also be publishers.
+    pub subjects: BTreeSet<Principal>,
+    #[serde(default = "default_count")]
+    pub count: u8,
+}
+
+const fn default_count() -> u8 {
+    1
+}
+
+/// The files in Git that define a namespace's values. Approvals of pull requests that change them count in Confman.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct PullRequestSource {
+    /// The name of a forge in the cluster's identity settings.
+    pub forge: String,
+    /// `OWNER/NAME`.
+    pub repository: String,
+    /// Pins the repository, whose name someone else could take after a rename or deletion.
+    pub repository_id: u64,
+    pub branch: String,
+    /// A `ConfigSet` manifest, followed by its patches. Later files take precedence.
+    pub files: Vec<String>,
+    /// The `ConfigSet`'s name in the first file. Needed only if that file has several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub config_set: Option<String>,
+    /// How many approvals must be given in Confman, whatever the pull requests got.
+    #[serde(default)]
+    pub min_native_approvals: u8,
+}
+
+/// A setting that violates a limit, as the field's path below `workflow` and the constraint.
+pub(crate) struct InvalidRule {
+    pub(crate) field: String,
+    pub(crate) constraint: String,
+}
+
+fn require(is_valid: bool, field: &str, constraint: impl Into<String>) -> Result<(), InvalidRule> {
+    is_valid.then_some(()).ok_or_else(|| InvalidRule {
+        field: field.to_owned(),
+        constraint: constraint.into(),
+    })
+}
+
+fn is_valid_text(text: &str) -> bool {
+    (1..=MAX_TEXT_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
+}
+
+/// Returns whether `text` is a relative path that stays below its root.
+fn is_relative_path(text: &str) -> bool {
+    is_valid_text(text) && text.split('/').all(|segment| !["", ".", ".."].contains(&segment))
+}
+
+impl ReviewRules {
+    pub const MAX_RULES: usize = 32;
+
+    pub fn is_empty(&self) -> bool {
+        self.approvers.is_empty() && self.pull_requests.is_none()
+    }
+
+    pub(crate) fn validate(&self) -> Result<(), InvalidRule> {
+        let limit = Self::MAX_RULES;
+        require(
+            self.approvers.len() <= limit,
+            "approvers",
+            format!("at most {limit} rules"),
+        )?;
+        for (index, rule) in self.approvers.iter().enumerate() {
+            rule.validate(&format!("approvers[{index}]"))?;
+        }
+        self.pull_requests.as_ref().map_or(Ok(()), PullRequestSource::validate)
+    }
+
+    /// Lists the loosenings in replacing these rules with `next`.
+    pub(crate) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
+        let is_dropped = |rule: &&ApproverRule| !next.approvers.iter().any(|other| other.implies(rule));
+        let rules = self.approvers.iter().filter(is_dropped).map(|rule| {
+            let what = format!("workflow.approvers no longer requires {rule}");
+            Loosening::with_content(&what, &next.approvers)
+        });
+        let source = next.pull_requests.as_ref().and_then(|after| {
+            let what = match &self.pull_requests {
+                None => "is turned on",
+                Some(before) if !before.has_same_files(after) => "changes",
+                Some(before) if after.min_native_approvals < before.min_native_approvals => {
+                    "needs fewer native approvals"
+                }
+                Some(_) => return None,
+            };
+            let (forge, repository, branch) = (&after.forge, &after.repository, &after.branch);
+            let what = format!("workflow.pullRequests {what}, for branch {branch} of {repository} on {forge}");
+            Some(Loosening::with_content(&what, after))
+        });
+        rules.chain(source).collect()
+    }
+}
+
+impl ApproverRule {
+    pub const MAX_PATTERNS: usize = 16;
+    pub const MAX_SUBJECTS: usize = 32;
+
+    pub fn matches(&self, key: &ConfigKey) -> bool {
+        self.keys.iter().any(|pattern| glob_matches(pattern, key.as_str()))
+    }
+
+    /// Returns whether every change that meets this rule also meets `other`.
+    fn implies(&self, other: &Self) -> bool {
+        // A pattern that matches another pattern as text matches all of that one's keys, since only `*` matches `*`.
+        let is_covered = |pattern: &String| self.keys.iter().any(|own| glob_matches(own, pattern));
+        other.keys.iter().all(is_covered) && self.subjects.is_subset(&other.subjects) && self.count >= other.count
+    }
+
+    fn validate(&self, path: &str) -> Result<(), InvalidRule> {
+        let field = |name: &str| format!("{path}.{name}");
+        let is_pattern = |pattern: &String| is_valid_text(pattern) && !pattern.contains('/');
+        require(
+            (1..=Self::MAX_PATTERNS).contains(&self.keys.len()) && self.keys.iter().all(is_pattern),
+            &field("keys"),
+            format!("1 to {} key patterns without a slash, such as db.*", Self::MAX_PATTERNS),
+        )?;
+        let is_group = |subject: &Principal| subject.kind == PrincipalKind::Group;
+        let can_approve = |subject: &Principal| is_group(subject) || subject.kind == PrincipalKind::User;
+        require(
+            (1..=Self::MAX_SUBJECTS).contains(&self.subjects.len()) && self.subjects.iter().all(can_approve),
+            &field("subjects"),
+            format!("1 to {} users or groups; machines cannot approve", Self::MAX_SUBJECTS),
+        )?;
+        let constraint = format!("1 to {MAX_COUNT}");
+        require((1..=MAX_COUNT).contains(&self.count), &field("count"), constraint)?;
+        require(
+            self.subjects.iter().any(is_group) || usize::from(self.count) <= self.subjects.len(),
+            &field("count"),
+            "at most the number of users in subjects",
+        )
+    }
+}
+
+impl std::fmt::Display for ApproverRule {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let subjects: Vec<String> = self.subjects.iter().map(ToString::to_string).collect();
+        let noun = if self.count == 1 { "approval" } else { "approvals" };
+        let (count, subjects, keys) = (self.count, subjects.join(" or "), self.keys.join(", "));
+        write!(formatter, "{count} {noun} from {subjects} for {keys}")
+    }
+}
+
+impl PullRequestSource {
+    pub const MAX_FILES: usize = 16;
+
+    /// Identifies the files and the server that they are read from. Evidence counts only while this is unchanged.
+    pub fn digest(&self, forge: &Forge) -> Digest {
+        Digest::of_canonical(&(self.without_native_approvals(), forge.kind, &forge.url))
+    }
+
+    pub(crate) fn has_same_files(&self, other: &Self) -> bool {
+        self.without_native_approvals() == other.without_native_approvals()
+    }
+
+    fn without_native_approvals(&self) -> Self {
+        Self {
+            min_native_approvals: 0,
+            ..self.clone()
+        }
+    }
+
+    fn validate(&self) -> Result<(), InvalidRule> {
+        let is_name = |byte: u8| byte.is_ascii_alphanumeric() || b"._-/".contains(&byte);
+        let repository = &self.repository;
+        let distinct_files: BTreeSet<_> = self.files.iter().filter(|file| is_relative_path(file)).collect();
+        let checks = [
+            (
+                is_valid_text(&self.forge),
+                "forge",
+                "the name of one of the cluster's identity.forges",
+            ),
+            (
+                is_relative_path(repository) && repository.matches('/').count() == 1 && repository.bytes().all(is_name),
+                "repository",
+                "OWNER/NAME",
+            ),
+            (
+                (1..=MAX_JSON_INTEGER).contains(&self.repository_id),
+                "repositoryId",
+                "the repository's numeric ID",
+            ),
+            (
+                is_relative_path(&self.branch) && !self.branch.starts_with("refs/") && !self.branch.contains(' '),
+                "branch",
+                "a branch name such as main",
+            ),
+            (
+                (1..=Self::MAX_FILES).contains(&self.files.len()) && distinct_files.len() == self.files.len(),
+                "files",
+                "1 to 16 distinct paths from the repository's root, such as base/checkout.yaml",
+            ),
+            (
+                self.config_set.as_deref().is_none_or(is_valid_text),
+                "configSet",
+                "the name of a ConfigSet",
+            ),
+            (self.min_native_approvals <= MAX_COUNT, "minNativeApprovals", "0 to 16"),
+        ];
+        checks.into_iter().try_for_each(|(is_valid, field, constraint)| {
+            require(is_valid, &format!("pullRequests.{field}"), constraint)
+        })
+    }
+}
