@@ -148,11 +148,11 @@ rollouts: prepare build ## Test rollouts, metric checks and automatic undo on re
 .PHONY: gitops
 # The same flags as e2e/kube, to share its compiled packages.
 gitops: export GOFLAGS += -gcflags=all=-dwarf=false
-gitops: prepare build ## Test sync, diff and health checks with Argo CD's libraries and Flux's controllers (as root)
+gitops: prepare build ## Test Argo CD's libraries, Flux's controllers and approval through Gitea's pull requests (CASES=PullRequest selects; as root)
 	@$(STEP) "health for Argo CD and Flux" env CGO_ENABLED=0 go -C e2e/gitops test -trimpath -count=1 .
 	@$(STEP) "Flux's controllers" env CGO_ENABLED=0 go -C e2e/gitops/flux build -trimpath -ldflags "-s -w" -o "$(FLUX)/" tool
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
-	@$(STEP) "GitOps sync and approval on real pods" env CONFMAN_GITOPS_PROGRAMS="$(FLUX)" \
+	@$(STEP) "GitOps sync and approval on real pods" env CONFMAN_GITOPS_PROGRAMS="$(FLUX)" CONFMAN_GITOPS_CASES="$(CASES)" \
 	cargo test --workspace --locked --test e2e -- gitops:: --ignored --nocapture
 
 .PHONY: newest-kube

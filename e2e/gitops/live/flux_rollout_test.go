@@ -43,7 +43,7 @@ func TestFluxFollowsARollout(t *testing.T) {
 func (f *flux) awaitRevision(t *testing.T) {
 	t.Helper()
 	Eventually(t, "Flux applies "+f.revision, func() error {
-		object := f.kubernetes.Get(t, "Kustomization", fluxNamespace, "config")
+		object := f.kubernetes.Get(t, "Kustomization", fluxNamespace, f.name)
 		reason := object.Condition("Ready")["reason"]
 		if object.At("status", "lastAttemptedRevision") != f.revision || reason != "ReconciliationSucceeded" && reason != "HealthCheckFailed" {
 			return fmt.Errorf("its status is %v", object["status"])
@@ -56,7 +56,7 @@ func (f *flux) awaitRevision(t *testing.T) {
 func (f *flux) expectHealthChecksWait(t *testing.T) {
 	t.Helper()
 	waiting := func() error {
-		object := f.kubernetes.Get(t, "Kustomization", fluxNamespace, "config")
+		object := f.kubernetes.Get(t, "Kustomization", fluxNamespace, f.name)
 		healthy := object.Condition("Healthy")
 		message, _ := healthy["message"].(string)
 		if healthy["status"] != "Unknown" || !strings.Contains(message, f.revision) {

@@ -101,7 +101,7 @@ func (f *flux) tool(t *testing.T) Tool {
 			})
 		},
 		Revert: func() {
-			f.git(t, "revert", "--no-edit", "HEAD")
+			git(t, f.repository, "revert", "--no-edit", "HEAD")
 			f.announce(t)
 			f.expect(t, "ReconciliationSucceeded", "")
 		},
@@ -116,9 +116,11 @@ func (f *flux) tool(t *testing.T) Tool {
 	}
 }
 
-// flux is a Git repository, and the two controllers that apply it.
+// flux is a Git repository, and the GitRepository and Kustomization that apply it.
 type flux struct {
 	kubernetes Kubernetes
+	// The name of both objects.
+	name       string
 	repository string
 	revision   string
 	asked      int
@@ -128,6 +130,19 @@ type flux struct {
 
 func startFlux(t *testing.T, kubernetes Kubernetes) *flux {
 	t.Helper()
+	served := t.TempDir()
+	made := &flux{kubernetes: kubernetes, name: "config", repository: filepath.Join(served, "config")}
+	Check(t, os.MkdirAll(filepath.Join(made.repository, "production"), 0o755))
+	git(t, made.repository, "init", "--quiet", "--initial-branch=main")
+	made.commit(t, map[string]string{"README.md": "Nothing yet.\n"})
+	startControllers(t, kubernetes)
+	made.follow(t, serve(t, served)+"/config/.git")
+	made.expect(t, "ReconciliationSucceeded", "")
+	return made
+}
+
+func startControllers(t *testing.T, kubernetes Kubernetes) {
+	t.Helper()
 	definitions, err := filepath.Glob(filepath.Join(module(t, "source-controller"), "config/crd/bases/*.yaml"))
 	Check(t, err)
 	definitions = append(definitions, filepath.Join(module(t, "kustomize-controller"), "config/crd/bases/kustomize.toolkit.fluxcd.io_kustomizations.yaml"))
@@ -136,32 +151,31 @@ func startFlux(t *testing.T, kubernetes Kubernetes) *flux {
 		Check(t, err)
 		kubernetes.Apply(t, string(manifest))
 	}
-	served := t.TempDir()
-	made := &flux{kubernetes: kubernetes, repository: filepath.Join(served, "config")}
-	Check(t, os.MkdirAll(filepath.Join(made.repository, "production"), 0o755))
-	made.git(t, "init", "--quiet", "--initial-branch=main")
-
-	storage := httptest.NewUnstartedServer(nil)
-	address := storage.Listener.Addr().String()
-	storage.Close()
+	address := freeAddress()
 	run(t, kubernetes, "source-controller", "--storage-path="+t.TempDir(), "--storage-addr="+address, "--storage-adv-addr="+address)
 	run(t, kubernetes, "kustomize-controller", "--feature-gates=CancelHealthCheckOnNewRevision=true")
+}
 
-	// The example of the documentation, fitted as it says.
+func freeAddress() string {
+	server := httptest.NewUnstartedServer(nil)
+	defer server.Close()
+	return server.Listener.Addr().String()
+}
+
+// follow applies the example of the documentation, fitted as it says and with further pairs of old and new text.
+func (f *flux) follow(t *testing.T, url string, replacements ...string) {
+	t.Helper()
 	example, err := os.ReadFile("../../../manifests/gitops/flux/kustomization.yaml")
 	Check(t, err)
-	made.commit(t, map[string]string{"README.md": "Nothing yet.\n"})
-	kubernetes.Apply(t, strings.NewReplacer(
-		"https://git.example/platform/config.git", serve(t, served)+"/config/.git", "targetNamespace: config", "targetNamespace: "+Home,
-	).Replace(string(example)))
+	f.kubernetes.Apply(t, strings.NewReplacer(append(replacements, "https://git.example/platform/config.git", url,
+		"name: config", "name: "+f.name, "targetNamespace: config", "targetNamespace: "+f.kubernetes.Namespace,
+	)...).Replace(string(example)))
 	// The next test uses the same names. This runs before the controllers stop, so they can remove their finalizers.
 	t.Cleanup(func() {
-		_, err := kubernetes.run("admin", "", "delete", "--namespace", fluxNamespace, "--timeout=2m", "Kustomization,GitRepository", "config")
+		_, err := f.kubernetes.run("admin", "", "delete", "--namespace", fluxNamespace, "--timeout=2m", "Kustomization,GitRepository", f.name)
 		Check(t, err)
 	})
-	made.isKnown = true
-	made.expect(t, "ReconciliationSucceeded", "")
-	return made
+	f.isKnown = true
 }
 
 // module is the folder of a controller's sources, which hold its definitions.
@@ -193,30 +207,42 @@ func run(t *testing.T, kubernetes Kubernetes, controller string, arguments ...st
 	folder := os.Getenv("CONFMAN_GITOPS_PROGRAMS")
 	arguments = append(arguments, "--metrics-addr=0", "--health-addr=0")
 	command := exec.Command(filepath.Join(folder, controller), arguments...)
-	log, err := os.Create(filepath.Join(t.TempDir(), controller+".log"))
+	command.Env = append(os.Environ(), "KUBECONFIG="+kubernetes.Kubeconfig, "RUNTIME_NAMESPACE="+fluxNamespace)
+	start(t, command)
+}
+
+// start runs a program until the test ends, and shows the end of its log if the test fails.
+func start(t *testing.T, command *exec.Cmd) {
+	t.Helper()
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	Check(t, err)
 	command.Stdout, command.Stderr = log, log
-	command.Env = append(os.Environ(), "KUBECONFIG="+kubernetes.Kubeconfig, "RUNTIME_NAMESPACE="+fluxNamespace)
 	Check(t, command.Start())
 	t.Cleanup(func() {
-		_ = command.Process.Kill()
-		_ = command.Wait()
+		kill(command)
 		if t.Failed() {
 			written, _ := os.ReadFile(log.Name())
-			t.Logf("the end of the log of %s:\n%s", controller, written[max(0, len(written)-6000):])
+			t.Logf("the end of the log of %s:\n%s", filepath.Base(command.Path), written[max(0, len(written)-6000):])
 		}
 	})
 }
 
-func (f *flux) git(t *testing.T, arguments ...string) string {
+// output runs a program that must succeed.
+func output(t *testing.T, command *exec.Cmd) string {
 	t.Helper()
-	command := exec.Command("git", append([]string{"-c", "user.name=ada", "-c", "user.email=ada@example.com"}, arguments...)...)
-	command.Dir = f.repository
-	printed, err := command.CombinedOutput()
+	var stderr strings.Builder
+	command.Stderr = &stderr
+	printed, err := command.Output()
 	if err != nil {
-		t.Fatalf("git %s: %v: %s", arguments[0], err, printed)
+		t.Fatalf("%s: %v: %s%s", command, err, printed, &stderr)
 	}
 	return strings.TrimSpace(string(printed))
+}
+
+func git(t *testing.T, repository string, arguments ...string) string {
+	t.Helper()
+	options := []string{"-C", repository, "-c", "user.name=ada", "-c", "user.email=ada@example.com"}
+	return output(t, exec.Command("git", append(options, arguments...)...))
 }
 
 // commit writes the files, or removes those that are empty, and tells Flux.
@@ -231,15 +257,15 @@ func (f *flux) commit(t *testing.T, files map[string]string) {
 			Check(t, os.WriteFile(path, []byte(content), 0o644))
 		}
 	}
-	f.git(t, "add", "--all")
-	f.git(t, "commit", "--quiet", "--message=change the configuration")
+	git(t, f.repository, "add", "--all")
+	git(t, f.repository, "commit", "--quiet", "--message=change the configuration")
 	f.announce(t)
 }
 
 // announce tells Flux about the newest commit.
 func (f *flux) announce(t *testing.T) {
 	t.Helper()
-	f.revision = "main@sha1:" + f.git(t, "rev-parse", "HEAD")
+	f.revision = "main@sha1:" + git(t, f.repository, "rev-parse", "HEAD")
 	if f.isKnown {
 		f.ask(t, "GitRepository")
 	}
@@ -255,7 +281,7 @@ func (f *flux) again(t *testing.T) {
 func (f *flux) ask(t *testing.T, kind string) {
 	t.Helper()
 	f.asked++
-	_, err := f.kubernetes.run("admin", "", "annotate", "--overwrite", "--namespace", fluxNamespace, kind, "config",
+	_, err := f.kubernetes.run("admin", "", "annotate", "--overwrite", "--namespace", fluxNamespace, kind, f.name,
 		fmt.Sprintf("reconcile.fluxcd.io/requestedAt=%d", f.asked))
 	Check(t, err)
 }
@@ -265,7 +291,7 @@ func (f *flux) expect(t *testing.T, reason, named string) {
 	t.Helper()
 	began := time.Now()
 	Eventually(t, "Flux says "+reason+" "+named, func() error {
-		object := f.kubernetes.Get(t, "Kustomization", fluxNamespace, "config")
+		object := f.kubernetes.Get(t, "Kustomization", fluxNamespace, f.name)
 		asked := object.At("metadata", "annotations", "reconcile.fluxcd.io/requestedAt")
 		if object.At("status", "lastAttemptedRevision") != f.revision || asked != object.At("status", "lastHandledReconcileAt") {
 			return fmt.Errorf("it has not come to %s: %v", f.revision, object["status"])

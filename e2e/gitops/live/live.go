@@ -26,6 +26,8 @@ const (
 // Kubernetes is that one, as its admin sees it.
 type Kubernetes struct {
 	Kubeconfig string
+	// Namespace holds the ConfmanCluster `demo` and the objects that are awaited and reviewed.
+	Namespace string
 }
 
 // Connect skips the test where there is none.
@@ -35,7 +37,7 @@ func Connect(t *testing.T) Kubernetes {
 	if path == "" {
 		t.Skip("no Kubernetes with a Confman on it; `make gitops` brings one")
 	}
-	return Kubernetes{path}
+	return Kubernetes{path, Home}
 }
 
 // Kubectl is the command as `person` types it.
@@ -163,7 +165,7 @@ func (k Kubernetes) Await(t *testing.T, kind, name string, is func(Object) error
 	t.Helper()
 	var object Object
 	Eventually(t, kind+" "+name, func() error {
-		object = k.Get(t, kind, Home, name)
+		object = k.Get(t, kind, k.Namespace, name)
 		if object == nil {
 			return errors.New("there is none")
 		}
@@ -192,7 +194,7 @@ func (k Kubernetes) Review(t *testing.T, person, request, decision string) {
 		"reviewer": person, "decision": decision, "reviewedDigest": object.At("status", "digest"),
 	}}})
 	Check(t, err)
-	_, err = k.run(person, "", "patch", "PublishRequest", request, "--namespace", Home, "--subresource=status", "--type=json", "-p", string(patch))
+	_, err = k.run(person, "", "patch", "PublishRequest", request, "--namespace", k.Namespace, "--subresource=status", "--type=json", "-p", string(patch))
 	Check(t, err)
 }
 
@@ -213,6 +215,16 @@ func (k Kubernetes) Approve(t *testing.T, request string) {
 // ExpectRead asks a node for the timeout below /teams/TEAM, as a service does.
 func (k Kubernetes) ExpectRead(t *testing.T, team, expected string) {
 	t.Helper()
+	get, stop := k.nodeClient(t)
+	defer stop()
+	if _, value := get("config/teams/"+team+"/checkout/timeout", "text/plain"); value != expected {
+		t.Errorf("a service reads %q, not %q", value, expected)
+	}
+}
+
+// nodeClient returns a function that reads a path below /api/v1 with the API key `reader`, and gives status and body.
+func (k Kubernetes) nodeClient(t *testing.T) (get func(path, accept string) (int, string), stop func()) {
+	t.Helper()
 	encoded, _ := k.Get(t, "Secret", Home, "reader-api-key").At("data", "api-key").(string)
 	key, err := base64.StdEncoding.DecodeString(encoded)
 	Check(t, err)
@@ -220,26 +232,28 @@ func (k Kubernetes) ExpectRead(t *testing.T, team, expected string) {
 	said, err := proxy.StdoutPipe()
 	Check(t, err)
 	Check(t, proxy.Start())
-	defer func() {
-		_ = proxy.Process.Kill()
-		_ = proxy.Wait()
-	}()
 	line, err := bufio.NewReader(said).ReadString('\n')
 	Check(t, err)
 	address := strings.Fields(line)[len(strings.Fields(line))-1]
-	url := "http://" + address + "/api/v1/namespaces/" + Home + "/services/demo:http/proxy/api/v1/config/teams/" + team + "/checkout/timeout"
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	Check(t, err)
-	request.Header.Set("X-API-Key", strings.TrimSpace(string(key)))
-	request.Header.Set("Accept", "text/plain")
-	answer, err := http.DefaultClient.Do(request)
-	Check(t, err)
-	defer answer.Body.Close()
-	value, err := io.ReadAll(answer.Body)
-	Check(t, err)
-	if string(value) != expected {
-		t.Errorf("a service reads %q, not %q", value, expected)
+	url := "http://" + address + "/api/v1/namespaces/" + k.Namespace + "/services/demo:http/proxy/api/v1/"
+	get = func(path, accept string) (int, string) {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+path, nil)
+		Check(t, err)
+		request.Header.Set("X-API-Key", strings.TrimSpace(string(key)))
+		request.Header.Set("Accept", accept)
+		answer, err := http.DefaultClient.Do(request)
+		Check(t, err)
+		defer answer.Body.Close()
+		body, err := io.ReadAll(answer.Body)
+		Check(t, err)
+		return answer.StatusCode, string(body)
 	}
+	return get, func() { kill(proxy) }
+}
+
+func kill(command *exec.Cmd) {
+	_ = command.Process.Kill()
+	_ = command.Wait()
 }
 
 // Object is one as the API server gives it.

@@ -1,11 +1,12 @@
-//! Tests Argo CD and Flux with Confman on real pods: installs Confman, then runs the Go tests in `e2e/gitops`, which
-//! use those tools' own code.
+//! Tests Argo CD, Flux and Gitea with Confman on real pods: installs Confman, then runs the Go tests in `e2e/gitops`,
+//! which use those tools' own code.
 
 use std::process::Command;
 
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
+use confman_e2e::harness::processes::workspace_binary;
 use confman_e2e::harness::repository_root;
 use confman_e2e::story;
 use serde_json::Value;
@@ -37,13 +38,19 @@ fn run_gitops_tests(console: &Console, name: &str) -> anyhow::Result<()> {
     story::run_setup(console, &kubernetes)?;
     let kubectl = &kubernetes.kubectl;
     let kubeconfig = kubectl.kubeconfig.as_ref().context("a local one has a kubeconfig")?;
-    // The Go tests find `kubectl` through `PATH`.
+    // The Go tests find `kubectl`, the plugin and the audit verifier through `PATH`.
     let dir = kubectl.program.parent().context("kubectl is in a folder")?;
+    let plugin = workspace_binary("kubectl-confman")?;
+    let binaries = plugin.parent().context("the plugin is in a folder")?;
+    let cases = std::env::var("CONFMAN_GITOPS_CASES")
+        .ok()
+        .filter(|cases| !cases.is_empty());
     let path = std::env::var("PATH").context("read PATH")?;
     let status = Command::new("go")
-        .args("test -trimpath -count=1 -p=1 -v -timeout=20m -run=ArgoCD|Flux ./...".split(' '))
+        .args("test -trimpath -count=1 -p=1 -v -timeout=30m ./... -run".split(' '))
+        .arg(cases.as_deref().unwrap_or("ArgoCD|Flux|PullRequest"))
         .current_dir(repository_root().join("e2e/gitops"))
-        .env("PATH", format!("{}:{path}", dir.display()))
+        .env("PATH", format!("{}:{}:{path}", dir.display(), binaries.display()))
         .env("CONFMAN_GITOPS_KUBECONFIG", kubeconfig)
         // Same setting as for e2e/kube, so that its compiled packages are reused.
         .env("CGO_ENABLED", "0")
