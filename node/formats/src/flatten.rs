@@ -83,6 +83,7 @@ impl Flattening<'_> {
             | Value::Bool(_)
             | Value::Number(_)
             | Value::Text(_)
+            | Value::Plain(_)
             | Value::YamlBool(..)
             | Value::Date(_)
             | Value::Bytes(_)

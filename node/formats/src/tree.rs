@@ -22,6 +22,8 @@ pub(crate) enum Value {
     Text(String),
     /// `yes`, `no`, `on` or `off` as written, and the boolean that it means in YAML 1.1. In YAML 1.2 it is text.
     YamlBool(String, bool),
+    /// An unquoted YAML scalar whose type is left to the caller.
+    Plain(String),
     /// A TOML date or time.
     Date(String),
     Bytes(Vec<u8>),
@@ -93,7 +95,7 @@ impl Value {
             Self::Null => Some(""),
             Self::Bool(value) => Some(if *value { "true" } else { "false" }),
             Self::Number(number) => Some(&number.source_text),
-            Self::Text(text) | Self::YamlBool(text, _) | Self::Date(text) => Some(text),
+            Self::Text(text) | Self::Plain(text) | Self::YamlBool(text, _) | Self::Date(text) => Some(text),
             Self::Bytes(_) | Self::List(_) | Self::Map(_) => None,
         }
     }

@@ -11,7 +11,17 @@ use crate::tree::{Members, Node, NumberSpelling, ParseBudget, Value};
 
 /// Parses a YAML stream, and returns its non-empty documents.
 pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
+    read_documents(text, false)
+}
+
+/// Like [`read`], but leaves unquoted scalars other than null as [`Value::Plain`], and allows no tag but `!!str`.
+pub(crate) fn read_unresolved(text: &str) -> Result<Vec<Node>, SyntaxError> {
+    read_documents(text, true)
+}
+
+fn read_documents(text: &str, keeps_plain: bool) -> Result<Vec<Node>, SyntaxError> {
     let mut reader = Reader {
+        keeps_plain,
         events: syntax::yaml_events(text),
         anchors: BTreeMap::new(),
         budget: ParseBudget::default(),
@@ -31,6 +41,7 @@ pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
 type SpannedEvent<'t> = (Event<'t>, Span);
 
 struct Reader<E> {
+    keeps_plain: bool,
     events: E,
     anchors: BTreeMap<usize, Node>,
     budget: ParseBudget,
@@ -46,12 +57,20 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<E> {
     fn read_node(&mut self, (event, span): SpannedEvent<'t>, depth: usize) -> Result<Node, SyntaxError> {
         let line = span.start.line();
         self.budget.count_value(line, depth)?;
+        if self.keeps_plain && event.tag().is_some_and(|tag| tag.core_suffix() != Some("str")) {
+            return Err(SyntaxError::new(line, "no tag but !!str is supported; remove it"));
+        }
         let is_text = event.tag().map_or(Ok(false), |tag| is_string_tag(tag, line))?;
         let value = if let Some((text, style)) = event.scalar() {
             if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
                 Value::Text(text.to_owned())
             } else {
-                resolve_plain_scalar(text)
+                let value = resolve_plain_scalar(text);
+                if self.keeps_plain && value != Value::Null {
+                    Value::Plain(text.to_owned())
+                } else {
+                    value
+                }
             }
         } else if let Some(anchor) = event.alias_id() {
             let recursive = || SyntaxError::new(line, "an alias is inside its own anchor");

@@ -1,0 +1,42 @@
+//! Reads a `ConfigSet` manifest and its Kustomize patches as data, and computes what the cluster would be asked to
+//! publish.
+//!
+//! The result decides what a pull request approves. So wherever the outcome in Kustomize is in doubt, this is an error
+//! rather than a guess. Nothing is run, and no reference to another file is followed.
+
+mod document;
+mod overlay;
+mod spec;
+#[cfg(test)]
+mod tests;
+
+use confman_core::pull_request::Manifest;
+
+pub use self::document::{ManifestError, ManifestFile};
+use self::document::{is_config_set, metadata, read_file};
+use self::overlay::Overlay;
+
+/// Finds the `ConfigSet` in the first of `files`, and applies the others to it in order. Each of those holds
+/// `ConfigSet` patches or is a kustomization.
+///
+/// `name` selects among several `ConfigSet` objects. If there is none, the result is the default manifest.
+pub fn render(files: &[ManifestFile<'_>], name: Option<&str>) -> Result<Manifest, ManifestError> {
+    let Some((first, patches)) = files.split_first() else {
+        return Ok(Manifest::default());
+    };
+    let (source, documents) = read_file(first)?;
+    let is_selected = |found: Option<&str>| name.is_none() || found == name;
+    let sets = documents.iter().filter(|document| is_config_set(document));
+    let mut sets = sets.filter(|set| is_selected(metadata(set, "name")));
+    let Some(set) = sets.next() else {
+        return Ok(Manifest::default());
+    };
+    if let Some(second) = sets.next() {
+        let reason = match name {
+            Some(_) => "a second ConfigSet has the same name; move it to another file",
+            None => "the file has several ConfigSets; select one with workflow.pullRequests.configSet",
+        };
+        return Err(source.at(second).error(reason));
+    }
+    Overlay::new(source, set, patches)?.render()
+}

@@ -1,0 +1,172 @@
+//! The expected values are what `kubectl kustomize` 1.34 prints for the same files.
+
+use confman_core::value::ConfigValue;
+use serde_json::{Value, json};
+
+use super::*;
+
+const KUSTOMIZATION: &str = "prod/kustomization.yaml";
+
+fn set(name: &str, spec: &str) -> String {
+    format!("apiVersion: confman.io/v1alpha1\nkind: ConfigSet\nmetadata: {{name: {name}}}\nspec: {spec}\n")
+}
+
+fn values(values: &str) -> String {
+    set("shop", &format!("\n  values: {values}"))
+}
+
+fn render_texts(files: &[(&str, &str)], name: Option<&str>) -> Result<Manifest, ManifestError> {
+    let files = files.iter().map(|(path, text)| ManifestFile {
+        path,
+        content: Some(text.as_bytes()).filter(|bytes| !bytes.is_empty()),
+    });
+    render(&files.collect::<Vec<_>>(), name)
+}
+
+/// `expected` is an object of values, or a part of the error. An empty file stands for an absent one.
+#[track_caller]
+fn assert_renders(files: &[(&str, &str)], expected: &Value) {
+    match (render_texts(files, None), expected) {
+        (Err(error), Value::String(part)) => {
+            let error = error.to_string();
+            assert!(error.contains(part) && !error.contains("hunter2"), "{files:?}: {error}");
+        }
+        (Ok(manifest), Value::Object(values)) => {
+            let digest = |value: &Value| ConfigValue::from_json_text(&value.to_string()).expect("valid").digest();
+            let expected: Vec<_> = values.iter().map(|(key, it)| (key.as_str(), digest(it))).collect();
+            let actual: Vec<_> = manifest.values.iter().map(|(key, it)| (key.as_str(), *it)).collect();
+            assert_eq!(actual, expected, "{files:?}");
+        }
+        (result, _) => panic!("{files:?}: {result:?}, expected {expected}"),
+    }
+}
+
+#[test]
+fn unquoted_scalars_resolve_as_in_kustomize() {
+    let numbers = "[0755, 089, 0o17, -0x1F, 0b11, 1e3, 1.0, 1.10, 1_000, .5, +1, '1']";
+    let texts = "[no, on, y, 1:30, 1.2.3, _1, +inf, 2024-01-01T10:00:00Z, !!str 1, True]";
+    let expected = json!({
+        "a": [493, 89, 15, -31, 3, 1000, 1, 1.1, 1000, 0.5, 1, "1"],
+        "b": ["no", "on", "y", "1:30", "1.2.3", "_1", "+inf", "2024-01-01T10:00:00Z", "1", true],
+        "c": {"x": 1, "z": 1}, "d": {"x": 2, "z": 1},
+    });
+    let text = values(&format!(
+        "{{a: {numbers}, b: {texts}, c: &c {{x: 1, z: 1}}, d: {{x: 2, <<: *c}}}}"
+    ));
+    assert_renders(&[("a.yaml", &text)], &expected);
+    let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    assert_renders(&[("a.yaml", &windows)], &expected);
+}
+
+#[test]
+fn doubtful_or_invalid_manifest_is_refused_without_its_values() {
+    for (text, part) in [
+        (values("{a: 2024-01-01}"), "a.yaml, line 5: Kustomize rewrites"),
+        (values("{a: ~}"), "line 5: spec.values.a has a null"),
+        (values("{a: 1e17}"), "over 2^53"),
+        (values("{a: .inf}"), "out of range"),
+        (values("{a: 1, a: hunter2}"), "twice"),
+        (values("{a: !!binary hunter2}"), "no tag"),
+        (values("{a: \"hunter2"), "invalid YAML"),
+        (values("{a: 1} # \u{2028}  prune: true"), "line break"),
+        (set("shop", "{values: {a: 1}, jsonValues: {a: '1'}}"), "listed twice"),
+        (set("shop", "{jsonValues: {a: 1}}"), "must be text"),
+        (
+            set("shop", "{secretRefs: {a: hunter2}}"),
+            "spec.secretRefs.a is not valid",
+        ),
+        (set("shop", "{prune: yes}"), "true or false"),
+        (set("shop", "{undoWindow: hunter2}"), "a period"),
+        (values("{}") + "---\n" + &set("other", "{}"), "several ConfigSets"),
+    ] {
+        assert_renders(&[("a.yaml", &text)], &part.into());
+    }
+}
+
+#[test]
+fn config_set_is_selected_by_name_among_documents_and_lists() {
+    let item = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "listed"},
+        "spec": {"prune": true}});
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": [item]});
+    let text = format!("kind: Pod\nday: 2024-01-01\n---\n{}---\n{list}", values("{a: 1}"));
+    let select = |text: &str, name| render_texts(&[("a.yaml", text)], Some(name)).expect("a manifest");
+    assert_eq!(select(&text, "shop").values.len(), 1);
+    assert!(select(&text, "listed").terms.prune);
+    assert_eq!(select(&text, "other"), Manifest::default());
+    assert_eq!(select("", "shop"), Manifest::default());
+}
+
+#[test]
+fn merge_patch_applies_as_in_kustomize_or_is_refused() {
+    for (base, patch, expected) in [
+        ("{a: 1, b: 2}", "{a: x, b: null, c: 3}", json!({"a": "x", "c": 3})),
+        ("{a: {x: 1, z: 2}}", "{a: {z: ~}}", json!({"a": {"x": 1}})),
+        ("{}", "{a: {x: 1, z: ~}}", json!({"a": {"x": 1}})),
+        ("{a: [{name: x}]}", "{a: [{name: z}]}", json!({"a": [{"name": "z"}]})),
+        ("{a: {x: 1}}", "{a: {$patch: replace, z: 2}}", json!({"a": {"z": 2}})),
+        ("{a: {x: 1}}", "{a: {$patch: delete}}", json!({})),
+        ("{a: 1}", "null", json!({})),
+        ("{a: '1'}", "{a: 2}", json!("b.yaml, line 5: Kustomize turns this")),
+        ("{a: {x: 1}}", "{a: 1}", json!("cannot change the type")),
+        ("{a: 1}", "{a: {x: 1}}", json!("cannot replace")),
+        ("{a: [1]}", "{a: [{$patch: replace}]}", json!("b.yaml, line 5: spec")),
+        ("{a: {x: 1}}", "{a: {$patch: other}}", json!("only as delete")),
+    ] {
+        let patches = values(patch) + "---\n" + &set("other", "{values: {a: 9}}");
+        let files = [("a.yaml", &*values(base)), ("absent.yaml", ""), ("b.yaml", &patches)];
+        assert_renders(&files, &expected);
+    }
+}
+
+#[test]
+fn kustomization_applies_patches_that_select_the_config_set_in_its_order() {
+    let inline = |name| json!({"patch": set(name, "{values: {a: 2}}")});
+    let targeted = |target| json!([{"target": target, "patch": set("any", "{values: {a: 2}}")}]);
+    let operation = |text| json!([{"target": {"kind": "ConfigSet"}, "patch": format!("- {text}")}]);
+    let file = json!({"path": "../prod/patch.yaml"});
+    let [unchanged, changed] = [json!({"a": 1}), json!({"a": 2})];
+    for (patches, expected) in [
+        (json!([inline("shop")]), &changed),
+        (json!([inline("other"), {"path": "unlisted.yaml"}]), &unchanged),
+        (json!([{"patch": values("{}") + "$patch: delete"}]), &json!({})),
+        (targeted(json!({"kind": "ConfigSet", "name": "sh.*"})), &changed),
+        (targeted(json!({"name": "sho"})), &unchanged),
+        (targeted(json!({"kind": "Pod", "labelSelector": "a=b"})), &unchanged),
+        (targeted(json!({"labelSelector": "a=b"})), &json!("cannot tell")),
+        (targeted(json!({"name": "shop|cart"})), &json!("cannot tell")),
+        (json!([{"target": {}, "path": "unlisted.yaml"}]), &json!("add its file")),
+        (operation("{op: replace, path: /spec/values/a, value: 2}"), &changed),
+        (operation("{op: add, path: /metadata/labels/a, value: b}"), &unchanged),
+        (
+            operation("{op: add, path: /spec/values/a, value: no}"),
+            &json!("boolean"),
+        ),
+        (
+            operation("{op: remove, path: /spec/values/b}"),
+            &json!("does not exist"),
+        ),
+        (
+            operation("{op: copy, from: /spec, path: /spec/a}"),
+            &json!("only the operations"),
+        ),
+    ] {
+        let kustomization = json!({"patches": patches}).to_string();
+        assert_renders(
+            &[("a.yaml", &values("{a: 1}")), (KUSTOMIZATION, &kustomization)],
+            expected,
+        );
+    }
+    let kustomization = json!({"patches": [file, inline("shop")]}).to_string();
+    let [base, patch] = ["{a: 1}", "{a: 3, b: 3}"].map(values);
+    let files = [
+        ("a.yaml", &*base),
+        (KUSTOMIZATION, &kustomization),
+        ("prod/patch.yaml", &patch),
+    ];
+    assert_renders(&files, &json!({"a": 2, "b": 3}));
+    let replacements = "replacements:\n- targets: [{select: {kind: ConfigSet}}]";
+    assert_renders(
+        &[files[0], (KUSTOMIZATION, replacements)],
+        &json!("line 2: replacements"),
+    );
+}
