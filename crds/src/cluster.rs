@@ -209,8 +209,13 @@ fn rule_after_bootstrap(rule: &str) -> Rule {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct Defaults {
-    /// Workflow of `/`; no namespace can have a looser one. Default: one approval by another person.
+    /// Workflow of `/`; no namespace can have a looser one. `approvers` and `pullRequests` can only be set on a
+    /// `ConfigNamespace`. Default: one approval by another person.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("x-kubernetes-validations" = [
+        {"rule": "(!has(self.approvers) || size(self.approvers) == 0) && !has(self.pullRequests)",
+            "message": "approvers and pullRequests cannot be cluster defaults; set them in spec.workflow of a ConfigNamespace"}
+    ]))]
     #[garde(dive)]
     pub workflow: Option<Workflow>,
     /// Retention of old versions in namespaces that set none. Default: keep all.

@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::publish_request::{NamespaceRef, RequestedBy, Warning};
+use crate::review_rules::PullRequestStatus;
 use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::terms::{Terms, with_terms};
@@ -107,7 +108,7 @@ pub struct ConfigSetStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// Conditions: `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
-    /// `Stalled` and, with rollouts or a watch, `Delivered`.
+    /// `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -117,6 +118,10 @@ pub struct ConfigSetStatus {
     /// Last known state of the `PublishRequest` for the last edit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_state: Option<String>,
+    /// The merged pull requests that made the last edit, oldest first. Copied from the edit's request.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub pull_requests: Vec<PullRequestStatus>,
     /// Identifies the last edit that was published, or whose values were already live, by its
     /// `spec.edit.requestedBy.nonce`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,10 +1,13 @@
-//! A cluster's authentication settings: OIDC issuers, client certificates, and the rules for who counts as a person.
+//! A cluster's authentication settings: OIDC issuers, client certificates, forges, and the rules for who counts as a
+//! person.
 
 use std::collections::BTreeMap;
 
 use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::tls::SecretRef;
 
 /// Authentication of people and workloads; see `docs/security/authentication.md`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
@@ -48,6 +51,55 @@ pub struct Identity {
     /// Lets unauthenticated callers read, with the roles of `user:anonymous/anonymous`. Default: false.
     #[serde(default)]
     pub anonymous_reads: bool,
+    /// The Git hosts that `workflow.pullRequests` can name: at most 8. A forge is trusted to say who approved a pull
+    /// request. Needs cluster version 3.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
+    #[garde(length(max = 8), dive)]
+    pub forges: Vec<Forge>,
+}
+
+/// A Git host that the nodes ask about pull requests.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+#[serde(rename_all = "camelCase")]
+#[garde(allow_unvalidated)]
+pub struct Forge {
+    /// Name of the forge, and the realm of its accounts: `aliases` maps `user:NAME/NUMERIC_ID` to a person. It must
+    /// differ from every issuer's realm.
+    #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
+    #[garde(length(chars, min = 1, max = 63))]
+    pub name: String,
+    /// The forge's API: `github` (including GitHub Enterprise) or `gitea` (including Forgejo).
+    #[serde(rename = "type")]
+    pub kind: ForgeKind,
+    /// The https URL of the web interface, without a trailing slash, such as `https://github.com`.
+    #[garde(length(chars, min = 1, max = 512))]
+    pub url: String,
+    /// PEM CA certificates to trust when connecting to the forge. Default: public CAs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(length(chars, min = 1, max = 65536))]
+    pub ca_pem: Option<String>,
+    /// Map of up to 64 groups to their members, such as `group:dba: [user:dana]`, for roles and approver rules. A
+    /// review on a forge carries no groups of its own.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 64))]
+    pub groups: BTreeMap<String, Vec<String>>,
+    /// Secret with read-only credentials: the entry `token`, or for a GitHub App `appId`, `installationId` and
+    /// `privateKey`. Nodes pick up new contents without a restart. Naming another Secret needs no approval, and
+    /// restarts the nodes one at a time. Default: no credentials.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
+    pub secret_ref: Option<SecretRef>,
+}
+
+/// The API of a forge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ForgeKind {
+    /// github.com, GitHub Enterprise Cloud and GitHub Enterprise Server.
+    Github,
+    /// Gitea and Forgejo.
+    Gitea,
 }
 
 /// The platform that authenticates Kubernetes users, which decides the names that count as people; see

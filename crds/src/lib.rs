@@ -43,6 +43,7 @@ mod operation;
 mod projection;
 mod publish_request;
 mod requests;
+mod review_rules;
 mod rollout;
 mod rollout_status;
 mod schema;
@@ -63,7 +64,7 @@ pub use cluster::{
 };
 pub use config_set::{ConfigSet, ConfigSetEdit, ConfigSetSpec, ConfigSetStatus};
 pub use delegation::Delegation;
-pub use identity::{ConsoleClient, Humans, Identity, IdentityPreset, Issuer, IssuerSubjects};
+pub use identity::{ConsoleClient, Forge, ForgeKind, Humans, Identity, IdentityPreset, Issuer, IssuerSubjects};
 pub use login::{ConfmanLogin, ConfmanLoginSpec, ConfmanLoginStatus, LoginUser};
 pub use namespace::{
     ClusterRef, ConfigNamespace, ConfigNamespaceSpec, ConfigNamespaceStatus, DeletionPolicy, PendingGovernance, Roles,
@@ -79,6 +80,7 @@ pub use publish_request::{
     RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Undone, Violation, Warning,
 };
 pub use requests::Requests;
+pub use review_rules::{ApproverRule, PullRequestSource, PullRequestStatus};
 pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadKind, WorkloadRef};
 pub use rollout_status::{
     CheckState, CheckStatus, Delivery, DeliveryState, GoodContent, ProjectionProblem, ReadyPods, RolloutStatus,
@@ -126,6 +128,10 @@ pub const ROLLOUT_RETRY_ANNOTATION: &str = "confman.io/retry-rollout";
 /// Condition type that is true once the workloads run the published values. Set on a `PublishRequest`, `ConfigSet` or
 /// `ConfigNamespace` with rollouts or a watch.
 pub const DELIVERED: &str = "Delivered";
+
+/// Condition type that is true if merged pull requests made exactly the requested change. Set on a `PublishRequest` or
+/// `ConfigSet` whose namespace has `workflow.pullRequests`.
+pub const PULL_REQUEST_VERIFIED: &str = "PullRequestVerified";
 
 /// Value that a user writes to [`GOVERNANCE_STAMP_ANNOTATION`] to have admission issue a new stamp in that user's name.
 pub const RESTAMP_VALUE: &str = "again";

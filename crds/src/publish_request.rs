@@ -8,6 +8,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::review_rules::PullRequestStatus;
 use crate::rollout_status::Delivery;
 use crate::schema;
 use crate::terms::{Terms, with_terms};
@@ -286,8 +287,8 @@ pub struct PublishRequestStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Conditions: `Ready` (the change is published), `Reconciling`, `Stalled` and, with rollouts or a watch,
-    /// `Delivered`.
+    /// Conditions: `Ready` (the change is published), `Reconciling`, `Stalled`, `PullRequestVerified` (with
+    /// `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -304,7 +305,8 @@ pub struct PublishRequestStatus {
     /// Number of approvals required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub required_approvals: Option<i32>,
-    /// Number of valid approvals so far.
+    /// Number of valid approvals so far, including those of pull requests. An open request with several pull requests
+    /// shows that of the one that lacks the most.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counted_approvals: Option<i32>,
     /// The version of the key that the request published.
@@ -345,6 +347,14 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 600)))]
     pub eligible_approvers: Vec<String>,
+    /// What the rules in `workflow.approvers` still require, such as `1 approval from group:dba for db.*`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 1024)))]
+    pub unmet_rules: Vec<String>,
+    /// The merged pull requests that made this change, oldest first. Each needs enough approvals by itself.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub pull_requests: Vec<PullRequestStatus>,
     /// The schema violations that block the request: the first 50.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]

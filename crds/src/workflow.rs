@@ -4,6 +4,7 @@ use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::review_rules::{ApproverRule, PullRequestSource};
 use crate::validation::byte_limit;
 
 /// The approval rules that a change must satisfy before it is published; see `docs/concepts/approvals.md`.
@@ -52,6 +53,17 @@ pub struct Workflow {
     /// in a cluster created at cluster version 3 and false in an upgraded one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
+    /// Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
+    /// including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 32), dive)]
+    pub approvers: Vec<ApproverRule>,
+    /// Counts the approvals of the merged pull requests behind a change, which the nodes verify with the forge. Not
+    /// inherited. Setting or changing it needs approval. Needs cluster version 3. Default: only approvals in Confman
+    /// count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
+    pub pull_requests: Option<PullRequestSource>,
 }
 
 /// A period during which publishing in the namespace is blocked.

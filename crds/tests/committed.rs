@@ -21,6 +21,9 @@ const KUBERNETES_TYPES: [(&str, &str); 2] = [
     ("conditions", "list of Condition"),
 ];
 
+/// Fields that the schema has only so that it can refuse them with an explanation.
+const REFUSED_FIELDS: [&str; 2] = ["defaults.workflow.approvers", "defaults.workflow.pullRequests"];
+
 fn assert_committed(file: &str, generated: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(file);
     if std::env::var_os("CONFMAN_WRITE_GENERATED").is_some() {
@@ -68,6 +71,9 @@ fn committed_reference_describes_every_field() -> std::fmt::Result {
 fn write_fields(page: &mut String, prefix: &str, object: &Value) -> std::fmt::Result {
     for (name, field) in object["properties"].as_object().into_iter().flatten() {
         let path = format!("{prefix}{name}");
+        if REFUSED_FIELDS.contains(&path.as_str()) {
+            continue;
+        }
         let description = link_pages(text(&field["description"]));
         assert!(!description.is_empty(), "{path} has no description");
         let (description, default) = description.rsplit_once(" Default: ").unwrap_or((&description, ""));

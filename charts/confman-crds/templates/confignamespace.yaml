@@ -598,6 +598,44 @@ spec:
                 description: 'Approval rules for changes; see `docs/concepts/approvals.md`. Default: inherited from the parent.'
                 nullable: true
                 properties:
+                  approvers:
+                    description: |-
+                      Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
+                      including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
+                    items:
+                      description: Requires approvals from given users or groups for changes of given keys.
+                      properties:
+                        count:
+                          description: 'How many of the change''s approvers must be among `subjects`. Default: 1.'
+                          format: int32
+                          maximum: 16.0
+                          minimum: 1.0
+                          nullable: true
+                          type: integer
+                        keys:
+                          description: 1 to 16 key patterns, such as `db.*`; `*` matches any text.
+                          items:
+                            maxLength: 256
+                            minLength: 1
+                            type: string
+                          maxItems: 16
+                          minItems: 1
+                          type: array
+                        subjects:
+                          description: 1 to 32 users and groups, such as `group:dba`. A rule grants no role, so they must also be publishers.
+                          items:
+                            maxLength: 320
+                            minLength: 1
+                            type: string
+                          maxItems: 32
+                          minItems: 1
+                          type: array
+                      required:
+                      - keys
+                      - subjects
+                      type: object
+                    maxItems: 32
+                    type: array
                   channels:
                     description: |-
                       Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
@@ -655,6 +693,68 @@ spec:
                     - manual
                     nullable: true
                     type: string
+                  pullRequests:
+                    description: |-
+                      Counts the approvals of the merged pull requests behind a change, which the nodes verify with the forge. Not
+                      inherited. Setting or changing it needs approval. Needs cluster version 3. Default: only approvals in Confman
+                      count.
+                    nullable: true
+                    properties:
+                      branch:
+                        description: The branch that pull requests are merged into, such as `main`.
+                        maxLength: 256
+                        minLength: 1
+                        type: string
+                      configSet:
+                        description: 'Name of the `ConfigSet` in the first file. Default: the only one in that file.'
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      files:
+                        description: |-
+                          1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches. Later files take
+                          precedence.
+                        items:
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        maxItems: 16
+                        minItems: 1
+                        type: array
+                      forge:
+                        description: Name of a forge in the cluster's `identity.forges`.
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                      minNativeApprovals:
+                        description: |-
+                          How many approvals must be given in Confman, however many the pull requests got. Lowering it needs approval.
+                          Default: 0.
+                        format: int32
+                        maximum: 16.0
+                        minimum: 0.0
+                        nullable: true
+                        type: integer
+                      repository:
+                        description: The repository, as `OWNER/NAME`.
+                        maxLength: 256
+                        minLength: 3
+                        type: string
+                      repositoryId:
+                        description: |-
+                          The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
+                          could take after a rename or deletion.
+                        format: int64
+                        minimum: 1.0
+                        type: integer
+                    required:
+                    - branch
+                    - files
+                    - forge
+                    - repository
+                    - repositoryId
+                    type: object
                   requireApproval:
                     default: true
                     description: |-

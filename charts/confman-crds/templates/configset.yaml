@@ -219,7 +219,7 @@ spec:
               conditions:
                 description: |-
                   Conditions: `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
-                  `Stalled` and, with rollouts or a watch, `Delivered`.
+                  `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -334,6 +334,37 @@ spec:
                 description: The live keys that this object has published. Only these are pruned.
                 items:
                   type: string
+                type: array
+              pullRequests:
+                description: The merged pull requests that made the last edit, oldest first. Copied from the edit's request.
+                items:
+                  description: A merged pull request that made a part of a request's change, as the nodes verified it.
+                  properties:
+                    approvers:
+                      description: The people whose approvals of the pull request counted when it was verified.
+                      items:
+                        type: string
+                      type: array
+                    commit:
+                      description: The pull request's last commit.
+                      type: string
+                    number:
+                      description: The pull request's number.
+                      format: int64
+                      type: integer
+                    repository:
+                      description: The repository, as `OWNER/NAME`.
+                      type: string
+                    url:
+                      description: URL of the pull request's page.
+                      type: string
+                  required:
+                  - commit
+                  - number
+                  - repository
+                  - url
+                  type: object
+                maxItems: 32
                 type: array
               request:
                 description: Name of the `PublishRequest` for the last edit.

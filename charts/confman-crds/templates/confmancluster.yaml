@@ -170,9 +170,49 @@ spec:
                     - versions
                     type: object
                   workflow:
-                    description: 'Workflow of `/`; no namespace can have a looser one. Default: one approval by another person.'
+                    description: |-
+                      Workflow of `/`; no namespace can have a looser one. `approvers` and `pullRequests` can only be set on a
+                      `ConfigNamespace`. Default: one approval by another person.
                     nullable: true
                     properties:
+                      approvers:
+                        description: |-
+                          Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
+                          including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
+                        items:
+                          description: Requires approvals from given users or groups for changes of given keys.
+                          properties:
+                            count:
+                              description: 'How many of the change''s approvers must be among `subjects`. Default: 1.'
+                              format: int32
+                              maximum: 16.0
+                              minimum: 1.0
+                              nullable: true
+                              type: integer
+                            keys:
+                              description: 1 to 16 key patterns, such as `db.*`; `*` matches any text.
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 16
+                              minItems: 1
+                              type: array
+                            subjects:
+                              description: 1 to 32 users and groups, such as `group:dba`. A rule grants no role, so they must also be publishers.
+                              items:
+                                maxLength: 320
+                                minLength: 1
+                                type: string
+                              maxItems: 32
+                              minItems: 1
+                              type: array
+                          required:
+                          - keys
+                          - subjects
+                          type: object
+                        maxItems: 32
+                        type: array
                       channels:
                         description: |-
                           Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
@@ -230,6 +270,68 @@ spec:
                         - manual
                         nullable: true
                         type: string
+                      pullRequests:
+                        description: |-
+                          Counts the approvals of the merged pull requests behind a change, which the nodes verify with the forge. Not
+                          inherited. Setting or changing it needs approval. Needs cluster version 3. Default: only approvals in Confman
+                          count.
+                        nullable: true
+                        properties:
+                          branch:
+                            description: The branch that pull requests are merged into, such as `main`.
+                            maxLength: 256
+                            minLength: 1
+                            type: string
+                          configSet:
+                            description: 'Name of the `ConfigSet` in the first file. Default: the only one in that file.'
+                            maxLength: 253
+                            minLength: 1
+                            nullable: true
+                            type: string
+                          files:
+                            description: |-
+                              1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches. Later files take
+                              precedence.
+                            items:
+                              maxLength: 256
+                              minLength: 1
+                              type: string
+                            maxItems: 16
+                            minItems: 1
+                            type: array
+                          forge:
+                            description: Name of a forge in the cluster's `identity.forges`.
+                            maxLength: 63
+                            minLength: 1
+                            type: string
+                          minNativeApprovals:
+                            description: |-
+                              How many approvals must be given in Confman, however many the pull requests got. Lowering it needs approval.
+                              Default: 0.
+                            format: int32
+                            maximum: 16.0
+                            minimum: 0.0
+                            nullable: true
+                            type: integer
+                          repository:
+                            description: The repository, as `OWNER/NAME`.
+                            maxLength: 256
+                            minLength: 3
+                            type: string
+                          repositoryId:
+                            description: |-
+                              The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
+                              could take after a rename or deletion.
+                            format: int64
+                            minimum: 1.0
+                            type: integer
+                        required:
+                        - branch
+                        - files
+                        - forge
+                        - repository
+                        - repositoryId
+                        type: object
                       requireApproval:
                         default: true
                         description: |-
@@ -255,6 +357,9 @@ spec:
                         nullable: true
                         type: string
                     type: object
+                    x-kubernetes-validations:
+                    - message: approvers and pullRequests cannot be cluster defaults; set them in spec.workflow of a ConfigNamespace
+                      rule: (!has(self.approvers) || size(self.approvers) == 0) && !has(self.pullRequests)
                 type: object
               delegations:
                 description: |-
@@ -336,6 +441,73 @@ spec:
                     minLength: 1
                     nullable: true
                     type: string
+                  forges:
+                    description: |-
+                      The Git hosts that `workflow.pullRequests` can name: at most 8. A forge is trusted to say who approved a pull
+                      request. Needs cluster version 3.
+                    items:
+                      description: A Git host that the nodes ask about pull requests.
+                      properties:
+                        caPem:
+                          description: 'PEM CA certificates to trust when connecting to the forge. Default: public CAs.'
+                          maxLength: 65536
+                          minLength: 1
+                          nullable: true
+                          type: string
+                        groups:
+                          additionalProperties:
+                            items:
+                              type: string
+                            type: array
+                          description: |-
+                            Map of up to 64 groups to their members, such as `group:dba: [user:dana]`, for roles and approver rules. A
+                            review on a forge carries no groups of its own.
+                          maxProperties: 64
+                          type: object
+                        name:
+                          description: |-
+                            Name of the forge, and the realm of its accounts: `aliases` maps `user:NAME/NUMERIC_ID` to a person. It must
+                            differ from every issuer's realm.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                        secretRef:
+                          description: |-
+                            Secret with read-only credentials: the entry `token`, or for a GitHub App `appId`, `installationId` and
+                            `privateKey`. Nodes pick up new contents without a restart. Naming another Secret needs no approval, and
+                            restarts the nodes one at a time. Default: no credentials.
+                          nullable: true
+                          properties:
+                            name:
+                              description: Name of the Secret, in the same Kubernetes namespace.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        type:
+                          description: 'The forge''s API: `github` (including GitHub Enterprise) or `gitea` (including Forgejo).'
+                          enum:
+                          - github
+                          - gitea
+                          type: string
+                        url:
+                          description: The https URL of the web interface, without a trailing slash, such as `https://github.com`.
+                          maxLength: 512
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      - type
+                      - url
+                      type: object
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
                   groups:
                     description: |-
                       Which Kubernetes groups Confman considers, as up to 64 patterns such as `group:payments-*`; `*` matches any

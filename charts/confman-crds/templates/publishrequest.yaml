@@ -344,8 +344,8 @@ spec:
                 type: object
               conditions:
                 description: |-
-                  Conditions: `Ready` (the change is published), `Reconciling`, `Stalled` and, with rollouts or a watch,
-                  `Delivered`.
+                  Conditions: `Ready` (the change is published), `Reconciling`, `Stalled`, `PullRequestVerified` (with
+                  `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -384,7 +384,9 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               countedApprovals:
-                description: Number of valid approvals so far.
+                description: |-
+                  Number of valid approvals so far, including those of pull requests. An open request with several pull requests
+                  shows that of the one that lacks the most.
                 format: int32
                 nullable: true
                 type: integer
@@ -483,6 +485,37 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              pullRequests:
+                description: The merged pull requests that made this change, oldest first. Each needs enough approvals by itself.
+                items:
+                  description: A merged pull request that made a part of a request's change, as the nodes verified it.
+                  properties:
+                    approvers:
+                      description: The people whose approvals of the pull request counted when it was verified.
+                      items:
+                        type: string
+                      type: array
+                    commit:
+                      description: The pull request's last commit.
+                      type: string
+                    number:
+                      description: The pull request's number.
+                      format: int64
+                      type: integer
+                    repository:
+                      description: The repository, as `OWNER/NAME`.
+                      type: string
+                    url:
+                      description: URL of the pull request's page.
+                      type: string
+                  required:
+                  - commit
+                  - number
+                  - repository
+                  - url
+                  type: object
+                maxItems: 32
+                type: array
               recorded:
                 description: The request's history with Raft log positions, oldest first.
                 items:
@@ -689,6 +722,13 @@ spec:
                 - by
                 - time
                 type: object
+              unmetRules:
+                description: What the rules in `workflow.approvers` still require, such as `1 approval from group:dba for db.*`.
+                items:
+                  maxLength: 1024
+                  type: string
+                maxItems: 64
+                type: array
               violations:
                 description: 'The schema violations that block the request: the first 50.'
                 items:

@@ -69,9 +69,10 @@ pub struct PullRequestSource {
 }
 
 /// A setting that violates a limit, as the field's path below `workflow` and the constraint.
-pub(crate) struct InvalidRule {
-    pub(crate) field: String,
-    pub(crate) constraint: String,
+#[derive(Debug)]
+pub struct InvalidRule {
+    pub field: String,
+    pub constraint: String,
 }
 
 fn require(is_valid: bool, field: &str, constraint: impl Into<String>) -> Result<(), InvalidRule> {
@@ -97,7 +98,7 @@ impl ReviewRules {
         self.approvers.is_empty() && self.pull_requests.is_none()
     }
 
-    pub(crate) fn validate(&self) -> Result<(), InvalidRule> {
+    pub fn validate(&self) -> Result<(), InvalidRule> {
         let limit = Self::MAX_RULES;
         require(
             self.approvers.len() <= limit,

@@ -46,6 +46,11 @@ pub fn cluster_defaults(spec: &ConfmanClusterSpec) -> Result<(Workflow, Option<H
         return Ok((Workflow::REVIEWED, None));
     };
     let given = defaults.workflow.as_ref();
+    if given.is_some_and(|given| !given.approvers.is_empty() || given.pull_requests.is_some()) {
+        let detail =
+            "approvers and pullRequests cannot be cluster defaults; set them in spec.workflow of a ConfigNamespace";
+        return Err(FieldError::new("spec.defaults.workflow", detail));
+    }
     let workflow = given.map(|given| convert_workflow("spec.defaults.workflow", given));
     let given = defaults.history_retention.as_ref();
     let retention = given.map(|given| convert_retention("spec.defaults.historyRetention", given));

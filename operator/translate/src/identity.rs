@@ -1,14 +1,14 @@
 //! Converts `spec.identity` of a `ConfmanCluster` to the nodes' authentication settings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::internal::{Identity, Preset};
+use confman_api::internal::{Forge, ForgeKind, Identity, Preset};
 use confman_api::principal::Principal;
-use confman_crds::{Humans, Identity as Spec, IdentityPreset, Issuer};
+use confman_crds::{Forge as ForgeSpec, ForgeKind as ForgeKindSpec, Humans, Identity as Spec, IdentityPreset, Issuer};
 use serde_json::{Value, json};
 
-use super::namespace::parse_subject;
-use super::{FieldError, in_field};
+use super::subject::{parse_subject, parse_subjects};
+use super::{FieldError, in_field, violated_limit};
 
 /// Converts and validates the identity settings at `field`. If they are absent, no login source is trusted.
 ///
@@ -28,6 +28,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
         groups: _,
         aliases,
         anonymous_reads,
+        forges,
     } = given;
     let numbered = issuers.iter().enumerate();
     let issuers = numbered.map(|(index, given)| {
@@ -36,7 +37,10 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
         // Only an algorithm name can make this deserialization fail, so report any error on that field.
         in_field(&format!("{field}.algorithms"), serde_json::from_value(issuer))
     });
+    let forges = forges.iter().enumerate();
+    let forges = forges.map(|(index, given)| convert_forge(&format!("{field}.forges[{index}]"), given));
     let mut identity = Identity {
+        forges: forges.collect::<Result<_, _>>()?,
         issuers: issuers.collect::<Result<_, _>>()?,
         client_ca_pem: client_ca_pem.clone(),
         aliases: parse_aliases(&format!("{field}.aliases"), aliases)?,
@@ -55,10 +59,7 @@ pub(super) fn convert_identity(field: &str, given: Option<&Spec>) -> Result<Iden
     identity
         .resolve_against(&Identity::default())
         .validate()
-        .map_err(|error| {
-            let detail = format!("it must be {}", error.limit);
-            FieldError::new(&format!("{field}.{}", error.field), detail)
-        })?;
+        .map_err(|error| violated_limit(field, &error.field, &error.limit))?;
     Ok(identity)
 }
 
@@ -70,6 +71,35 @@ fn convert_preset(preset: IdentityPreset) -> Preset {
         IdentityPreset::Aks => Preset::Aks,
         IdentityPreset::OpenShift => Preset::OpenShift,
     }
+}
+
+fn convert_forge(field: &str, given: &ForgeSpec) -> Result<Forge, FieldError> {
+    let ForgeSpec {
+        name,
+        kind,
+        url,
+        ca_pem,
+        groups,
+        // Credentials are mounted into the pods rather than replicated.
+        secret_ref: _,
+    } = given;
+    let mut members_by_group = BTreeMap::<_, BTreeSet<_>>::new();
+    for (group, members) in groups {
+        let field = format!("{field}.groups[{group}]");
+        // Two spellings can name the same group.
+        let known = members_by_group.entry(parse_subject(&field, group)?).or_default();
+        known.extend(parse_subjects(&field, members)?);
+    }
+    Ok(Forge {
+        name: name.clone(),
+        kind: match kind {
+            ForgeKindSpec::Github => ForgeKind::Github,
+            ForgeKindSpec::Gitea => ForgeKind::Gitea,
+        },
+        url: url.clone(),
+        ca_pem: ca_pem.clone(),
+        groups: members_by_group,
+    })
 }
 
 /// Builds the issuer in the nodes' JSON form, so that deserializing it applies the nodes' defaults.
@@ -178,6 +208,27 @@ mod tests {
             wrong.starts_with("spec.identity.humans.include[0]: it must be"),
             "{wrong}"
         );
+    }
+
+    #[test]
+    fn forge_reaches_state_machine_without_its_secret() {
+        let forge = json!({"name": "git", "type": "gitea", "url": "https://git.example", "groups": {"group:dba": ["user:dana"]}});
+        let with = |field: &str, value: Value| {
+            let mut forge = forge.clone();
+            forge[field] = value;
+            convert(&json!({"forges": [forge]}).to_string())
+        };
+        let identity = with("secretRef", json!({"name": "git"})).expect("a valid spec");
+        assert_eq!(json!(identity.forges), json!([forge]));
+        for (field, value, path) in [
+            ("name", json!("kubernetes"), "name"),
+            ("url", json!("http://git.example"), "url"),
+            ("groups", json!({"group:dba": ["dana"]}), "groups[group:dba][0]"),
+            ("groups", json!({"user:dba": []}), "groups"),
+        ] {
+            let error = with(field, value).expect_err(path);
+            assert_eq!(error.field, format!("spec.identity.forges[0].{path}"));
+        }
     }
 
     #[test]

@@ -16,7 +16,9 @@ mod namespace;
 pub mod pending;
 pub mod projection;
 mod request;
+mod review_rules;
 pub mod rollout;
+mod subject;
 pub mod terms;
 pub mod text;
 mod webhook;
@@ -32,10 +34,9 @@ use serde_json::Value;
 
 pub use self::compat::root::*;
 pub use cluster::{admins_warning, cluster_defaults, cluster_governance};
-pub use namespace::{
-    convert_workflow, governance_digest, namespace_path, namespace_settings, parse_subjects, schema_in_config_map,
-};
+pub use namespace::{convert_workflow, governance_digest, namespace_path, namespace_settings, schema_in_config_map};
 pub use request::request_spec;
+pub use subject::parse_subjects;
 pub use webhook::secret_file_name;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -226,6 +227,11 @@ fn collect_or_combine_errors<T>(results: impl Iterator<Item = Result<T, FieldErr
     parts.extend(others.iter().take(MAX_LISTED - 1).map(ToString::to_string));
     parts.extend((errors.len() > MAX_LISTED).then(|| format!("and {} more", errors.len() - MAX_LISTED)));
     Err(FieldError::new(&first.field, parts.join("; ")))
+}
+
+/// The error for a limit of the state machine that the member `field` of `parent` violates.
+fn violated_limit(parent: &str, field: &str, limit: &str) -> FieldError {
+    FieldError::new(&format!("{parent}.{field}"), format!("it must be {limit}"))
 }
 
 fn in_field<T, E: ToString>(field: &str, result: Result<T, E>) -> Result<T, FieldError> {

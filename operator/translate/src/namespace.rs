@@ -11,8 +11,7 @@ use confman_api::namespace::{
     Channels, Freeze, HistoryRetention, PublishMode, RoleAssignments, RollbackMode, SchemaBinding, SchemaReference,
     WarningMode, Workflow,
 };
-use confman_api::principal::{KUBERNETES_REALM, Principal};
-use confman_api::review_rules::ReviewRules;
+use confman_api::principal::Principal;
 use confman_api::schema_text::canonical_text;
 use confman_crds::{
     Channel, ConfigNamespaceSpec, DeletionPolicy, Freeze as FreezeSpec, HistoryRetention as RetentionSpec,
@@ -20,6 +19,8 @@ use confman_crds::{
     WarningMode as WarningSpec, Workflow as WorkflowSpec,
 };
 
+use super::review_rules::convert_review_rules;
+use super::subject::parse_subjects;
 use super::{FieldError, terms};
 
 /// Converts and validates `spec`. The result leaves out a schema that is stored in a `ConfigMap`, which is loaded
@@ -61,6 +62,7 @@ fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldErr
         roles.entry(Role::Viewer).or_default().insert(Principal::operator());
     }
     let workflow = |given| convert_workflow("spec.workflow", given);
+    let rules = |given| convert_review_rules("spec.workflow", given);
     let retention = |given| convert_retention("spec.historyRetention", given);
     Ok(Governance {
         owner: spec.owner.clone(),
@@ -71,7 +73,7 @@ fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldErr
         history_retention: spec.history_retention.as_ref().map(retention).transpose()?,
         goes_with_object: spec.deletion_policy == Some(DeletionPolicy::Delete),
         freeze: spec.freeze.as_ref().map(convert_freeze).transpose()?,
-        review_rules: ReviewRules::default(),
+        review_rules: spec.workflow.as_ref().map(rules).transpose()?.unwrap_or_default(),
     })
 }
 
@@ -112,28 +114,7 @@ fn convert_roles(roles: &Roles) -> Result<RoleAssignments, FieldError> {
     Ok(assignments)
 }
 
-pub fn parse_subjects(field: &str, given: &[String]) -> Result<Vec<Principal>, FieldError> {
-    let parse = |(index, text): (usize, &String)| parse_subject(&format!("{field}[{index}]"), text);
-    given.iter().enumerate().map(parse).collect()
-}
-
-/// Parses one role subject, rejecting an invalid realm. A username may itself contain a slash, as on EKS; the part
-/// before the slash would then be mistaken for a realm, and the subject would match nobody.
-pub(super) fn parse_subject(field: &str, text: &str) -> Result<Principal, FieldError> {
-    let principal = Principal::parse(text).map_err(|error| FieldError::new(field, error))?;
-    let is_realm_byte = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'.' | b'-');
-    if principal.realm.bytes().all(is_realm_byte) {
-        return Ok(principal);
-    }
-    let (kind, name) = text.split_once(':').unwrap_or_default();
-    let realm = &principal.realm;
-    let detail = format!(
-        "{text} would be of the realm {realm}, and a realm has only a-z, 0-9, . and -. If this is how Kubernetes names them, write \
-         {kind}:{KUBERNETES_REALM}/{name}"
-    );
-    Err(FieldError::new(field, detail))
-}
-
+/// Converts everything but `approvers` and `pullRequests`, which the state machine keeps beside the workflow.
 pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, FieldError> {
     let WorkflowSpec {
         require_approval,
@@ -146,6 +127,8 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
         default_undo_window,
         max_undo_window,
         protect_inherited,
+        approvers: _,
+        pull_requests: _,
     } = given;
     let default_field = format!("{field}.defaultUndoWindow");
     let default_undo_window = terms::parse_undo_window(&default_field, default_undo_window.as_deref())?;
@@ -259,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn governance_digest_covers_freeze_and_undo_windows() {
+    fn governance_digest_covers_freeze_undo_windows_and_review_rules() {
         let digests = [
             "",
             r#","freeze":{}"#,
@@ -267,6 +250,10 @@ mod tests {
             r#","workflow":{}"#,
             r#","workflow":{"defaultUndoWindow":"1h"}"#,
             r#","workflow":{"maxUndoWindow":"1h"}"#,
+            r#","workflow":{"approvers":[{"keys":["a"],"subjects":["group:dba"]}]}"#,
+            r#","workflow":{"approvers":[{"keys":["a"],"subjects":["group:dba"],"count":2}]}"#,
+            r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","repositoryId":1,"branch":"main","files":["a"]}}"#,
+            r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","repositoryId":2,"branch":"main","files":["a"]}}"#,
         ]
         .map(|extra| governance_digest(&spec(extra)).expect("a valid spec"));
         assert_eq!(BTreeSet::from(digests).len(), digests.len());
@@ -297,19 +284,6 @@ mod tests {
             inline(&format!("\u{feff}{bound}")),
             Some(SchemaBinding::Inline(bound.to_owned()))
         );
-    }
-
-    #[test]
-    fn username_with_slash_is_not_parsed_as_realm() {
-        let given = |text: &str| parse_subjects("spec.rootAdmins", &[text.to_owned()]);
-        let wrong = given("user:arn:aws:iam::1:user/ada").expect_err("an invalid realm");
-        let wrong = wrong.to_string();
-        assert!(wrong.starts_with("spec.rootAdmins[0]: "), "{wrong}");
-        let right = "user:kubernetes/arn:aws:iam::1:user/ada";
-        assert!(wrong.ends_with(right), "{wrong}");
-        let ada = Principal::user("arn:aws:iam::1:user/ada");
-        assert_eq!(given(right), Ok(vec![ada]));
-        assert!(given("user:corp/ada@example.com").is_ok() && given("serviceaccount:Apps/web").is_ok());
     }
 
     #[test]

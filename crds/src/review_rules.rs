@@ -1,0 +1,69 @@
+//! Workflow settings that say whose approvals a change needs and where they may be given, and the pull requests that a
+//! status shows.
+
+use garde::Validate;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Requires approvals from given users or groups for changes of given keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+pub struct ApproverRule {
+    /// 1 to 16 key patterns, such as `db.*`; `*` matches any text.
+    #[garde(length(min = 1, max = 16), inner(length(chars, min = 1, max = 256)))]
+    pub keys: Vec<String>,
+    /// 1 to 32 users and groups, such as `group:dba`. A rule grants no role, so they must also be publishers.
+    #[garde(length(min = 1, max = 32), inner(length(chars, min = 1, max = 320)))]
+    pub subjects: Vec<String>,
+    /// How many of the change's approvers must be among `subjects`. Default: 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(range(min = 1, max = 16))]
+    pub count: Option<i32>,
+}
+
+/// The files in Git that define a namespace's values.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
+#[serde(rename_all = "camelCase")]
+pub struct PullRequestSource {
+    /// Name of a forge in the cluster's `identity.forges`.
+    #[garde(length(chars, min = 1, max = 63))]
+    pub forge: String,
+    /// The repository, as `OWNER/NAME`.
+    #[garde(length(chars, min = 3, max = 256))]
+    pub repository: String,
+    /// The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
+    /// could take after a rename or deletion.
+    #[garde(range(min = 1))]
+    pub repository_id: i64,
+    /// The branch that pull requests are merged into, such as `main`.
+    #[garde(length(chars, min = 1, max = 256))]
+    pub branch: String,
+    /// 1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches. Later files take
+    /// precedence.
+    #[garde(length(min = 1, max = 16), inner(length(chars, min = 1, max = 256)))]
+    pub files: Vec<String>,
+    /// Name of the `ConfigSet` in the first file. Default: the only one in that file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(length(chars, min = 1, max = 253))]
+    pub config_set: Option<String>,
+    /// How many approvals must be given in Confman, however many the pull requests got. Lowering it needs approval.
+    /// Default: 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(range(min = 0, max = 16))]
+    pub min_native_approvals: Option<i32>,
+}
+
+/// A merged pull request that made a part of a request's change, as the nodes verified it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PullRequestStatus {
+    /// URL of the pull request's page.
+    pub url: String,
+    /// The repository, as `OWNER/NAME`.
+    pub repository: String,
+    /// The pull request's number.
+    pub number: i64,
+    /// The pull request's last commit.
+    pub commit: String,
+    /// The people whose approvals of the pull request counted when it was verified.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub approvers: Vec<String>,
+}
