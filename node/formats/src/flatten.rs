@@ -83,7 +83,7 @@ impl Flattening<'_> {
             | Value::Bool(_)
             | Value::Number(_)
             | Value::Text(_)
-            | Value::Plain(_)
+            | Value::Styled(..)
             | Value::YamlBool(..)
             | Value::Date(_)
             | Value::Bytes(_)

@@ -126,7 +126,7 @@ impl ValueResolver<'_> {
             // `Bytes` never occurs here: it is never nested, and `resolve` handles it at the top level.
             Value::Null | Value::Bytes(_) => out.push_str("null"),
             Value::Bool(value) => out.push_str(&value.to_string()),
-            Value::Text(text) | Value::Plain(text) => out.push_str(&to_json_string(text)),
+            Value::Text(text) | Value::Styled(text, _) => out.push_str(&to_json_string(text)),
             Value::Number(number) => out.push_str(&self.resolve_number(number, node.line)),
             Value::YamlBool(text, value) => out.push_str(&self.resolve_yaml_bool(text, *value, node.line)),
             Value::Date(text) => {

@@ -1,6 +1,8 @@
 //! The common tree that every format is parsed into. It preserves line numbers, member order, duplicates and the
 //! spelling of numbers.
 
+use granit_parser::ScalarStyle;
+
 use crate::limits;
 use crate::syntax::SyntaxError;
 
@@ -22,8 +24,8 @@ pub(crate) enum Value {
     Text(String),
     /// `yes`, `no`, `on` or `off` as written, and the boolean that it means in YAML 1.1. In YAML 1.2 it is text.
     YamlBool(String, bool),
-    /// An unquoted YAML scalar whose type is left to the caller.
-    Plain(String),
+    /// An unquoted or folded YAML scalar, whose meaning is left to the caller.
+    Styled(String, ScalarStyle),
     /// A TOML date or time.
     Date(String),
     Bytes(Vec<u8>),
@@ -95,7 +97,7 @@ impl Value {
             Self::Null => Some(""),
             Self::Bool(value) => Some(if *value { "true" } else { "false" }),
             Self::Number(number) => Some(&number.source_text),
-            Self::Text(text) | Self::Plain(text) | Self::YamlBool(text, _) | Self::Date(text) => Some(text),
+            Self::Text(text) | Self::Styled(text, _) | Self::YamlBool(text, _) | Self::Date(text) => Some(text),
             Self::Bytes(_) | Self::List(_) | Self::Map(_) => None,
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use granit_parser::ScalarStyle;
 use serde_json::{Number, Value as Json};
 
 use crate::limits;
@@ -81,7 +82,7 @@ impl<'a> Source<'a> {
             let reason = "a control character or an unusual line break; remove it, or escape it in double quotes";
             return Err(self.at_line(index + 1).error(reason));
         }
-        let mut pending = yaml::read_unresolved(&text).map_err(|error| {
+        let mut pending = yaml::read_like_go(&text).map_err(|error| {
             // The parser may go on to quote the text.
             let reason = error.message.split([':', '`', '"', '\'']).next().unwrap_or_default();
             self.at_line(error.line)
@@ -109,7 +110,20 @@ impl<'a> Source<'a> {
     }
 
     pub(super) fn to_json(self, node: &Node) -> Result<Json, ManifestError> {
-        if let Value::Plain(text) = &node.value {
+        let names = members(node).iter().map(|(name, _)| name.as_str());
+        if names
+            .chain(node.value.scalar_text())
+            .any(|text| text.contains('\u{85}'))
+        {
+            Err(self
+                .at(node)
+                .error("Kustomize turns U+0085 into a space; use jsonValues"))
+        } else if let Value::Styled(_, ScalarStyle::Folded) = &node.value {
+            // It also folds any text that a patch puts in its place.
+            Err(self
+                .at(node)
+                .error("Kustomize can add line breaks to a block that starts with >; use | or quotes"))
+        } else if let Value::Styled(text, _) = &node.value {
             resolve_plain(text).map_err(|reason| self.at(node).error(reason))
         } else if let Value::Text(text) = &node.value {
             Ok(text.as_str().into())

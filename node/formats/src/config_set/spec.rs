@@ -25,7 +25,7 @@ pub(super) struct Spec<'a> {
 
 impl<'a> Spec<'a> {
     pub(super) fn new(source: Source<'a>, set: &Node) -> Result<Self, ManifestError> {
-        let content = set.member("spec").map(|spec| source.to_json(spec)).transpose()?;
+        let content = spec_without_reason(set).map(|spec| source.to_json(&spec)).transpose()?;
         let mut spec = Self {
             document: json!({"spec": content}),
             origins: BTreeMap::new(),
@@ -47,8 +47,8 @@ impl<'a> Spec<'a> {
     /// Applies a strategic merge patch. Kustomize has no schema for a custom resource, so it replaces lists.
     pub(super) fn merge(&mut self, source: Source<'a>, patch: &Node) -> Result<(), ManifestError> {
         self.record_origins(source, patch);
-        if let Some(spec) = patch.member("spec") {
-            let merged = merge(source, self.document["spec"].take(), spec)?;
+        if let Some(spec) = spec_without_reason(patch) {
+            let merged = merge(source, self.document["spec"].take(), &spec)?;
             self.document = json!({"spec": merged});
         }
         Ok(())
@@ -66,7 +66,7 @@ impl<'a> Spec<'a> {
         }
         let segments: Vec<_> = path.split('/').collect();
         match segments[..] {
-            ["", "metadata", "labels" | "annotations", ..] => return Ok(()),
+            ["", "metadata", "labels" | "annotations", ..] | ["", "spec", "reason"] => return Ok(()),
             ["", "spec", ..] if segments.len() <= limits::MAX_DEPTH => {}
             _ => return Err(at.error("a JSON patch may only change the spec, labels and annotations")),
         }
@@ -77,7 +77,7 @@ impl<'a> Spec<'a> {
                 |name: &str| name.starts_with(|first: char| first.is_ascii_digit() || "+-.".contains(first));
             let is_other_type =
                 |name: &str| is_word(name) || is_number(name) || ["True", "TRUE", "False", "FALSE"].contains(&name);
-            matches!(&node.value, Value::Plain(text) if is_word(text))
+            matches!(&node.value, Value::Styled(text, _) if is_word(text))
                 || members(node).iter().any(|(name, _)| is_other_type(name))
         };
         if let Some(node) = find(operation, &is_disputed) {
@@ -141,6 +141,15 @@ impl<'a> Spec<'a> {
         let terms = ManifestTerms { request, prune };
         Ok(Manifest { values, terms })
     }
+}
+
+/// The reason is prose that decides nothing, so its spelling must not cause a refusal.
+fn spec_without_reason(document: &Node) -> Option<Node> {
+    let mut spec = document.member("spec")?.clone();
+    if let Value::Map(members) = &mut spec.value {
+        members.retain(|(name, _)| name != "reason");
+    }
+    Some(spec)
 }
 
 /// Returns `base` with `patch` merged in; `None` if the patch removes it.

@@ -51,11 +51,21 @@ fn unquoted_scalars_resolve_as_in_kustomize() {
         "c": {"x": 1, "z": 1}, "d": {"x": 2, "z": 1},
     });
     let text = values(&format!(
-        "{{a: {numbers}, b: {texts}, c: &c {{x: 1, z: 1}}, d: {{x: 2, <<: *c}}}}"
+        "{{a: {numbers}, b: {texts}, c: &c {{x: 1, z: 1}}, d: {{<<: *c, x: 2}}}}"
     ));
     assert_renders(&[("a.yaml", &text)], &expected);
     let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
     assert_renders(&[("a.yaml", &windows)], &expected);
+}
+
+#[test]
+fn block_at_the_end_has_a_line_break_only_if_kustomize_reads_one() {
+    let text = set("shop", "\n  reason: >\n    folded\n  values:\n    a: |\n      é");
+    assert_renders(&[("a.yaml", &text)], &json!({"a": "é\n"}));
+    assert_renders(&[("a.yaml", text.trim_end())], &json!({"a": "é"}));
+    assert_renders(&[("a.yaml", &(text.clone() + "# é"))], &json!({"a": "é\n"}));
+    let inline = json!({"patches": [{"patch": text}]}).to_string();
+    assert_renders(&[("a.yaml", &text), (KUSTOMIZATION, &inline)], &json!({"a": "é"}));
 }
 
 #[test]
@@ -64,6 +74,10 @@ fn doubtful_or_invalid_manifest_is_refused_without_its_values() {
         (values("{a: 2024-01-01}"), "a.yaml, line 5: Kustomize rewrites"),
         (values("{a: ~}"), "line 5: spec.values.a has a null"),
         (values("{a: 1e17}"), "over 2^53"),
+        (values("\n    a: >\n      hunter2"), "starts with >"),
+        (values("{a: {x: 1, <<: {x: 2}}}"), "first key"),
+        (values("{a: {'<<': {x: 2}}}"), "must be unquoted"),
+        (values(r#"{a: "\N"}"#), "U+0085"),
         (values("{a: .inf}"), "out of range"),
         (values("{a: 1, a: hunter2}"), "twice"),
         (values("{a: !!binary hunter2}"), "no tag"),

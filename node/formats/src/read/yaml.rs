@@ -14,14 +14,16 @@ pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
     read_documents(text, false)
 }
 
-/// Like [`read`], but leaves unquoted scalars other than null as [`Value::Plain`], and allows no tag but `!!str`.
-pub(crate) fn read_unresolved(text: &str) -> Result<Vec<Node>, SyntaxError> {
+/// Like [`read`], for a caller that must agree with Go's parser. Leaves folded and unquoted scalars other than null as
+/// [`Value::Styled`], and refuses the tags and merge keys that Go reads differently.
+pub(crate) fn read_like_go(text: &str) -> Result<Vec<Node>, SyntaxError> {
     read_documents(text, true)
 }
 
-fn read_documents(text: &str, keeps_plain: bool) -> Result<Vec<Node>, SyntaxError> {
+fn read_documents(text: &str, is_like_go: bool) -> Result<Vec<Node>, SyntaxError> {
     let mut reader = Reader {
-        keeps_plain,
+        is_like_go,
+        source: text,
         events: syntax::yaml_events(text),
         anchors: BTreeMap::new(),
         budget: ParseBudget::default(),
@@ -40,15 +42,16 @@ fn read_documents(text: &str, keeps_plain: bool) -> Result<Vec<Node>, SyntaxErro
 
 type SpannedEvent<'t> = (Event<'t>, Span);
 
-struct Reader<E> {
-    keeps_plain: bool,
+struct Reader<'t, E> {
+    is_like_go: bool,
+    source: &'t str,
     events: E,
     anchors: BTreeMap<usize, Node>,
     budget: ParseBudget,
     copied_bytes: usize,
 }
 
-impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<E> {
+impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E> {
     /// Returns the event that starts the next node of the current collection, or `None` at the collection's end.
     fn next_in_collection(&mut self) -> Result<Option<SpannedEvent<'t>>, SyntaxError> {
         Ok(self.events.next().transpose()?.filter(|(event, _)| event.is_node()))
@@ -57,20 +60,20 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<E> {
     fn read_node(&mut self, (event, span): SpannedEvent<'t>, depth: usize) -> Result<Node, SyntaxError> {
         let line = span.start.line();
         self.budget.count_value(line, depth)?;
-        if self.keeps_plain && event.tag().is_some_and(|tag| tag.core_suffix() != Some("str")) {
+        if self.is_like_go && event.tag().is_some_and(|tag| tag.core_suffix() != Some("str")) {
             return Err(SyntaxError::new(line, "no tag but !!str is supported; remove it"));
         }
         let is_text = event.tag().map_or(Ok(false), |tag| is_string_tag(tag, line))?;
         let value = if let Some((text, style)) = event.scalar() {
-            if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
-                Value::Text(text.to_owned())
-            } else {
-                let value = resolve_plain_scalar(text);
-                if self.keeps_plain && value != Value::Null {
-                    Value::Plain(text.to_owned())
-                } else {
-                    value
+            let is_text = is_text || (style != ScalarStyle::Plain && event.tag().is_none());
+            match style {
+                ScalarStyle::Folded if self.is_like_go => Value::Styled(text.to_owned(), style),
+                ScalarStyle::Literal if self.is_like_go => Value::Text(self.end_block_like_go(text, span)?.to_owned()),
+                _ if is_text => Value::Text(text.to_owned()),
+                _ if self.is_like_go && resolve_plain_scalar(text) != Value::Null => {
+                    Value::Styled(text.to_owned(), style)
                 }
+                _ => resolve_plain_scalar(text),
             }
         } else if let Some(anchor) = event.alias_id() {
             let recursive = || SyntaxError::new(line, "an alias is inside its own anchor");
@@ -94,6 +97,21 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<E> {
         Ok(node)
     }
 
+    /// The parser adds a line break to a block that ends the source without one. Go does not.
+    fn end_block_like_go<'b>(&self, block: &'b str, span: Span) -> Result<&'b str, SyntaxError> {
+        let is_at_end = span.end.byte_offset() == Some(self.source.len());
+        if !is_at_end || self.source.ends_with('\n') {
+            return Ok(block);
+        }
+        if self.source.trim_end_matches([' ', '\t']).ends_with('\n') {
+            return Err(SyntaxError::new(
+                span.end.line(),
+                "the last line has only white space; remove it",
+            ));
+        }
+        Ok(block.strip_suffix('\n').unwrap_or(block))
+    }
+
     fn read_members(&mut self, depth: usize) -> Result<Members, SyntaxError> {
         let (mut members, mut merged) = (Members::new(), Members::new());
         while let Some(event) = self.next_in_collection()? {
@@ -107,6 +125,13 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<E> {
                 .next_in_collection()?
                 .ok_or_else(|| SyntaxError::new(line, "a key has no value"))?;
             let value = self.read_node(value, depth)?.value;
+            // Some of Go's parsers let a merge key override what precedes it, and take a quoted `<<` for one.
+            if self.is_like_go && name == "<<" && !(is_merge && members.is_empty() && merged.is_empty()) {
+                return Err(SyntaxError::new(
+                    line,
+                    "<< must be unquoted, and the first key of its mapping",
+                ));
+            }
             if is_merge {
                 collect_merged_members(value, line, &mut merged)?;
             } else {

@@ -89,7 +89,7 @@ impl Flattener {
             // Spring reads YAML 1.1, in which `yes`, `no`, `on` and `off` are booleans.
             Value::Bool(flag) | Value::YamlBool(_, flag) => flag.into(),
             Value::Number(number) => number_to_json(*number),
-            Value::Text(text) | Value::Plain(text) | Value::Date(text) => text.into(),
+            Value::Text(text) | Value::Styled(text, _) | Value::Date(text) => text.into(),
         };
         properties.insert(name, leaf);
         Ok(())
