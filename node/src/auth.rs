@@ -13,7 +13,7 @@ pub mod certificates;
 pub mod claims;
 pub mod command;
 pub mod credential;
-mod fetch;
+pub(crate) mod fetch;
 pub mod issuers;
 pub mod jws;
 mod kubernetes;

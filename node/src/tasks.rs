@@ -1,7 +1,8 @@
 //! Background tasks that run on the replicated state: backups, webhook delivery, rotation reminders, scheduled
-//! publishing and the change feed for watches.
+//! publishing, pull request checks and the change feed for watches.
 
 pub mod backup;
+pub(crate) mod pull_requests;
 pub mod rotation;
 pub(crate) mod schedule;
 pub mod watch;

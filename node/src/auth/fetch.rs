@@ -1,4 +1,5 @@
-//! Fetches issuers' discovery documents and public keys over HTTPS, with time and size limits and no redirects.
+//! Fetches issuers' discovery documents and public keys over HTTPS, with time and size limits and no redirects. The
+//! forge client shares the TLS, proxy and size handling.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use confman_core::causes::with_causes;
 use http::StatusCode;
 use http::header::ACCEPT;
 use reqwest::redirect::Policy;
-use reqwest::{Client, NoProxy, Proxy, Url};
+use reqwest::{Client, NoProxy, Proxy, Response, Url};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::{ClientConfig, RootCertStore};
@@ -20,7 +21,7 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 
 #[derive(Debug, thiserror::Error)]
-pub(super) enum FetchError {
+pub(crate) enum FetchError {
     /// The URL is invalid or does not use https.
     #[error("{0} is not an https URL")]
     Url(String),
@@ -40,7 +41,7 @@ pub(super) enum FetchError {
 }
 
 /// Builds a TLS configuration that trusts only `ca_pem`, or the system roots if it is `None`.
-pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchError> {
+pub(crate) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchError> {
     let mut roots = RootCertStore::empty();
     let failed = |error: &dyn std::fmt::Display| FetchError::Ca(error.to_string());
     match ca_pem {
@@ -61,8 +62,7 @@ pub(super) fn tls_config(ca_pem: Option<&str>) -> Result<ClientConfig, FetchErro
     Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
-/// Fetches `url` and returns its body. If `proxy` is `None`, the `HTTPS_PROXY` and `NO_PROXY` variables apply, except
-/// to loopback addresses.
+/// Fetches `url` and returns its body.
 pub(super) async fn get(url: &str, tls: &ClientConfig, proxy: Option<&EgressProxy>) -> Result<String, FetchError> {
     let parsed = Url::parse(url).ok().filter(|parsed| parsed.scheme() == "https");
     let parsed = parsed.ok_or_else(|| FetchError::Url(url.to_owned()))?;
@@ -78,33 +78,51 @@ pub(super) async fn get(url: &str, tls: &ClientConfig, proxy: Option<&EgressProx
         url: url.to_owned(),
         reason: reason.to_owned(),
     };
-    let mut client = Client::builder()
-        .tls_backend_preconfigured(tls.clone())
-        .http1_only()
-        .user_agent(NODE_USER_AGENT)
-        .redirect(Policy::none())
-        .timeout(FETCH_TIMEOUT);
-    if let Some(proxy) = proxy {
-        let all = Proxy::all(proxy.url()).map_err(to_fetch_error)?;
-        client = client.proxy(all.no_proxy(NoProxy::from_string(proxy.no_proxy())));
-    } else if parsed.host_str().is_some_and(is_loopback) {
-        client = client.no_proxy();
-    }
-    let request = client.build().map_err(to_fetch_error)?.get(parsed);
-    let response = request.header(ACCEPT, "application/json").send().await;
-    let mut response = response.map_err(to_fetch_error)?;
+    let client = build_client(&parsed, tls, proxy, FETCH_TIMEOUT).map_err(to_fetch_error)?;
+    let response = client.get(parsed).header(ACCEPT, "application/json").send().await;
+    let response = response.map_err(to_fetch_error)?;
     if response.status() != StatusCode::OK {
         let (url, status) = (url.to_owned(), response.status());
         return Err(FetchError::Status { url, status });
     }
+    let body = read_body(response, MAX_DOCUMENT_BYTES).await.map_err(to_fetch_error)?;
+    let body = body.ok_or_else(|| invalid_response("length limit exceeded"))?;
+    String::from_utf8(body).map_err(|_| invalid_response("it is no text"))
+}
+
+/// Builds a client for the host of `url`. If `proxy` is `None`, the `HTTPS_PROXY` and `NO_PROXY` variables apply, except
+/// to loopback addresses.
+pub(crate) fn build_client(
+    url: &Url,
+    tls: &ClientConfig,
+    proxy: Option<&EgressProxy>,
+    timeout: Duration,
+) -> reqwest::Result<Client> {
+    let mut client = Client::builder()
+        .tls_backend_preconfigured(tls.clone())
+        .https_only(true)
+        .http1_only()
+        .user_agent(NODE_USER_AGENT)
+        .redirect(Policy::none())
+        .timeout(timeout);
+    if let Some(proxy) = proxy {
+        client = client.proxy(Proxy::all(proxy.url())?.no_proxy(NoProxy::from_string(proxy.no_proxy())));
+    } else if url.host_str().is_some_and(is_loopback) {
+        client = client.no_proxy();
+    }
+    client.build()
+}
+
+/// Returns `None` as soon as the body exceeds `limit` bytes.
+pub(crate) async fn read_body(mut response: Response, limit: usize) -> reqwest::Result<Option<Vec<u8>>> {
     let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(to_fetch_error)? {
-        if body.len() + chunk.len() > MAX_DOCUMENT_BYTES {
-            return Err(invalid_response("length limit exceeded"));
+    while let Some(chunk) = response.chunk().await? {
+        if body.len() + chunk.len() > limit {
+            return Ok(None);
         }
         body.extend_from_slice(&chunk);
     }
-    String::from_utf8(body).map_err(|_| invalid_response("it is no text"))
+    Ok(Some(body))
 }
 
 fn is_loopback(host: &str) -> bool {

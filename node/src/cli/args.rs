@@ -121,6 +121,10 @@ pub struct RunArgs {
     /// decrypt. Use the same file on every node. Reloaded on change.
     #[arg(long, env = "CONFMAN_SEALING_KEYS")]
     pub sealing_keys: Option<PathBuf>,
+    /// Directory with the credentials of each forge in `identity.forges`: `NAME/token`, or for a GitHub App `NAME/appId`,
+    /// `NAME/installationId` and `NAME/privateKey`. Read on each use.
+    #[arg(long, env = "CONFMAN_FORGE_SECRETS_DIR")]
+    pub forge_secrets_dir: Option<PathBuf>,
     /// Cluster ID. The operator uses the UID of the `ConfmanCluster`.
     #[arg(long, env = "CONFMAN_CLUSTER_ID", value_parser = ClusterId::parse)]
     pub cluster_id: ClusterId,
@@ -225,6 +229,9 @@ pub struct DevArgs {
     /// Add sample namespaces, values and a pending request, unless /payments exists.
     #[arg(long)]
     pub samples: bool,
+    /// Directory with the credentials of each forge, as for `run`.
+    #[arg(long, env = "CONFMAN_FORGE_SECRETS_DIR")]
+    pub forge_secrets_dir: Option<PathBuf>,
     /// Webhook delivery options. Loopback receivers are allowed in dev mode.
     #[command(flatten)]
     pub webhooks: WebhookArgs,

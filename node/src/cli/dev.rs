@@ -59,17 +59,24 @@ pub fn run(args: DevArgs) -> anyhow::Result<()> {
     crate::telemetry::logs::init(args.log.log_format)?;
     let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
     let dir = args.data_dir.unwrap_or_else(|| temporary.path().to_owned());
-    crate::cli::run::block_on(serve(&dir, args.port, args.samples, args.webhooks.into_options(true)))
+    let (webhooks, forge_secrets_dir) = (args.webhooks.into_options(true), args.forge_secrets_dir);
+    crate::cli::run::block_on(serve(&dir, args.port, args.samples, webhooks, forge_secrets_dir))
 }
 
-async fn serve(dir: &Path, port: u16, with_samples: bool, webhooks: webhooks::Options) -> anyhow::Result<()> {
+async fn serve(
+    dir: &Path,
+    port: u16,
+    with_samples: bool,
+    webhooks: webhooks::Options,
+    forge_secrets_dir: Option<PathBuf>,
+) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let exporter = spans::start("dev").context("spans cannot be exported")?;
     let generate = || Ok(api_keys::generate("dev").context("no randomness")?.into_bytes());
     let key = read_or_create(dir, "api-key", generate)?;
     let key = String::from_utf8(key).context("the file api-key is damaged")?;
-    let node = start(dir, port, &key, webhooks).await?;
+    let node = start_with_forges(dir, port, &key, webhooks, forge_secrets_dir).await?;
     let users = DevUsers::load(dir)?;
     let samples = if with_samples {
         let url = format!("http://{}", node.addresses().http);
@@ -94,6 +101,16 @@ async fn serve(dir: &Path, port: u16, with_samples: bool, webhooks: webhooks::Op
 
 /// Starts a single node on the loopback interface and bootstraps it.
 pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options) -> anyhow::Result<Node> {
+    start_with_forges(dir, port, key, webhooks, None).await
+}
+
+async fn start_with_forges(
+    dir: &Path,
+    port: u16,
+    key: &str,
+    webhooks: webhooks::Options,
+    forge_secrets_dir: Option<PathBuf>,
+) -> anyhow::Result<Node> {
     let loopback = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
     let cluster_id = load_or_create_cluster_id(dir)?;
     let node = Node::start(NodeOptions {
@@ -113,6 +130,7 @@ pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options
         service_account_issuer_dir: None,
         service_account_key_discovery: KeyDiscovery::Never,
         egress_proxy: None,
+        forge_secrets_dir,
         sealing_keys: Some(ensure_sealing_key_file(dir)?),
         bootstrap_token_file: None,
         cluster_id: cluster_id.clone(),

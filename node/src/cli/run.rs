@@ -104,6 +104,7 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
         service_account_issuer_dir: args.service_account_issuer_dir,
         service_account_key_discovery: args.service_account_key_discovery,
         egress_proxy,
+        forge_secrets_dir: args.forge_secrets_dir,
         sealing_keys: args.sealing_keys,
         bootstrap_token_file: args.bootstrap_token_file,
         cluster_id: args.cluster_id,

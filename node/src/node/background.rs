@@ -6,6 +6,7 @@ use super::components::Components;
 use super::{ApiKeySource, NodeOptions};
 use crate::raft::snapshots::{self, SnapshotOptions};
 use crate::raft::{comparison, leader_transfer, leadership, upgrade};
+use crate::tasks::pull_requests::{self, Forges};
 use crate::tasks::schedule;
 
 impl Components {
@@ -49,6 +50,14 @@ impl Components {
         tracker.spawn(upgrade);
         tracker.spawn(self.app.backups.clone().run(leading(), stop()));
         tracker.spawn(schedule::run(reader(), proposer(), leading(), stop()));
+        let (secrets_dir, proxy) = (options.forge_secrets_dir.clone(), options.egress_proxy.clone());
+        let checker = pull_requests::Checker {
+            validator: self.app.validator().clone(),
+            proposer: proposer(),
+            forges: Forges::new(secrets_dir, proxy, self.app.metrics.clone()),
+            metrics: self.app.metrics.clone(),
+        };
+        tracker.spawn(pull_requests::run(checker, leading(), stop()));
         tracker.spawn(self.app.rotation.clone().run(proposer(), leading(), stop()));
         tracker.spawn(self.app.metrics.clone().count_leader_changes(raft(), stop()));
         tracker.spawn(self.bootstrap.clone().persist_cluster_id(stop()));

@@ -44,8 +44,10 @@ pub struct NodeOptions {
     pub service_account_issuer_dir: Option<PathBuf>,
     /// Whether signing keys missing from `service_account_issuer_dir` are fetched from the issuer.
     pub service_account_key_discovery: KeyDiscovery,
-    /// The HTTP proxy for fetching issuer keys and sending webhooks.
+    /// The HTTP proxy for fetching issuer keys, sending webhooks and asking forges.
     pub egress_proxy: Option<EgressProxy>,
+    /// Directory with one subdirectory of credentials per forge.
+    pub forge_secrets_dir: Option<PathBuf>,
     /// File with the encryption keys for secret values.
     pub sealing_keys: Option<PathBuf>,
     /// The burst of failed logins allowed per address before it is throttled.

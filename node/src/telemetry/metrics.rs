@@ -5,6 +5,7 @@
 
 mod backup;
 mod http;
+mod pull_requests;
 mod raft;
 mod register;
 mod state;
@@ -58,6 +59,7 @@ struct Inner {
     store: store::StoreMetrics,
     state: state::StateMetrics,
     webhooks: webhooks::WebhookMetrics,
+    pull_requests: pull_requests::PullRequestMetrics,
     backup: backup::BackupMetrics,
     tls: tls::TlsMetrics,
 }
@@ -73,6 +75,7 @@ impl Default for Metrics {
         let store = store::StoreMetrics::new(&mut builder);
         let state = state::StateMetrics::new(&mut builder);
         let webhooks = webhooks::WebhookMetrics::new(&mut builder);
+        let pull_requests = pull_requests::PullRequestMetrics::new(&mut builder);
         let backup = backup::BackupMetrics::new(&mut builder);
         let tls = tls::TlsMetrics::new(&mut builder);
         let RegistryBuilder { registry, descriptions } = builder;
@@ -86,6 +89,7 @@ impl Default for Metrics {
                 store,
                 state,
                 webhooks,
+                pull_requests,
                 backup,
                 tls,
             }),

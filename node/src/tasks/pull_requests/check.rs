@@ -1,0 +1,142 @@
+//! Checks one request against the forge, and proposes the result if it changes anything.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use confman_core::causes::with_causes;
+use confman_core::digest::Digest;
+use confman_core::identity::Forge;
+use confman_core::ids::RequestId;
+use confman_core::outcome::{Outcome, Rejection};
+use confman_core::proposal::{Command, ReportPullRequestCheck, VerifyPullRequests};
+use confman_core::publish_request::{PullRequestCheck, RequestState};
+use confman_core::pull_request::Baseline;
+use confman_core::review_rules::PullRequestSource;
+use confman_core::state::StateView as _;
+use confman_store::{ReadError, SnapshotView};
+
+use super::error::{CheckError, Result};
+use super::forge::Forges;
+use super::search::find_pull_requests;
+use crate::raft::propose::Proposer;
+use crate::telemetry::metrics::Metrics;
+use crate::validate::{ValidationError, Validator};
+
+/// What a check has read stays cached, so the next one gets further.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
+
+pub(crate) struct Checker {
+    pub(crate) validator: Validator,
+    pub(crate) proposer: Proposer,
+    pub(crate) forges: Forges,
+    pub(crate) metrics: Metrics,
+}
+
+/// What a check needs from the replicated state.
+struct Inputs {
+    digest: Digest,
+    source: PullRequestSource,
+    forge: Option<Forge>,
+    baseline: Result<Baseline>,
+}
+
+impl Checker {
+    pub(super) async fn check(self: Arc<Self>, id: RequestId) {
+        let result = self.try_check(&id).await.unwrap_or_else(|error| {
+            let error = with_causes(error.as_ref());
+            tracing::warn!(request = %id, error, "cannot check the pull requests of a request");
+            Some("error")
+        });
+        if let Some(result) = result {
+            self.metrics.record_pull_request_check(result);
+        }
+    }
+
+    /// Returns the metric label of the result, or `None` if the request or the settings changed meanwhile.
+    async fn try_check(&self, id: &RequestId) -> anyhow::Result<Option<&'static str>> {
+        let (state, request_id) = (self.validator.state.clone(), id.clone());
+        let loading = tokio::task::spawn_blocking(move || state.read(|view| load_inputs(view, &request_id)));
+        let Some(inputs) = loading.await?? else {
+            return Ok(None);
+        };
+        let asking = tokio::time::timeout(CHECK_TIMEOUT, Box::pin(self.ask_forge(id, &inputs))).await;
+        let error = match asking.unwrap_or_else(|_| Err(CheckError::unavailable("did not answer in time"))) {
+            Ok(command) => match self.propose_if_changed(id, command).await? {
+                None => return Ok(Some("verified")),
+                Some(Rejection::VerdictOutdated | Rejection::RequestNotPending { .. }) => return Ok(None),
+                Some(rejection) => CheckError::NotCovered(rejection.to_string()),
+            },
+            Err(error) => error,
+        };
+        let check = error.into_check(&inputs.source.forge);
+        let is_unavailable = matches!(check, PullRequestCheck::ForgeUnavailable(_));
+        let request_id = id.clone();
+        let command = Command::ReportPullRequestCheck(ReportPullRequestCheck { request_id, check });
+        let label = if is_unavailable {
+            "forge-unavailable"
+        } else {
+            "not-covered"
+        };
+        Ok(self.propose_if_changed(id, command).await?.is_none().then_some(label))
+    }
+
+    async fn ask_forge(&self, id: &RequestId, inputs: &Inputs) -> Result<Command> {
+        let (source, baseline) = (&inputs.source, inputs.baseline.as_ref().map_err(Clone::clone)?);
+        let forge = inputs.forge.as_ref().ok_or_else(|| {
+            CheckError::NotCovered(format!(
+                "forge {} is not declared; add it to the cluster's identity.forges, or correct \
+                 workflow.pullRequests.forge",
+                source.forge
+            ))
+        })?;
+        let repository = self.forges.open(forge, source).await?;
+        let (manifest, pull_requests) = find_pull_requests(&repository, baseline).await?;
+        Ok(Command::VerifyPullRequests(VerifyPullRequests {
+            request_id: id.clone(),
+            digest: inputs.digest,
+            source: source.digest(forge),
+            manifest,
+            pull_requests,
+            verdict: None,
+        }))
+    }
+
+    /// Returns the command's rejection, if any. A dry run comes first, so that rechecks do not grow the log.
+    async fn propose_if_changed(&self, id: &RequestId, mut command: Command) -> anyhow::Result<Option<Rejection>> {
+        let (validator, id) = (self.validator.clone(), id.clone());
+        let dry_run = tokio::task::spawn_blocking(move || {
+            validator.prepare(&mut command)?;
+            validator.state.read(|view| {
+                let (outcome, stored) = (validator.dry_run(view, command.clone())??, view.request(&id)?);
+                let is_unchanged = matches!(outcome, Outcome::Request(request) if Some(&*request) == stored.as_ref());
+                Ok((!is_unchanged).then_some(command))
+            })
+        });
+        match dry_run.await? {
+            Ok(Some(command)) => Ok(self.proposer.propose_as_leader(command).await?.verdict.err()),
+            Ok(None) => Ok(None),
+            Err(ValidationError::Refused(rejection)) => Ok(Some(rejection)),
+            Err(error) => Err(error.into()),
+        }
+    }
+}
+
+fn load_inputs(view: &SnapshotView<'_>, id: &RequestId) -> std::result::Result<Option<Inputs>, ReadError> {
+    let request = view.request(id)?.filter(|it| it.state == RequestState::PendingReview);
+    let Some((request, cluster)) = request.zip(view.cluster()?) else {
+        return Ok(None);
+    };
+    let Some(namespace) = view.namespace(&request.namespace)? else {
+        return Ok(None);
+    };
+    let Some(source) = namespace.settings.governance.review_rules.pull_requests.clone() else {
+        return Ok(None);
+    };
+    let forge = namespace.pull_request_source(&cluster.identity);
+    Ok(Some(Inputs {
+        digest: request.digest,
+        source,
+        forge: forge.map(|(_, forge)| forge.clone()),
+        baseline: Baseline::load(view, &request, &namespace)?.map_err(CheckError::NotCovered),
+    }))
+}

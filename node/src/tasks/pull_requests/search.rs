@@ -1,0 +1,158 @@
+//! Finds the merged pull requests behind a request, reading no further back than needed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_core::ids::Timestamp;
+use confman_core::pull_request::{Baseline, Coverage, MAX_PULL_REQUESTS, Manifest, ManifestChange, MergedPullRequest};
+
+use super::error::{CheckError, Result};
+use super::forge::{Change, PullRequest, Repository};
+
+/// The most closed pull requests that one check reads.
+const MAX_LISTED: usize = 500;
+
+/// Returns the manifest at the tip of the branch, and the pull requests that account for the request.
+pub(super) async fn find_pull_requests(
+    repository: &Repository<'_>,
+    baseline: &Baseline,
+) -> Result<(Manifest, Vec<MergedPullRequest>)> {
+    let manifest = repository.manifest_at_tip().await?;
+    baseline.check_manifest(&manifest).map_err(CheckError::NotCovered)?;
+    let mut candidates = Vec::new();
+    let coverage = walk_back(repository, baseline, &manifest, &mut candidates).await?;
+    if coverage.len() > MAX_PULL_REQUESTS {
+        let reason = format!("the change comes from more than {MAX_PULL_REQUESTS} pull requests");
+        return Err(CheckError::NotCovered(reason));
+    }
+    let mut selected = Vec::new();
+    for (index, (_, pull, change)) in candidates.into_iter().enumerate() {
+        if coverage.contains_key(&index) {
+            selected.push(repository.describe(&pull, change).await?);
+        }
+    }
+    Ok((manifest, selected))
+}
+
+/// Adds the pull requests that changed the manifest to `candidates`, newest first, until they cover the request.
+async fn walk_back(
+    repository: &Repository<'_>,
+    baseline: &Baseline,
+    manifest: &Manifest,
+    candidates: &mut Vec<(Timestamp, PullRequest, Change)>,
+) -> Result<Coverage> {
+    let cover = |candidates: &[(Timestamp, PullRequest, Change)]| {
+        let changes: Vec<(Timestamp, &ManifestChange)> =
+            candidates.iter().map(|(at, _, change)| (*at, &change.diff)).collect();
+        baseline.cover(manifest, &changes)
+    };
+    let mut coverage = cover(candidates);
+    let (mut pages, mut order) = (
+        repository.closed_pull_requests(),
+        MergeOrder::new(baseline.merged_after()),
+    );
+    while !order.is_complete() {
+        if order.seen.len() >= MAX_LISTED {
+            return Err(CheckError::unavailable(format!(
+                "lists more than {MAX_LISTED} recently closed pull requests, and the newest do not cover the request; \
+                 review it in Confman"
+            )));
+        }
+        order.add_page(pages.next().await?.unwrap_or_default(), pages.has_next());
+        while let Some((merged_at, pulls)) = order.pop_newest() {
+            let known = candidates.len();
+            for pull in pulls {
+                let change = repository
+                    .change(&pull)
+                    .await
+                    .map_err(|error| match (error, &coverage) {
+                        (CheckError::NotCovered(reason), Err(uncovered)) => {
+                            CheckError::NotCovered(format!("{uncovered}; in pull request {}, {reason}", pull.number))
+                        }
+                        (error, _) => error,
+                    })?;
+                candidates.extend(change.map(|change| (merged_at, pull, change)));
+            }
+            if candidates.len() > known {
+                coverage = cover(candidates);
+            }
+            if coverage.is_ok() {
+                return coverage.map_err(CheckError::NotCovered);
+            }
+        }
+    }
+    coverage.map_err(CheckError::NotCovered)
+}
+
+/// Turns a list that is sorted by update time into one by merge time. A merge is an update, so a pull request that is
+/// not listed yet was merged no later than the last listed one was updated.
+struct MergeOrder {
+    merged_after: Timestamp,
+    /// Every pull request that was merged after this time has been listed.
+    listed_after: Timestamp,
+    seen: BTreeSet<u32>,
+    waiting: BTreeMap<Timestamp, Vec<PullRequest>>,
+}
+
+impl MergeOrder {
+    fn new(merged_after: Timestamp) -> Self {
+        Self {
+            merged_after,
+            listed_after: Timestamp::from_millis(i64::MAX),
+            seen: BTreeSet::new(),
+            waiting: BTreeMap::new(),
+        }
+    }
+
+    fn is_complete(&self) -> bool {
+        self.listed_after <= self.merged_after
+    }
+
+    fn add_page(&mut self, page: Vec<PullRequest>, has_next: bool) {
+        for pull in page {
+            self.listed_after = pull.updated_at;
+            // An update during the walk shifts the pages, which repeats an item.
+            if self.seen.insert(pull.number)
+                && let Some(merged_at) = pull.merged_at.filter(|at| *at > self.merged_after)
+            {
+                self.waiting.entry(merged_at).or_default().push(pull);
+            }
+        }
+        if !has_next {
+            self.listed_after = self.merged_after;
+        }
+    }
+
+    /// Removes the pull requests with the latest merge time, once no unlisted one can be as new.
+    fn pop_newest(&mut self) -> Option<(Timestamp, Vec<PullRequest>)> {
+        let newest = self.waiting.last_entry()?;
+        (*newest.key() > self.listed_after).then(|| newest.remove_entry())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn merge_order_waits_until_no_newer_merge_can_follow() {
+        let mut order = MergeOrder::new(Timestamp::from_millis(20_000));
+        // Each item is a number, a merge time and an update time.
+        for (page, expected, is_complete) in [
+            (vec![(1, Some(30), 90), (2, None, 80), (3, Some(70), 70)], vec![], false),
+            (
+                vec![(3, Some(70), 70), (4, Some(70), 70), (5, Some(60), 65)],
+                vec![vec![3, 4]],
+                false,
+            ),
+            (vec![(6, Some(20), 40), (7, Some(15), 15)], vec![vec![5], vec![1]], true),
+        ] {
+            let example = |(number, merged_at, updated_at)| PullRequest::example(number, merged_at, updated_at);
+            order.add_page(page.into_iter().map(example).collect(), true);
+            let groups = std::iter::from_fn(|| order.pop_newest());
+            let numbers: Vec<Vec<_>> = groups
+                .map(|(_, pulls)| pulls.iter().map(|it| it.number).collect())
+                .collect();
+            assert_eq!((numbers, order.is_complete()), (expected, is_complete));
+        }
+    }
+}
