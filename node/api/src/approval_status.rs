@@ -1,11 +1,12 @@
-//! The parts of a request's view that show its pull requests and its approver rules.
+//! The parts of requests' and namespaces' views that show pull requests and approver rules.
 
 use std::collections::BTreeSet;
 
 use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{CoveringPullRequest, PullRequestCheck};
-use confman_core::reviewers::UnmetRule;
+use confman_core::review_rules::ApproverRule;
+use confman_core::reviewers::{Approvals, UnmetRule};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -98,6 +99,55 @@ impl PullRequestView {
                 .map(|approval| approval.principal)
                 .collect(),
             notes,
+        }
+    }
+}
+
+/// How far an open request is from having enough approvals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ApprovalCountView {
+    /// Number of approvals that count. With several pull requests, those of the one that lacks the most.
+    pub counted: usize,
+    /// Number of approvals needed.
+    pub needed: u8,
+    /// Number of unmet approver rules. An unmet `minNativeApprovals` counts as one.
+    pub unmet_rules: usize,
+}
+
+impl ApprovalCountView {
+    /// Summarizes `approvals`.
+    pub fn from_approvals(approvals: &Approvals) -> Self {
+        Self {
+            counted: approvals.approvers.len(),
+            needed: approvals.required,
+            unmet_rules: approvals.unmet_rules.len() + usize::from(approvals.missing_native > 0),
+        }
+    }
+}
+
+/// An approver rule that applies in a namespace.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct EffectiveRuleView {
+    /// The namespace that sets the rule.
+    #[schema(value_type = String)]
+    pub namespace: NamespacePath,
+    /// The rule's key patterns.
+    pub keys: Vec<String>,
+    /// The users and groups whose approvals count towards the rule.
+    #[schema(value_type = Vec<String>)]
+    pub subjects: BTreeSet<Principal>,
+    /// The number of approvals that the rule requires.
+    pub count: u8,
+}
+
+impl EffectiveRuleView {
+    pub(crate) fn new(namespace: &NamespacePath, rule: &ApproverRule) -> Self {
+        Self {
+            namespace: namespace.clone(),
+            keys: rule.keys.clone(),
+            subjects: rule.subjects.clone(),
+            count: rule.count,
         }
     }
 }

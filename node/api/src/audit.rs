@@ -290,4 +290,50 @@ pub struct AuditWorkflowSchema {
     /// The request's `undoWindow`, `autoUndo` and `publishAt`.
     #[schema(value_type = Option<Object>)]
     terms: Option<()>,
+    /// In a `request.approved` event by `user:system:confman-node`: one verified pull request behind the request. The
+    /// pull requests of one log entry replace those of earlier entries.
+    pull_request: Option<AuditPullRequestSchema>,
+}
+
+/// A merged pull request with its authors and approvers.
+#[derive(ToSchema)]
+#[schema(as = AuditPullRequest, rename_all = "camelCase")]
+#[expect(dead_code, reason = "only its schema is used")]
+pub(crate) struct AuditPullRequestSchema {
+    /// Name of the forge in the cluster's identity settings.
+    forge: String,
+    /// The repository, as `OWNER/NAME`.
+    repository: String,
+    /// The repository's numeric ID.
+    repository_id: u64,
+    /// The pull request's number.
+    number: u32,
+    /// The https URL of the pull request's page.
+    url: String,
+    /// The pull request's last commit.
+    commit: String,
+    /// The commit that the merge put on the branch.
+    merge_commit: String,
+    /// Time of the merge.
+    #[schema(format = DateTime)]
+    merged_at: String,
+    /// The author, the pushers and the commits' authors: their forge logins, and the people that those map to.
+    contributors: Vec<String>,
+    /// True if the author and every pusher map to people. A machine's request then needs no extra approval.
+    has_human_author: bool,
+    /// The approvals that counted at verification. May be empty.
+    approvals: Vec<AuditForgeApprovalSchema>,
+}
+
+/// An approval of a pull request.
+#[derive(ToSchema)]
+#[schema(as = AuditForgeApproval)]
+#[expect(dead_code, reason = "only its schema is used")]
+pub(crate) struct AuditForgeApprovalSchema {
+    /// The person that `login` mapped to.
+    principal: String,
+    /// The account on the forge, as `user:FORGE/NUMERIC_ID`.
+    login: String,
+    /// The person's groups, from the forge's settings.
+    groups: Option<Vec<String>>,
 }

@@ -12,7 +12,7 @@ use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{
     Claim, ConfigNamespace, Freeze, NamespaceSettings, RoleAssignments, SchemaBinding, Workflow, WorkflowSettings,
-    effective_channels, effective_workflow, inheritance_chain, iter_lineage,
+    approver_rules, effective_channels, effective_workflow, inheritance_chain, iter_lineage,
 };
 use confman_core::principal::Principal;
 use confman_core::review_rules::ReviewRules;
@@ -21,6 +21,7 @@ use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::approval_status::EffectiveRuleView;
 use crate::warning_schema::WarningSchema;
 
 /// One config namespace.
@@ -65,7 +66,8 @@ pub struct NamespaceView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EffectiveSettingsView {
-    /// The strictest workflow of the namespace and its ancestors. `channels` is always set.
+    /// The strictest workflow of the namespace and its ancestors. `channels` is always set. `approvers` and
+    /// `pullRequests` never are: see `approverRules` and the namespace's own settings.
     #[schema(value_type = WorkflowSchema)]
     pub workflow: Workflow,
     /// The ancestors whose values, roles and schemas the namespace inherits, nearest first.
@@ -78,6 +80,9 @@ pub struct EffectiveSettingsView {
     /// `workflow.protectInherited`, or the cluster's default. Absent before cluster version 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
+    /// The approver rules of the namespace and of all its ancestors, nearest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub approver_rules: Vec<EffectiveRuleView>,
 }
 
 /// A change freeze that is in effect.
@@ -128,6 +133,9 @@ impl NamespaceView {
             inherits_from: ancestors.map(|ancestor| ancestor.path.clone()).collect(),
             freeze: FreezeView::active_at(lineage, now),
             protect_inherited: None,
+            approver_rules: approver_rules(lineage)
+                .map(|(path, rule)| EffectiveRuleView::new(path, rule))
+                .collect(),
         };
         Self {
             effective: Some(effective),

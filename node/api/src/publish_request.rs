@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::approval_status::{PullRequestsView, UnmetRuleView};
+use crate::approval_status::{ApprovalCountView, PullRequestsView, UnmetRuleView};
 use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
@@ -122,7 +122,8 @@ with_terms! {
         pub pull_requests: Option<PullRequestsView>,
         /// The request's state transitions, oldest first.
         pub steps: Vec<StepView>,
-        /// Details for reviewers. Present when a single request is read.
+        /// Details for reviewers. Present when a single request is read, in a dry run, and after a write that leaves a
+        /// request open if approver rules or `workflow.pullRequests` apply to it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub review: Option<ReviewView>,
         /// Likely mistakes, checked against the current values while the request is open: at most 50.
@@ -357,6 +358,10 @@ pub struct PublishRequestItem {
     /// True if the request was published and then undone.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub undone: bool,
+    /// For an open request with approver rules or pull requests, where `approvers` and `requiredApprovals` do not tell
+    /// what is missing: the current count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approvals: Option<ApprovalCountView>,
 }
 
 /// The approvers of the request's pull requests, followed by those in Confman.
@@ -392,6 +397,7 @@ impl PublishRequestItem {
             keys: request.is_change_set().then(|| request.effective_changes().count()),
             undo_window: request.terms.undo_window,
             undone: request.undone.is_some(),
+            approvals: None,
         }
     }
 }

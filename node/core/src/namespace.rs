@@ -23,10 +23,10 @@ use crate::webhook::WebhookTarget;
 pub use self::freeze::Freeze;
 use self::json::GovernanceJson;
 pub use self::json::WorkflowSettings;
-pub(crate) use self::lineage::{approver_rules, is_new_right};
+pub(crate) use self::lineage::is_new_right;
 pub use self::lineage::{
-    effective_channels, effective_retention, effective_workflow, grants_new_right, inheritance_chain, is_authorized,
-    iter_lineage, schema_lineage, strongest_role,
+    approver_rules, effective_channels, effective_retention, effective_workflow, grants_new_right, inheritance_chain,
+    is_authorized, iter_lineage, schema_lineage, strongest_role,
 };
 pub use crate::compat::namespace::*;
 

@@ -5,10 +5,12 @@ use utoipa::openapi::{ComponentsBuilder, ObjectBuilder, Ref, Schema};
 
 use super::{API_KEY_SCHEME, BASIC_SCHEME, BEARER_SCHEME, problems};
 use crate::api_keys::{ApiKeyView, IssueKeyBody, KeyIssuedView};
-use crate::approval_status::{PullRequestState, PullRequestView, PullRequestsView, UnmetRuleView};
+use crate::approval_status::{
+    ApprovalCountView, EffectiveRuleView, PullRequestState, PullRequestView, PullRequestsView, UnmetRuleView,
+};
 use crate::audit::{
-    ActorType, AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditHeadView, AuditResourceSchema,
-    AuditVerifyView, AuditWorkflowSchema, BrokenView, OmissionReason,
+    ActorType, AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditForgeApprovalSchema, AuditHeadView,
+    AuditPullRequestSchema, AuditResourceSchema, AuditVerifyView, AuditWorkflowSchema, BrokenView, OmissionReason,
 };
 use crate::change_set::{ChangeSetBody, KeyChangeBody, KeyChangeView};
 use crate::cluster::{
@@ -68,6 +70,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<PullRequestState>()
         .schema_from::<PullRequestView>()
         .schema_from::<UnmetRuleView>()
+        .schema_from::<EffectiveRuleView>()
+        .schema_from::<ApprovalCountView>()
         .schema_from::<UndoneView>()
         .schema_from::<WaitingView>()
         .schema_from::<RefusalsView>()
@@ -115,6 +119,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<AuditResourceSchema>()
         .schema_from::<AuditChangeSchema>()
         .schema_from::<AuditWorkflowSchema>()
+        .schema_from::<AuditPullRequestSchema>()
+        .schema_from::<AuditForgeApprovalSchema>()
         .schema_from::<ActorType>()
         .schema_from::<OmissionReason>()
         .schema_from::<AuditVerifyView>()

@@ -10,12 +10,17 @@ use confman_core::namespace::{
     SchemaReference, WarningMode, Workflow,
 };
 use confman_core::principal::Principal;
-use confman_core::review_rules::ReviewRules;
+use confman_core::publish_request::PullRequestRecord;
 use serde_json::{Value, json};
 
 /// Settings with every field set. Free-form map keys reuse existing field names, so that they add none of their own.
 fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
     let webhook = json!({"name": "deploy", "url": "https://hooks.example.org", "secret": "deploy", "headers": {"url": "x"}, "values": true});
+    let review_rules = json!({
+        "approvers": [{"keys": ["db.*"], "subjects": ["group:dba"]}],
+        "pullRequests": {"forge": "git", "repository": "acme/config", "repositoryId": 1, "branch": "main",
+            "files": ["shop.yaml"], "configSet": "shop"},
+    });
     NamespaceSettings {
         display_name: Some("Payments".to_owned()),
         description: Some("Cards".to_owned()),
@@ -50,7 +55,7 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
                 until: Some(Timestamp::from_millis(2)),
                 reason: Some("Black Friday".to_owned()),
             }),
-            review_rules: ReviewRules::default(),
+            review_rules: serde_json::from_value(review_rules).expect("review rules"),
         },
     }
 }
@@ -83,6 +88,8 @@ fn settings_schemas_match_serialized_fields() {
         "Governance",
         "Roles",
         "Workflow",
+        "ApproverRule",
+        "PullRequestSource",
         "Channels",
         "SchemaBinding",
         "SchemaReference",
@@ -103,6 +110,21 @@ fn settings_schemas_match_serialized_fields() {
         let settings = serde_json::to_value(full_settings(schema)).expect("settings are JSON");
         collect_field_names(&settings, false, &mut set);
     }
+    assert_eq!(described, set);
+}
+
+#[test]
+fn pull_request_schemas_match_serialized_fields() {
+    let document: Value = serde_json::from_str(&super::render_document()).expect("the document is JSON");
+    let record = json!({"forge": "git", "repository": "acme/config", "repositoryId": 1, "number": 2, "url": "",
+        "commit": "", "mergeCommit": "", "mergedAt": Timestamp::from_millis(1), "contributors": [], "hasHumanAuthor": true,
+        "approvals": [{"principal": "user:ada", "login": "user:git/1", "groups": ["group:dba"]}]});
+    let record: PullRequestRecord = serde_json::from_value(record).expect("a record");
+    let (mut described, mut set) = (BTreeSet::new(), BTreeSet::new());
+    for shape in ["AuditPullRequest", "AuditForgeApproval"] {
+        collect_field_names(&document["components"]["schemas"][shape], true, &mut described);
+    }
+    collect_field_names(&json!(record), false, &mut set);
     assert_eq!(described, set);
 }
 

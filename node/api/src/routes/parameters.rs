@@ -50,7 +50,10 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
     parameter("order", "newest (default) or oldest first"),
-    parameter("actor", "only events of this principal, e.g. user:ada"),
+    parameter(
+        "actor",
+        "only events of this principal, e.g. user:ada, and the pull requests that they approved",
+    ),
     parameter("key", "only events of this key"),
     parameter("action", "only this action, e.g. config.published"),
     parameter("request", "only events of this publish request"),

@@ -60,9 +60,7 @@ pub fn effective_workflow<'a>(lineage: impl IntoIterator<Item = &'a ConfigNamesp
 
 /// The approver rules that apply in the first namespace of `lineage`, regardless of `inherit`, each with the namespace
 /// that sets it.
-pub(crate) fn approver_rules(
-    lineage: &[Arc<ConfigNamespace>],
-) -> impl Iterator<Item = (&NamespacePath, &ApproverRule)> {
+pub fn approver_rules(lineage: &[Arc<ConfigNamespace>]) -> impl Iterator<Item = (&NamespacePath, &ApproverRule)> {
     lineage.iter().flat_map(|namespace| {
         let rules = &namespace.settings.governance.review_rules.approvers;
         rules.iter().map(|rule| (&namespace.path, rule))

@@ -108,9 +108,7 @@ pub(super) async fn view_with_review(
         .is_some_and(|namespace| request.predates_namespace(namespace));
     let undo_until = request.undo_deadline(effective_workflow(iter_lineage(&lineage)).effective_max_undo_window());
     let cluster = app.reader.state().cluster();
-    let uses_pull_requests = lineage
-        .first()
-        .is_some_and(|own| own.settings.governance.review_rules.pull_requests.is_some());
+    let uses_pull_requests = uses_pull_requests(app, &request.namespace);
     // A pending request shows only a result that is still valid under the current settings.
     let is_outdated = |cluster: &ClusterRecord| {
         request.evidence().is_some() && current_evidence(&request, &lineage, &cluster.identity).is_none()
@@ -130,8 +128,13 @@ pub(super) async fn view_with_review(
     })
 }
 
+fn uses_pull_requests(app: &App, path: &NamespacePath) -> bool {
+    let namespace = app.reader.state().namespace(path);
+    namespace.is_some_and(|namespace| namespace.settings.governance.review_rules.pull_requests.is_some())
+}
+
 /// Builds the response view of `request` after the write at log `index` created or changed it. Includes warnings if the
-/// request is still open.
+/// request is still open, and the review details if its number of approvals does not tell what it needs.
 pub(super) async fn view_after_write(
     app: &App,
     ctx: &RequestContext,
@@ -142,7 +145,10 @@ pub(super) async fn view_after_write(
         return request_view(request);
     }
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
-    let _ = app.reader.wait_for(Consistency::AtLeast(index)).await;
+    let is_caught_up = app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok();
+    if is_caught_up && (!request.requirements.is_empty() || uses_pull_requests(app, &request.namespace)) {
+        return view_with_review(app, request, Some(ctx.authenticated()?)).await;
+    }
     let (caller, validator) = (ctx.authenticated()?.clone(), app.validator().clone());
     let found = app.read_blocking(move |view| {
         let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);

@@ -49,7 +49,7 @@ impl AuditFilter {
             event.resource.key.as_ref(),
             event.workflow.as_ref().map(|workflow| &workflow.request_id),
         );
-        self.actor.as_ref().is_none_or(|actor| event.actor.principal == *actor)
+        self.actor.as_ref().is_none_or(|actor| is_by(event, actor))
             && self.key.as_ref().is_none_or(|expected| key == Some(expected))
             && self.action.is_none_or(|action| event.action == action)
             && self.request.as_ref().is_none_or(|expected| request == Some(expected))
@@ -65,6 +65,16 @@ impl AuditFilter {
             ScanOrder::NewestFirst => self.from.is_some_and(|from| event.time < from),
         }
     }
+}
+
+/// The nodes record the approvals of a pull request, which are nevertheless its approvers' actions.
+fn is_by(event: &AuditEvent, actor: &Principal) -> bool {
+    let pull = event
+        .workflow
+        .as_ref()
+        .and_then(|workflow| workflow.pull_request.as_ref());
+    event.actor.principal == *actor
+        || pull.is_some_and(|pull| pull.approvals.iter().any(|approval| approval.principal == *actor))
 }
 
 fn parse_parameter<T, E: std::fmt::Display>(

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::body::Body;
+use confman_api::approval_status::ApprovalCountView;
 use confman_api::limits;
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
@@ -10,9 +11,9 @@ use confman_api::publish_request::PublishRequestItem;
 use confman_core::access::Action;
 use confman_core::cluster::ClusterRecord;
 use confman_core::ids::{NamespacePath, RequestId};
-use confman_core::principal::Principal;
+use confman_core::principal::{Actor, Principal};
 use confman_core::publish_request::{PublishRequest, RequestState};
-use confman_core::reviewers::is_waiting_for;
+use confman_core::reviewers::{Approvals, UnmetRule, count_approvals, is_waiting_for};
 use confman_core::state::StateView as _;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
@@ -118,7 +119,15 @@ impl RequestListQuery {
             let is_listed = self.matches(&request, cluster.as_ref())
                 && self.may_read(view.namespaces(), &request.namespace)
                 && (!self.waiting_for_me || self.awaits_caller(&request, view.namespaces(), cluster.as_ref()));
-            is_listed.then(|| PublishRequestItem::from_request(&request))
+            is_listed.then(|| {
+                let counted = cluster
+                    .as_ref()
+                    .and_then(|it| count_under_review_rules(&request, view.namespaces(), it));
+                PublishRequestItem {
+                    approvals: counted.as_ref().map(ApprovalCountView::from_approvals),
+                    ..PublishRequestItem::from_request(&request)
+                }
+            })
         })
     }
 
@@ -140,8 +149,38 @@ impl RequestListQuery {
         cluster: Option<&Arc<ClusterRecord>>,
     ) -> bool {
         let lineage = lineage(namespaces, &request.namespace);
-        cluster.is_some_and(|cluster| is_waiting_for(request, &lineage, &cluster.identity, &self.actor.login))
+        cluster.is_some_and(|cluster| {
+            let (identity, login) = (&cluster.identity, &self.actor.login);
+            is_waiting_for(request, &lineage, identity, login)
+                && (request.state != RequestState::PendingReview
+                    || count_under_review_rules(request, namespaces, cluster)
+                        .is_none_or(|counted| would_approval_help(&counted, &identity.resolve_actor(login))))
+        })
     }
+}
+
+/// Counts the approvals of an open request that has approver rules or pull requests. Others are not counted, to keep
+/// listings cheap.
+fn count_under_review_rules(
+    request: &PublishRequest,
+    namespaces: &Namespaces,
+    cluster: &ClusterRecord,
+) -> Option<Approvals> {
+    let has_rules = !request.requirements.rules.is_empty() || request.evidence().is_some();
+    (has_rules && !request.state.is_final())
+        .then(|| count_approvals(request, &lineage(namespaces, &request.namespace), &cluster.identity))
+}
+
+/// False if `actor` has approved in the pull request already, or if only other people's approvals are missing. With
+/// enough approvals, as after a role was restored, any approval completes the request.
+fn would_approval_help(counted: &Approvals, actor: &Actor) -> bool {
+    let is_new = |approvers: &[Principal]| !approvers.contains(&actor.principal);
+    let helps_rule = |unmet: &UnmetRule| actor.is_among(&unmet.required.rule.subjects) && is_new(&unmet.approvers);
+    (counted.approvers.len() < usize::from(counted.required) && is_new(&counted.approvers))
+        || counted.unmet_rules.iter().any(helps_rule)
+        || counted.missing_native > 0
+        || !counted.has_all_sides
+        || counted.are_enough()
 }
 
 fn parse_state(text: &str) -> Result<RequestState, Problem> {
