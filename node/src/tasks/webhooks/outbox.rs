@@ -8,8 +8,9 @@ use confman_api::reading::Consistency;
 use confman_core::audit::AuditEvent;
 use confman_core::ids::{LogPosition, NamespacePath, Timestamp};
 use confman_core::proposal::{Command, RecordDelivery};
+use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
-use confman_core::webhook::{Delivery, DeliveryResult, WebhookTarget};
+use confman_core::webhook::{Delivery, DeliveryResult, WebhookEvent, WebhookTarget};
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView, StateReader};
 use tokio::sync::watch;
 
@@ -134,9 +135,20 @@ impl Outbox {
         let audit_event = self.read_audit_event(&delivery.event_id)?;
         let mut details = EventDetails::from_event(delivery.event, &audit_event, &cluster.cluster_id);
         let target = self.find_target(delivery);
-        if target.is_some_and(|target| target.values.unwrap_or_else(|| cluster.has_version_3_defaults())) {
-            details.changes = self.state.read(|view| summarise_changes(view, &audit_event))?;
-        }
+        let has_values = target.is_some_and(|target| target.values.unwrap_or_else(|| cluster.has_version_3_defaults()));
+        self.state.read(|view| {
+            let request = audit_event.workflow.as_ref().map(|it| view.request(&it.request_id));
+            let Some(request) = request.transpose()?.flatten() else {
+                return Ok::<_, ReadError>(());
+            };
+            if has_values {
+                details.changes = summarise_changes(view, &request, &audit_event)?;
+            }
+            if let Some(evidence) = request.evidence().filter(|_| delivery.event == WebhookEvent::Published) {
+                details.pull_requests = evidence.pull_requests.iter().map(|pull| pull.record.clone()).collect();
+            }
+            Ok(())
+        })?;
         Ok(details)
     }
 
@@ -174,15 +186,15 @@ impl Outbox {
     }
 }
 
-/// Summarises the first changes of the event's publish request. Empty if the event has no request.
-fn summarise_changes(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<Vec<String>, ReadError> {
-    let request = event.workflow.as_ref().map(|it| view.request(&it.request_id));
-    let Some(request) = request.transpose()?.flatten() else {
-        return Ok(Vec::new());
-    };
+/// Summarises the first changes of the event's publish request.
+fn summarise_changes(
+    view: &SnapshotView<'_>,
+    request: &PublishRequest,
+    event: &AuditEvent,
+) -> Result<Vec<String>, ReadError> {
     let is_undo = request.undone.as_ref().is_some_and(|it| it.position == event.position);
     let lines = request.effective_changes().take(MAX_CHANGE_LINES).map(|change| {
-        let mut result = changes::diff_for_request(view, &request, &change, None)?;
+        let mut result = changes::diff_for_request(view, request, &change, None)?;
         if is_undo {
             std::mem::swap(&mut result.before, &mut result.after);
         }

@@ -9,13 +9,22 @@ pub use crate::compat::tasks_webhooks_payload::*;
 use confman_core::audit::AuditEvent;
 use confman_core::ids::ClusterId;
 use confman_core::principal::Principal;
+use confman_core::publish_request::PullRequestRecord;
 use confman_core::text::is_invisible;
 use confman_core::webhook::{WebhookEvent, WebhookFormat};
 
 /// Maximum length of one field in a Slack or Teams message.
 const MAX_FIELD_CHARS: usize = 256;
 const CHANGE_LABEL: &str = "Change";
-const LINK_TEXT: &str = "Open the request";
+const PULL_REQUEST_LABEL: &str = "Pull request";
+/// Teams shows six buttons, and one is for the request.
+const MAX_CHAT_PULL_REQUESTS: usize = 5;
+
+/// A link in a chat message. Neither part contains markup.
+struct Link {
+    text: String,
+    url: String,
+}
 
 /// The details of one event, from which each payload format is rendered.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +43,7 @@ pub struct EventDetails {
     pub request_id: Option<String>,
     /// The request's state after the event.
     pub state: Option<String>,
+    /// For an approval in a pull request, its last approver rather than the nodes that recorded it.
     pub actor: String,
     /// The request's digest, which reviewers approve, or the value's digest if there was no request.
     pub digest: Option<String>,
@@ -41,6 +51,8 @@ pub struct EventDetails {
     pub cause: Option<String>,
     /// `KEY: OLD → NEW` for the request's first keys, if the target is configured to receive values.
     pub changes: Vec<String>,
+    /// The pull request that was approved, or all those behind a published request, oldest first.
+    pub pull_requests: Vec<PullRequestRecord>,
 }
 
 impl EventDetails {
@@ -52,6 +64,9 @@ impl EventDetails {
         let value_digest = change.and_then(|change| change.new_digest);
         let digest = workflow.map(|workflow| workflow.digest).or(value_digest);
         let is_automatic = workflow.is_some() && audit_event.actor.principal == Principal::operator();
+        let pull = workflow.and_then(|workflow| workflow.pull_request.as_deref());
+        let last_approval = pull.and_then(|pull| pull.approvals.last());
+        let actor = last_approval.map_or(&audit_event.actor.principal, |approval| &approval.principal);
         Self {
             event,
             event_id: audit_event.id.clone(),
@@ -63,29 +78,52 @@ impl EventDetails {
             version: change.and_then(|change| change.new_version),
             request_id: workflow.map(|workflow| workflow.request_id.to_string()),
             state: workflow.map(|workflow| workflow.state.to_string()),
-            actor: audit_event.actor.principal.to_string(),
+            actor: actor.to_string(),
             digest: digest.map(|digest| digest.to_string()),
             cause: audit_event.comment.clone().filter(|_| is_automatic),
             changes: Vec::new(),
+            pull_requests: pull.into_iter().cloned().collect(),
         }
     }
 
     /// Renders the JSON body. Slack and Teams messages link to the request in the console at origin `console`.
     pub(crate) fn body_with_link(&self, format: WebhookFormat, console: Option<&str>) -> Vec<u8> {
-        let request = console.zip(self.request_id.as_deref());
-        let link = request.map(|(console, id)| format!("{console}/ui/requests/{id}"));
         let body = match format {
             WebhookFormat::Generic => generic::render_body(self),
-            WebhookFormat::Slack => slack::render_body(self, link.as_deref()),
-            WebhookFormat::Teams => teams::render_body(self, link.as_deref()),
+            WebhookFormat::Slack => slack::render_body(self, &self.links(console)),
+            WebhookFormat::Teams => teams::render_body(self, &self.links(console)),
         };
         body.to_string().into_bytes()
+    }
+
+    fn links(&self, console: Option<&str>) -> Vec<Link> {
+        let request = console.zip(self.request_id.as_deref()).map(|(console, id)| Link {
+            text: "Open the request".to_owned(),
+            url: format!("{console}/ui/requests/{id}"),
+        });
+        let pulls = self.latest_pull_requests().filter(|pull| is_plain_https_url(&pull.url));
+        let pulls = pulls.map(|pull| Link {
+            text: format!("Open pull request {}", pull.number),
+            url: pull.url.clone(),
+        });
+        request.into_iter().chain(pulls).collect()
+    }
+
+    fn latest_pull_requests(&self) -> impl Iterator<Item = &PullRequestRecord> {
+        self.pull_requests.iter().skip(self.omitted_pull_requests())
+    }
+
+    fn omitted_pull_requests(&self) -> usize {
+        self.pull_requests.len().saturating_sub(MAX_CHAT_PULL_REQUESTS)
     }
 
     /// A fixed headline that contains no user input.
     fn title(&self) -> &'static str {
         match self.event {
             WebhookEvent::Submitted => "A publish request waits for review",
+            WebhookEvent::Approved if !self.pull_requests.is_empty() => {
+                "A publish request was approved in a pull request"
+            }
             WebhookEvent::Approved => "A publish request was approved",
             WebhookEvent::Rejected if self.cause.is_some() => "An approved request could not be published",
             WebhookEvent::RolledBack if self.cause.is_some() => "A change was undone after its rollout failed",
@@ -102,6 +140,11 @@ impl EventDetails {
     fn labelled_fields(&self) -> Vec<(&'static str, String)> {
         let version = self.version.map(|version| version.to_string());
         let keys = self.keys.map(|keys| keys.to_string());
+        let approved = self
+            .pull_requests
+            .first()
+            .filter(|_| self.event == WebhookEvent::Approved);
+        let by = approved.map_or_else(|| self.actor.clone(), |pull| approvers(pull).join(", "));
         let fields = [
             ("Namespace", Some(self.namespace.as_str())),
             ("Key", self.key.as_deref()),
@@ -109,7 +152,7 @@ impl EventDetails {
             ("Version", version.as_deref()),
             ("Request", self.request_id.as_deref()),
             ("State", self.state.as_deref()),
-            ("By", Some(self.actor.as_str())),
+            ("By", Some(by.as_str())),
             ("Cause", self.cause.as_deref()),
             ("Digest", self.digest.as_deref()),
             ("At", Some(self.time.as_str())),
@@ -117,11 +160,37 @@ impl EventDetails {
         ];
         let present = fields.into_iter().filter_map(|(name, text)| Some((name, text?)));
         let changes = self.changes.iter().map(|change| (CHANGE_LABEL, change.as_str()));
+        let omitted = Some(self.omitted_pull_requests()).filter(|omitted| *omitted > 0);
+        let pulls = self.latest_pull_requests().map(describe_pull_request);
+        let pulls = pulls.chain(omitted.map(|omitted| format!("and {omitted} earlier")));
         present
             .chain(changes)
             .map(|(name, text)| (name, sanitize(text)))
+            .chain(pulls.map(|text| (PULL_REQUEST_LABEL, sanitize(&text))))
             .collect()
     }
+}
+
+fn approvers(pull: &PullRequestRecord) -> Vec<String> {
+    pull.approvals
+        .iter()
+        .map(|approval| approval.principal.to_string())
+        .collect()
+}
+
+fn describe_pull_request(pull: &PullRequestRecord) -> String {
+    let name = format!("{}#{}", pull.repository, pull.number);
+    if pull.approvals.is_empty() {
+        format!("{name}, without an approval that counts")
+    } else {
+        format!("{name}, approved by {}", approvers(pull).join(", "))
+    }
+}
+
+/// Returns whether `url` can be put into Slack's and Teams' markup as it is.
+fn is_plain_https_url(url: &str) -> bool {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~:/%[]".contains(&byte);
+    url.starts_with("https://") && url.bytes().all(is_plain)
 }
 
 /// Parses `--console-url` into an origin. A trailing `/ui/` is allowed.
@@ -159,7 +228,7 @@ fn sanitize(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
+    use serde_json::{Value, json};
 
     use super::*;
 
@@ -179,6 +248,7 @@ mod tests {
             digest: Some("sha256:ab".to_owned()),
             cause: None,
             changes: Vec::new(),
+            pull_requests: Vec::new(),
         }
     }
 
@@ -218,6 +288,64 @@ mod tests {
         for bad in ["confman.example", "https://a/b", "https://a|b", "https://"] {
             assert!(parse_console_origin(bad).is_err(), "{bad}");
         }
+    }
+
+    const PULLS: &str = "https://git.example.com/acme/config/pulls";
+
+    fn pull_request(number: u32) -> PullRequestRecord {
+        let approvals = [("user:ada", "user:git/1"), ("user:bob", "user:git/2")];
+        let record = json!({"forge": "git", "repository": "acme/config", "repositoryId": 1, "number": number,
+            "url": format!("{PULLS}/{number}"), "commit": "c1", "mergeCommit": "c2", "mergedAt": "2026-01-31T12:00:00.000Z",
+            "contributors": [], "hasHumanAuthor": true,
+            "approvals": approvals.map(|(principal, login)| json!({"principal": principal, "login": login}))});
+        serde_json::from_value(record).expect("a record")
+    }
+
+    fn text(details: &EventDetails, format: WebhookFormat) -> String {
+        String::from_utf8(details.body_with_link(format, None)).expect("UTF-8")
+    }
+
+    #[test]
+    fn approval_in_pull_request_names_approvers_instead_of_nodes() {
+        let zero = confman_core::digest::Digest::ZERO;
+        let event = json!({"id": "evt_1_0", "position": confman_core::ids::LogPosition { term: 1, index: 1 }, "seq": 0,
+            "time": "2026-01-31T12:00:00.000Z", "action": "request.approved", "actor": {"principal": Principal::nodes()},
+            "resource": {"namespace": "/shop"}, "previousHash": zero, "hash": zero,
+            "workflow": {"requestId": "r1", "state": "Approved", "digest": zero, "pullRequest": pull_request(7)}});
+        let event = serde_json::from_value(event).expect("an event");
+        let cluster_id = ClusterId::parse("c1").expect("an ID");
+        let details = EventDetails::from_event(WebhookEvent::Approved, &event, &cluster_id);
+        for (format, link) in [
+            (WebhookFormat::Generic, format!(r#""url":"{PULLS}/7""#)),
+            (WebhookFormat::Slack, format!("<{PULLS}/7|Open pull request 7>")),
+            (WebhookFormat::Teams, format!(r#""url":"{PULLS}/7""#)),
+        ] {
+            let text = text(&details, format);
+            assert!(
+                [&link, "user:ada", "user:bob"].iter().all(|part| text.contains(part)),
+                "{text}"
+            );
+            assert!(!text.contains(&Principal::nodes().to_string()), "{text}");
+        }
+    }
+
+    #[test]
+    fn chat_messages_link_only_latest_pull_requests_with_plain_urls() {
+        let mut details = facts("user:ada");
+        details.pull_requests = (1..=8).map(pull_request).collect();
+        details.pull_requests[7].url = "https://git.example.com/a|b><!channel>".to_owned();
+        for format in [WebhookFormat::Slack, WebhookFormat::Teams] {
+            let text = text(&details, format);
+            let linked: Vec<_> = (1..=8)
+                .filter(|n| text.contains(&format!("Open pull request {n}")))
+                .collect();
+            assert_eq!(linked, [4, 5, 6, 7]);
+            assert!(text.contains("and 3 earlier") && !text.contains("channel"), "{text}");
+        }
+        assert_eq!(
+            text(&details, WebhookFormat::Generic).matches("acme/config\"").count(),
+            8
+        );
     }
 
     #[test]

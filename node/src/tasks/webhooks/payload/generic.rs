@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::EventDetails;
+use super::{EventDetails, approvers};
 
 pub(super) fn render_body(details: &EventDetails) -> Value {
     let EventDetails {
@@ -20,7 +20,17 @@ pub(super) fn render_body(details: &EventDetails) -> Value {
         digest,
         cause,
         changes,
+        pull_requests,
     } = details;
+    let pulls = pull_requests.iter().map(|pull| {
+        json!({
+            "url": pull.url,
+            "repository": pull.repository,
+            "number": pull.number,
+            "commit": pull.commit,
+            "approvers": approvers(pull),
+        })
+    });
     let data = [
         ("eventId", Some(json!(event_id))),
         ("clusterId", Some(json!(cluster_id))),
@@ -34,6 +44,7 @@ pub(super) fn render_body(details: &EventDetails) -> Value {
         ("digest", digest.as_ref().map(|digest| json!(digest))),
         ("cause", cause.as_ref().map(|cause| json!(cause))),
         ("changes", (!changes.is_empty()).then(|| json!(changes))),
+        ("pullRequests", (!pull_requests.is_empty()).then(|| pulls.collect())),
     ];
     let data = data
         .into_iter()

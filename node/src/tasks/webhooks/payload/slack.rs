@@ -5,13 +5,15 @@
 
 use serde_json::{Value, json};
 
-use super::{CHANGE_LABEL, EventDetails, LINK_TEXT};
+use super::{CHANGE_LABEL, EventDetails, Link, PULL_REQUEST_LABEL};
 
-pub(super) fn render_body(details: &EventDetails, link: Option<&str>) -> Value {
+pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
     let lines = details.labelled_fields();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
-    // A section holds at most ten fields, so changes get a separate section.
+    // A section holds at most ten fields, so changes and pull requests get separate sections.
     let (changes, fields): (Vec<_>, Vec<_>) = lines.iter().partition(|(name, _)| *name == CHANGE_LABEL);
+    let (pulls, fields): (Vec<_>, Vec<_>) = fields.into_iter().partition(|(name, _)| *name == PULL_REQUEST_LABEL);
+    let pulls: Vec<_> = pulls.iter().map(|(name, text)| format!("{name}: {text}")).collect();
     let fields: Vec<_> = fields
         .iter()
         .map(|(name, text)| plain(format!("{name}: {text}")))
@@ -25,12 +27,15 @@ pub(super) fn render_body(details: &EventDetails, link: Option<&str>) -> Value {
         json!({"type": "header", "text": plain(details.title().to_owned())}),
         json!({"type": "section", "fields": fields}),
     ];
-    if !changes.is_empty() {
-        blocks.push(json!({"type": "section", "text": plain(changes.join("\n"))}));
+    for text in [changes.join("\n"), pulls.join("\n")] {
+        if !text.is_empty() {
+            blocks.push(json!({"type": "section", "text": plain(text)}));
+        }
     }
     // Use a link, since a button would need a Slack app to handle the interaction.
-    let link = link.map(|link| json!({"type": "mrkdwn", "text": format!("<{link}|{LINK_TEXT}>")}));
-    blocks.extend(link.map(|text| json!({"type": "section", "text": text})));
+    for Link { text, url } in links {
+        blocks.push(json!({"type": "section", "text": {"type": "mrkdwn", "text": format!("<{url}|{text}>")}}));
+    }
     json!({
         "text": format!("{}: {}", details.title(), summary.join(" ")),
         "mrkdwn": false,

@@ -5,9 +5,9 @@
 
 use serde_json::{Value, json};
 
-use super::{EventDetails, LINK_TEXT};
+use super::{EventDetails, Link};
 
-pub(super) fn render_body(details: &EventDetails, link: Option<&str>) -> Value {
+pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
     let title = json!({
         "type": "TextBlock",
         "text": details.title(),
@@ -32,8 +32,9 @@ pub(super) fn render_body(details: &EventDetails, link: Option<&str>) -> Value {
         "version": "1.4",
         "body": card,
     });
-    if let Some(link) = link {
-        content["actions"] = json!([{"type": "Action.OpenUrl", "title": LINK_TEXT, "url": link}]);
+    if !links.is_empty() {
+        let to_action = |link: &Link| json!({"type": "Action.OpenUrl", "title": link.text, "url": link.url});
+        content["actions"] = links.iter().map(to_action).collect();
     }
     json!({
         "type": "message",
