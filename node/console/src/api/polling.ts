@@ -1,4 +1,5 @@
-// How soon to read again what changes without an event of the watch API: deliveries, and whatever depends on the clock.
+// How soon to read again what changes without an event of the watch API: deliveries, checks of pull requests, and
+// whatever depends on the clock.
 import type { Namespace, PublishRequest } from "./types";
 
 const SOON_MS = 2000;
@@ -8,7 +9,10 @@ const FIRST_REPORT_MS = 30_000;
 
 export function requestInterval(request: PublishRequest | undefined, now: number): number | false {
   if (!request) return false;
-  const { state, steps, object, undone, undoUntil, review, delivery } = request;
+  const { state, steps, object, undone, undoUntil, review, delivery, pullRequests } = request;
+  if (state === "PendingReview" && pullRequests && pullRequests.state !== "Verified") {
+    return pullRequests.state === "Checking" ? SOON_MS : LATER_MS;
+  }
   if (state !== "Published") return review?.waiting ? LATER_MS : false;
   const reason = delivery?.reason ?? "";
   const isRecent = now - Date.parse(undone?.at ?? steps.at(-1)?.at ?? "") < FIRST_REPORT_MS;

@@ -4,6 +4,7 @@ import { type ReactNode, useState } from "react";
 import { useNamespace } from "../api/queries";
 import type { PublishRequest, Schemas } from "../api/types";
 import { count } from "../text";
+import { ApproverRule } from "./ApproverRule";
 import { Label, NamespaceLink } from "./page";
 import { ShowMore } from "./ShowMore";
 import { Notice } from "./states";
@@ -25,6 +26,7 @@ export function Consequences({ request }: { request: PublishRequest }): ReactNod
           </p>
         </Notice>
       )}
+      <UnmetRules request={request} />
       {waiting?.reason === "Frozen" && (
         <Notice tone="info" title="Once approved, it waits for a freeze">
           <p>
@@ -34,6 +36,25 @@ export function Consequences({ request }: { request: PublishRequest }): ReactNod
       )}
       <Warnings request={request} />
     </>
+  );
+}
+
+function UnmetRules({ request: { review } }: { request: PublishRequest }): ReactNode {
+  const [rules, missing] = [review?.unmetRules ?? [], review?.nativeApprovalsMissing];
+  if (rules.length === 0 && !missing) return null;
+  return (
+    <Notice tone="warning" title="Required approvals are missing">
+      <ul>
+        {rules.map((rule, index) => (
+          <li key={index}>
+            <ApproverRule rule={rule} />
+            {rule.approvers.length > 0 && ` (${rule.approvers.length} so far)`}, required by{" "}
+            {rule.namespace ? <NamespaceLink path={rule.namespace} /> : "a namespace that you cannot read"}
+          </li>
+        ))}
+        {missing && <li>{count(missing, "more approval")} in Confman, whatever the pull requests got</li>}
+      </ul>
+    </Notice>
   );
 }
 

@@ -11,6 +11,7 @@ import { useLogin } from "../auth/login";
 import { CodeBlock } from "../components/CodeBlock";
 import { DataTable, Label, NamespaceLink, NamespaceSelect, PageHeader } from "../components/page";
 import { Principal } from "../components/Principal";
+import { PullRequestLink } from "../components/PullRequestLink";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
 import { Time } from "../components/Time";
 import { Visible } from "../components/Visible";
@@ -192,6 +193,9 @@ function Verification({ result, error }: { result?: Schemas["AuditVerifyView"]; 
 
 function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInherited: boolean }): ReactNode {
   const { action, actor, resource, change, workflow, comment } = event;
+  // The nodes record each verified pull request as an approval, even one that nobody approved.
+  const pull = workflow?.pullRequest;
+  const actors = pull?.approvals.length ? pull.approvals : [actor];
   return (
     <tr>
       <td className="nowrap muted" title={event.id}>
@@ -201,7 +205,11 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
         <Label tone={ACTIONS[action]}>{action}</Label>
       </td>
       <td className="nowrap">
-        <Principal name={actor.principal} avatar />
+        {actors.map(({ principal }) => (
+          <div key={principal}>
+            <Principal name={principal} avatar />
+          </div>
+        ))}
         {actor.ip && <div className="muted small">{actor.ip}</div>}
       </td>
       <td className="wide">
@@ -217,6 +225,12 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
         <div className="row">
           {workflow && <Link href={urls.request(workflow.requestId)}>{workflow.requestId.slice(0, 13)}</Link>}
           {change?.newVersion != null && <span className="muted">version {change.newVersion}</span>}
+          {pull && (
+            <span>
+              {pull.approvals.length > 0 ? "approved in" : "no approval counts in"} pull request{" "}
+              <PullRequestLink pull={pull} />
+            </span>
+          )}
           {comment && (
             <span>
               <Visible text={comment} />

@@ -12,6 +12,7 @@ import { isOpen, lookOf, STATES } from "../components/RequestState";
 import { Empty, LoadMore, Pending } from "../components/states";
 import { Time } from "../components/Time";
 import { Visible } from "../components/Visible";
+import { count } from "../text";
 import { setQuery, urls, useQueryParameters } from "../urls";
 import { subjectOf, titleOf } from "./request/title";
 
@@ -102,6 +103,7 @@ export function InboxPage(): ReactNode {
 
 function RequestRow({ request }: { request: Schemas["PublishRequestItem"] }): ReactNode {
   const { label, tone, icon: Picture } = lookOf(request.undone ? "Undone" : request.state);
+  const { approvals } = request;
   return (
     <li>
       <span className="toned" data-tone={tone}>
@@ -119,7 +121,9 @@ function RequestRow({ request }: { request: Schemas["PublishRequestItem"] }): Re
       <div className="row end">
         {isOpen(request.state) && (
           <span className="muted small">
-            {request.approvers.length} of {request.requiredApprovals} approvals
+            {approvals?.counted ?? request.approvers.length} of {approvals?.needed ?? request.requiredApprovals}{" "}
+            approvals
+            {approvals && approvals.unmetRules > 0 && `, ${count(approvals.unmetRules, "rule")} unmet`}
           </span>
         )}
         <Label tone={tone}>{label}</Label>

@@ -16,3 +16,16 @@ test("a request is polled until its delivery can no longer change", () => {
     expect(intervalFor(reason), reason).toBe(false);
   }
 });
+
+test("a pending request is polled until its pull requests are verified", () => {
+  for (const [state, check, interval] of [
+    ["PendingReview", "Checking", 2000],
+    ["PendingReview", "NotCovered", 15_000],
+    ["PendingReview", "ForgeUnavailable", 15_000],
+    ["PendingReview", "Verified", false],
+    ["Rejected", "ForgeUnavailable", false],
+  ] as const) {
+    const request = { state, steps: [], pullRequests: { state: check } } as unknown as PublishRequest;
+    expect(requestInterval(request, Date.now()), `${state}, ${check}`).toBe(interval);
+  }
+});

@@ -2,13 +2,14 @@ import type { ReactNode } from "react";
 import { Link } from "wouter";
 
 import { useSchemas } from "../../api/schemas";
-import type { Namespace } from "../../api/types";
+import type { Namespace, Schemas } from "../../api/types";
 import { useLogin } from "../../auth/login";
+import { ApproverRule } from "../../components/ApproverRule";
 import { CodeBlock } from "../../components/CodeBlock";
 import { DataTable, Facts, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Pending } from "../../components/states";
-import { Visible } from "../../components/Visible";
+import { Name, Visible } from "../../components/Visible";
 import { count } from "../../text";
 import { urls } from "../../urls";
 
@@ -18,6 +19,9 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
   const { owner, inherit, historyRetention: retention } = settings.governance;
   const workflow = effective?.workflow;
   const protectInherited = effective?.protectInherited;
+  const rules = effective?.approverRules ?? [];
+  const exception = rules.length > 0 ? ", except for keys with an approver rule" : "";
+  const source = settings.governance.workflow?.pullRequests;
   const lineage = [namespace, ...ancestors];
   const schemas = useSchemas(lineage);
   const grants = lineage.flatMap((each) =>
@@ -36,9 +40,15 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
           <Facts
             facts={[
               ["Approvals", workflow && `${count(workflow.minApprovers ?? 1, "approval")} for each request`],
-              ["Direct writes", workflow && (workflow.requireApproval ? "Not allowed" : "Allowed for publishers")],
+              [
+                "Direct writes",
+                workflow && (workflow.requireApproval ? "Not allowed" : `Allowed for publishers${exception}`),
+              ],
               ["Publishing", workflow && (workflow.publish === "manual" ? "By a publisher" : "With the last approval")],
-              ["Rollback", workflow && (workflow.rollback === "instant" ? "Instant for publishers" : "Reviewed")],
+              [
+                "Rollback",
+                workflow && (workflow.rollback === "instant" ? `Instant for publishers${exception}` : "Reviewed"),
+              ],
               ["Default undo window", workflow?.defaultUndoWindow],
               ["Longest undo window", workflow?.maxUndoWindow],
               ["Keys per request", workflow?.maxKeysPerRequest],
@@ -64,6 +74,21 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
           />
         </div>
       </section>
+      {rules.length > 0 && (
+        <section className="panel" aria-label="Approver rules">
+          <h2 className="panel-header">Approver rules</h2>
+          <ul className="list">
+            {rules.map((rule, index) => (
+              <li key={index}>
+                <p className="grow wraps">
+                  <ApproverRule rule={rule} />, required by <NamespaceLink path={rule.namespace} />
+                </p>
+              </li>
+            ))}
+          </ul>
+        </section>
+      )}
+      {source && <PullRequestSource source={source} />}
       <h2>Roles</h2>
       {grants.length > 0 && (
         <DataTable label="Roles" head={["Subject", "Role", "Granted in"]}>
@@ -98,5 +123,31 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
         </section>
       ))}
     </>
+  );
+}
+
+function PullRequestSource({ source }: { source: Schemas["PullRequestSource"] }): ReactNode {
+  const minimum = source.minNativeApprovals ?? 0;
+  return (
+    <section className="panel" aria-label="Approval in pull requests">
+      <h2 className="panel-header">Approval in pull requests</h2>
+      <div className="padded">
+        <Facts
+          facts={[
+            ["Forge", <Visible text={source.forge} />],
+            ["Repository", <Visible text={`${source.repository} (ID ${source.repositoryId})`} />],
+            ["Branch", <Name text={source.branch} />],
+            ["Files", source.files.map((file) => <Name key={file} text={file} />)],
+            ["ConfigSet", source.configSet && <Visible text={source.configSet} />],
+            [
+              "In Confman",
+              minimum > 0
+                ? `At least ${count(minimum, "approval")}`
+                : "No approval needed if the pull requests have enough",
+            ],
+          ]}
+        />
+      </div>
+    </section>
   );
 }

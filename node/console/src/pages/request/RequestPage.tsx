@@ -22,6 +22,7 @@ import { count, shortDigest } from "../../text";
 import { urls } from "../../urls";
 import { Delivery } from "./Delivery";
 import { FollowUp } from "./FollowUp";
+import { PullRequests } from "./PullRequests";
 import { Reviewers } from "./Reviewers";
 import { ReviewForm } from "./ReviewForm";
 import { TermsPanel } from "./TermsPanel";
@@ -93,6 +94,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
           )}
           <Notices request={request} />
           {request.delivery && <Delivery delivery={request.delivery} />}
+          <PullRequests request={request} />
           <TermsPanel request={request} />
           <CutContext value={addCuts}>
             {governance && <EffectiveChanges changes={review?.effective ?? []} />}

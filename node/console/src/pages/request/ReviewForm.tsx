@@ -8,6 +8,7 @@ import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
 import { useLogin } from "../../auth/login";
 import { isOpen } from "../../components/RequestState";
 import { ErrorAlert, Notice } from "../../components/states";
+import { hasUnmetRules, ownApproval } from "./approvals";
 import { refusalFor, Refused, useDecision } from "./decision";
 
 /** A click that was aimed at Approve must not land on Publish. */
@@ -22,15 +23,14 @@ export function ReviewForm({ request, isCut }: { request: PublishRequest; isCut:
     defaultValue: "",
   });
   const decision = useDecision(request, comment, () => setComment(""));
-  const main = request.state === "Approved" ? "publish" : "approve";
+  // A rule that was added after the last approval needs another one, although the state is still Approved.
+  const main = request.state === "Approved" && !hasUnmetRules(request) ? "publish" : "approve";
   const [settled] = useDebouncedValue(main, BUTTON_CHANGE_MS);
   if (!isOpen(request.state)) return <ErrorAlert error={decision.error} />;
 
   const refusalOf = (action: ReviewAction): Refusal | undefined => refusalFor(request, action, config.mode);
   const refusal = refusalOf(main);
-  const hasApproved = main === "approve" && request.review?.approvalsCounted.includes(me.principal) === true;
-  const waitsForOthers =
-    hasApproved && request.review && request.review.approvalsCounted.length < request.review.approvalsNeeded;
+  const own = main === "approve" ? ownApproval(request, me) : undefined;
   const [canReject, canWithdraw] = [!refusalOf("reject"), !refusalOf("withdraw")];
   const button = (action: ReviewAction, disabled = false): object => ({
     loading: decision.isPending && decision.variables === action,
@@ -47,7 +47,9 @@ export function ReviewForm({ request, isCut }: { request: PublishRequest; isCut:
           <p>Your review also covers the keys and lines that you have not loaded.</p>
         </Notice>
       )}
-      {hasApproved && <Notice tone="success">You have approved this.</Notice>}
+      {own?.given && (
+        <Notice tone="success">You have approved {own.given === "confman" ? "this" : "its pull request"}.</Notice>
+      )}
       {(!refusal || canReject || canWithdraw) && (
         <Textarea
           id="review-comment"
@@ -64,7 +66,7 @@ export function ReviewForm({ request, isCut }: { request: PublishRequest; isCut:
         <Button
           className="go"
           leftSection={<CheckIcon />}
-          {...button(main, Boolean(refusal ?? waitsForOthers) || settled !== main)}
+          {...button(main, Boolean(refusal ?? own?.isRedundant) || settled !== main)}
         >
           {main === "publish" ? "Publish" : "Approve"}
         </Button>
@@ -79,9 +81,14 @@ export function ReviewForm({ request, isCut }: { request: PublishRequest; isCut:
           </Button>
         )}
       </div>
+      {own?.leavesRuleUnmet && !refusal && !own.isRedundant && (
+        <p className="muted small">Your approval is not enough: an approver rule also needs someone else.</p>
+      )}
       {main === "approve" && !request.governance && effective && effective.workflow.publish !== "manual" && (
         <p className="muted small">
-          The change goes live with the last approval{request.publishAt && ", not before its publish time"}
+          The change goes live{" "}
+          {hasUnmetRules(request) ? "once it has all required approvals" : "with the last approval"}
+          {request.publishAt && ", not before its publish time"}
           {(effective.freeze ?? request.review?.waiting?.reason === "Frozen") && ", once the freeze has ended"}.
         </p>
       )}

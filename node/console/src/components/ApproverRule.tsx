@@ -1,0 +1,35 @@
+import { Fragment, type ReactNode } from "react";
+
+import type { Schemas } from "../api/types";
+import { count } from "../text";
+import { Principal } from "./Principal";
+import { Name } from "./Visible";
+
+export function Joined({ by, children }: { by: string; children: ReactNode[] }): ReactNode {
+  return children.map((child, index) => (
+    <Fragment key={index}>
+      {index > 0 && by}
+      {child}
+    </Fragment>
+  ));
+}
+
+/** As in "1 approval from group:dba for db.*". */
+export function ApproverRule({ rule }: { rule: Omit<Schemas["EffectiveRuleView"], "namespace"> }): ReactNode {
+  return (
+    <>
+      {count(rule.count, "approval")} from{" "}
+      <Joined by=" or ">
+        {rule.subjects.map((name) => (
+          <Principal key={name} name={name} />
+        ))}
+      </Joined>{" "}
+      for{" "}
+      <Joined by=", ">
+        {rule.keys.map((key) => (
+          <Name key={key} text={key} />
+        ))}
+      </Joined>
+    </>
+  );
+}

@@ -1,0 +1,91 @@
+import { expect } from "@playwright/test";
+
+import type { Schemas } from "../../src/api/types";
+import { addKey, button, expectState, region, test, visit } from "../support/fixtures";
+
+const MISSING = "Required approvals are missing";
+
+test("a request stays pending, and says why, until its approver rules are met", async ({ node, open }) => {
+  const rule = (key: string, subject: string): object => ({ keys: [key], subjects: [subject] });
+  await node.createNamespace("/rules", { workflow: { approvers: [rule("db.*", "group:dev/dba")] } });
+  await node.createNamespace("/rules/eu", { workflow: { approvers: [rule("tls.*", "user:dev/bob")] } });
+  const page = await open("bob", "/browse/rules/eu?tab=policy");
+  await expect(region(page, "Approver rules").getByRole("listitem")).toHaveText([
+    "1 approval from dev/bob for tls.*, required by /rules/eu",
+    "1 approval from group:dev/dba for db.*, required by /rules",
+  ]);
+  await visit(page, "/edit/rules/eu");
+  await (await addKey(page, "db.pool")).fill("5");
+  const rules = page.getByRole("status").filter({ hasText: MISSING }).getByRole("listitem");
+  await expect(rules).toHaveText([/group:dev\/dba/]);
+
+  const both = await node.submit("/rules/eu", { "db.host": "a", "tls.mode": "strict" });
+  await visit(page, `/requests/${both.id}`);
+  await expect(rules).toHaveCount(2);
+  await expect(region(page, "Your review")).toContainText("Your approval is not enough");
+  await button(page, "Approve").click();
+  await expect(rules).toHaveText([/group:dev\/dba/]);
+  await expect(region(page, "Reviewers")).toContainText("1 of 1 approvals, rules unmet");
+  await expect(button(page, "Approve")).toBeDisabled();
+  await expectState(page, "Pending review");
+  await visit(page, "/?view=all&namespace=/rules");
+  await expect(page.getByText("1 of 1 approvals, 1 rule unmet")).toBeVisible();
+
+  const own = await node.submit("/rules/eu", { "tls.version": "1.3" });
+  await visit(page, `/requests/${own.id}`);
+  await expect(rules).toHaveCount(1);
+  await expect(region(page, "Your review")).not.toContainText("not enough");
+  await button(page, "Approve").click();
+  await expectState(page, "Published");
+});
+
+// The node has no forge, so the results of its checks are added to its responses.
+test("a request follows the check of its pull requests, and links only https URLs", async ({ node, open }) => {
+  await node.createNamespace("/pulls");
+  const { id } = await node.submit("/pulls", { limit: 5 });
+  const page = await open("bob", "/");
+  const url = "https://git.example.com/acme/config/pulls/7";
+  const pull = { repository: "acme/config", number: 7, url, commit: "9fceb02d0ae598e95dc970b74767f19372d61af8" };
+  const merged = { ...pull, mergedAt: new Date().toISOString(), approvers: ["user:dev/bob"] };
+  const note = "dev/dan's approval was dismissed";
+  const items = [merged, { ...merged, number: 8, url: "javascript:void(0)", approvers: [], notes: [note] }];
+  let pullRequests: Schemas["PullRequestsView"] = { state: "Checking" };
+  await page.route(new RegExp(`/publish-requests/${id}(\\?|$)`), async (route) => {
+    const request = (await (await route.fetch()).json()) as Schemas["PublishRequestView"];
+    const review = { ...request.review, nativeApprovalsMissing: pullRequests.items ? 1 : undefined };
+    await route.fulfill({ json: { ...request, review, pullRequests } });
+  });
+  await page.route(/\/api\/v1\/audit\//, async (route) => {
+    const events = (await (await route.fetch()).json()) as Schemas["AuditPage"];
+    const workflow = { requestId: id, pullRequest: { ...pull, approvals: [{ principal: "user:dev/cleo" }] } };
+    const actor = { principal: "user:system:confman-node" };
+    await route.fulfill({
+      json: { ...events, items: [{ ...events.items[0], action: "request.approved", actor, workflow }] },
+    });
+  });
+
+  await page.clock.install();
+  await visit(page, `/requests/${id}`);
+  const panel = region(page, "Pull requests");
+  await expect(panel).toContainText("Checking");
+  for (const [next, text] of [
+    [{ state: "ForgeUnavailable", message: "the forge answered 503" }, /Forge unavailable.*the forge answered 503/],
+    [{ state: "NotCovered", message: "limit <b>differs</b>" }, /Not covered.*limit <b>differs<\/b>/],
+    [
+      { state: "Verified", items },
+      /Verified.*#7.*9fceb02d0ae5.*Approved by dev\/bob.*#8.*No approval counts.*dismissed/,
+    ],
+  ] satisfies [Schemas["PullRequestsView"], RegExp][]) {
+    pullRequests = next;
+    await page.clock.fastForward(15_000);
+    await expect(panel).toContainText(text);
+  }
+  await expect(panel.getByRole("link")).toHaveAttribute("href", url);
+  await expect(panel.getByRole("link")).toHaveAttribute("rel", /noopener/);
+  await expect(page.getByText("1 more approval in Confman")).toBeVisible();
+
+  await visit(page, "/audit?namespace=/pulls");
+  await expect(region(page, "Events")).toContainText(/dev\/cleo.*approved in pull request acme\/config#7/);
+  await expect(page.getByRole("link", { name: "acme/config#7" })).toHaveAttribute("href", url);
+  await page.unrouteAll({ behavior: "wait" });
+});
