@@ -26,19 +26,17 @@ fn render_texts(files: &[(&str, &str)], name: Option<&str>) -> Result<Manifest, 
 /// `expected` is an object of values, or a part of the error. An empty file stands for an absent one.
 #[track_caller]
 fn assert_renders(files: &[(&str, &str)], expected: &Value) {
-    match (render_texts(files, None), expected) {
-        (Err(error), Value::String(part)) => {
-            let error = error.to_string();
-            assert!(error.contains(part) && !error.contains("hunter2"), "{files:?}: {error}");
-        }
-        (Ok(manifest), Value::Object(values)) => {
-            let digest = |value: &Value| ConfigValue::from_json_text(&value.to_string()).expect("valid").digest();
-            let expected: Vec<_> = values.iter().map(|(key, it)| (key.as_str(), digest(it))).collect();
-            let actual: Vec<_> = manifest.values.iter().map(|(key, it)| (key.as_str(), *it)).collect();
-            assert_eq!(actual, expected, "{files:?}");
-        }
-        (result, _) => panic!("{files:?}: {result:?}, expected {expected}"),
+    let result = render_texts(files, None);
+    if let Some(part) = expected.as_str() {
+        let error = result.expect_err(part).to_string();
+        assert!(error.contains(part) && !error.contains("hunter2"), "{files:?}: {error}");
+        return;
     }
+    let digest = |value: &Value| ConfigValue::from_json_text(&value.to_string()).expect("valid").digest();
+    let values = expected.as_object().into_iter().flatten();
+    let values = values.map(|(key, it)| (key.clone(), digest(it)));
+    let actual = result.map(|manifest| manifest.values.iter().map(|(key, it)| (key.to_string(), *it)).collect());
+    assert_eq!(actual, Ok(values.collect::<Vec<_>>()), "{files:?}");
 }
 
 #[test]

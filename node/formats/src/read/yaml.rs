@@ -65,15 +65,16 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
         }
         let is_text = event.tag().map_or(Ok(false), |tag| is_string_tag(tag, line))?;
         let value = if let Some((text, style)) = event.scalar() {
-            let is_text = is_text || (style != ScalarStyle::Plain && event.tag().is_none());
-            match style {
-                ScalarStyle::Folded if self.is_like_go => Value::Styled(text.to_owned(), style),
-                ScalarStyle::Literal if self.is_like_go => Value::Text(self.end_block_like_go(text, span)?.to_owned()),
-                _ if is_text => Value::Text(text.to_owned()),
-                _ if self.is_like_go && resolve_plain_scalar(text) != Value::Null => {
-                    Value::Styled(text.to_owned(), style)
-                }
-                _ => resolve_plain_scalar(text),
+            if self.is_like_go && style == ScalarStyle::Folded {
+                Value::Styled(text.to_owned(), style)
+            } else if self.is_like_go && style == ScalarStyle::Literal {
+                Value::Text(self.end_block_like_go(text, span)?.to_owned())
+            } else if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
+                Value::Text(text.to_owned())
+            } else if self.is_like_go && resolve_plain_scalar(text) != Value::Null {
+                Value::Styled(text.to_owned(), style)
+            } else {
+                resolve_plain_scalar(text)
             }
         } else if let Some(anchor) = event.alias_id() {
             let recursive = || SyntaxError::new(line, "an alias is inside its own anchor");

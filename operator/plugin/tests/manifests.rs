@@ -1,0 +1,45 @@
+//! The nodes read a `ConfigSet` from Git, and admission reads it from Kubernetes. This crate is the one that can
+//! compare the two.
+
+use std::collections::BTreeMap;
+
+use confman_api::ids::Timestamp;
+use confman_crds::ConfigSet;
+use confman_formats::config_set::{ManifestFile, render};
+use confman_translate::config_set::{desired_values, implied_request_spec};
+use confman_translate::terms;
+
+const EVERY_FIELD: &str = r#"
+apiVersion: confman.io/v1alpha1
+kind: ConfigSet
+metadata: {name: shop}
+spec:
+  namespaceRef: {name: shop}
+  values: {text: "1", number: 1.50, flag: true, object: {b: [1e3], a: é}}
+  jsonValues: {nothing: "null", spaced: '{"b": 1.0, "a": null}'}
+  secretRefs: {key: "vault://payments/stripe#key"}
+  binaryValues: {logo: iQA=}
+  prune: true
+  undoWindow: 90m
+  autoUndo: true
+  publishAt: 2030-01-31T09:00:00+02:00
+"#;
+
+#[test]
+fn rendered_manifest_has_the_digests_and_terms_of_admission() {
+    for text in [
+        include_str!("../../../manifests/samples/values/payments.yaml"),
+        include_str!("../../../e2e/src/story/checkout-values.yaml"),
+        EVERY_FIELD,
+    ] {
+        let (path, content) = ("set.yaml", Some(text.as_bytes()));
+        let manifest = render(&[ManifestFile { path, content }], None).expect("it renders");
+        let spec = serde_yaml::from_str::<ConfigSet>(text).expect("a ConfigSet").spec;
+        let values = desired_values(&spec).expect("valid values").into_iter();
+        let digests: BTreeMap<_, _> = values.map(|(key, value)| (key, value.digest())).collect();
+        let request = implied_request_spec(None, &spec, Timestamp::default());
+        let terms = terms::from_request(&request).expect("valid terms");
+        assert_eq!(manifest.values, digests);
+        assert_eq!((manifest.terms.request, manifest.terms.prune), (terms, spec.prune));
+    }
+}
