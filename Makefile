@@ -197,6 +197,10 @@ upgrades: prepare ## Upgrade and roll back under load: from each release, and to
 fuzz: prepare ## Fuzz the parsers (SECONDS=60 per target, TARGETS="path body")
 	@$(STEP) "fuzz targets" node/fuzz/run "$(or $(SECONDS),60)" $(TARGETS)
 
+.PHONY: github
+github: prepare ## Test approval through pull requests against a stand-in for GitHub, checked against GitHub's API description
+	@$(STEP) "a stand-in for GitHub" e2e/scripts/github
+
 .PHONY: schemathesis
 schemathesis: build ## Fuzz the HTTP API with valid and invalid requests from its OpenAPI document (EXAMPLES=25 per operation)
 	@$(STEP) "schemathesis" e2e/scripts/schemathesis

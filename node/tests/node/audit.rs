@@ -217,7 +217,7 @@ async fn verify_command_reports_bad_line_and_possible_truncation() {
 
 /// Runs `audit verify` with `input` on stdin, and asserts its exit code and a part of its output. Returns the output.
 #[track_caller]
-fn assert_verify(arguments: &[&str], input: &str, code: i32, part: &str) -> String {
+pub(crate) fn assert_verify(arguments: &[&str], input: &str, code: i32, part: &str) -> String {
     let mut command = Command::new(NODE_BINARY);
     command.args(["audit", "verify"]).args(arguments).stdin(Stdio::piped());
     command.stdout(Stdio::piped()).stderr(Stdio::piped());

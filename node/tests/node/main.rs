@@ -2,6 +2,7 @@
 //!
 //! `cluster` and `http` form the harness, on top of `confman-launcher`; most other modules test one feature each.
 
+mod approver_rules;
 mod audit;
 mod audit_values;
 mod bad_input;
@@ -38,6 +39,7 @@ mod people;
 mod pressure;
 mod projection;
 mod proxy;
+mod pull_requests;
 mod reading;
 mod recovery;
 mod released;
