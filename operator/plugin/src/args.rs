@@ -91,7 +91,7 @@ mod tests {
         let repeated = |line: &[&str]| {
             let line = ["kubectl-confman"].iter().chain(line);
             let matches = Args::command().try_get_matches_from(line).expect("valid arguments");
-            suggestion::options_to_repeat(&Args::command(), &matches)
+            suggestion::options_to_repeat(&Args::command(), &matches).concat()
         };
         assert_eq!(repeated(&["review"]), "");
         let options = repeated(&["-n", "apps", "review", "--context", "bob's laptop", "-o", "wide"]);

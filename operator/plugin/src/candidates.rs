@@ -117,7 +117,7 @@ fn shell_safe_candidates(words: impl Iterator<Item = String>) -> Vec<CompletionC
     safe.into_iter().map(CompletionCandidate::new).collect()
 }
 
-fn contexts() -> Vec<CompletionCandidate> {
+pub(crate) fn contexts() -> Vec<CompletionCandidate> {
     let contexts = load_kubeconfig().contexts.into_iter();
     contexts.map(|context| CompletionCandidate::new(context.name)).collect()
 }

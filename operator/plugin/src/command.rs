@@ -44,7 +44,7 @@ pub(crate) enum Command {
     Tree(tree::Tree),
     /// Show what a request or some manifests change, or what changed between two versions of a key.
     Diff(diff::Diff),
-    /// Show the values that differ between two namespaces.
+    /// Show the values that differ between two namespaces, or between the clusters of several contexts.
     Compare(compare::Compare),
     /// Print the manifest of a publish request, or with --from-file of a `ConfigSet`, for Git.
     Render(render::Render),
@@ -56,7 +56,7 @@ pub(crate) enum Command {
     Export(export::Export),
     /// Edit the values of a namespace in your editor, and submit the changes as one request.
     Edit(edit::Edit),
-    /// Copy values from one namespace to another, as one request.
+    /// Copy values from one namespace or context to another, as one request.
     Promote(promote::Promote),
     /// Submit the spec of a `ConfigSet` again, after it was rejected or has drifted.
     Resubmit(resubmit::Resubmit),
@@ -103,9 +103,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Status => status::run(&connection()?).await,
         Command::Tree(args) => tree::run(&connection()?, &args).await,
         Command::Diff(args) => Box::pin(diff::run(&connection()?, &args)).await,
-        Command::Compare(args) => Box::pin(compare::run(&connection()?, &args)).await,
         Command::Edit(args) => Box::pin(edit::run(&connection()?, &args)).await,
-        Command::Promote(args) => Box::pin(promote::run(&connection()?, &args)).await,
         Command::Resubmit(args) => resubmit::run(&connection()?, &args).await,
         Command::History(args) => history::run(&connection()?, &args).await,
         Command::Rollback(args) => rollback::run(&connection()?, &args).await,
@@ -116,6 +114,9 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Watch(args) => watch::run(&connection()?, &args).await,
         Command::Ui(args) => Box::pin(ui::run(connection()?, &args)).await,
         Command::Doctor => doctor::run(&connection()?).await,
+        // These commands can use several contexts.
+        Command::Compare(args) => Box::pin(compare::run(&options, &args)).await,
+        Command::Promote(args) => Box::pin(promote::run(&options, &args)).await,
         // These commands can also work without Kubernetes.
         Command::Render(args) => Box::pin(render::run(&options, &args)).await,
         Command::Import(args) => Box::pin(import::run(&options, &args)).await,

@@ -5,17 +5,19 @@ use std::fmt::Write as _;
 
 use confman_api::diff::{BinaryView, DiffView};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
-use confman_api::publish_request::{ImpactView, KeyChange, PublishRequestView};
+use confman_api::publish_request::{GovernanceChange, ImpactView, KeyChange, PublishRequestView};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_translate as translate;
 use confman_translate::{changes, inheritance};
 use kube::ResourceExt as _;
+use serde_json::json;
 use serde_json::value::RawValue;
 
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::nodes::{NodeConnection, parse_value};
+use crate::output::to_yaml_file;
 use crate::request::{DigestCheck, colorize_diff, format_effective_changes, format_fields, is_final, verify_digest};
 use crate::table::WARNING;
 use crate::text::sanitize;
@@ -73,7 +75,7 @@ impl RequestDiff {
     pub(crate) fn from_response(request: &PublishRequestView) -> Self {
         let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
         Self {
-            text: diff.map(changes::render_full).unwrap_or_default(),
+            text: diff.map(changes::render_full).unwrap_or_default() + &format_review_settings(request),
             effective: inheritance::effective_lines(request),
             truncation_reason: None,
         }
@@ -229,6 +231,29 @@ pub(crate) fn format_unified(diff: &DiffView) -> String {
         text += "Nothing changed.\n";
     }
     text
+}
+
+/// Shows the whole new value of each changed setting that decides whose approvals count. A diff such as
+/// `approvers/1/count` does not say which rule it weakens.
+pub(crate) fn format_review_settings(request: &PublishRequestView) -> String {
+    const WORKFLOW: &[&str] = &["/governance/workflow/approvers", "/governance/workflow/pullRequests"];
+    let (after, pointers) = match &request.governance {
+        Some(GovernanceChange::Settings(change)) => (json!(change.settings), WORKFLOW),
+        Some(GovernanceChange::Identity(identity)) => (json!(identity), &["/forges"][..]),
+        Some(GovernanceChange::Cluster(change)) => (json!(change.governance), &["/identity/forges"][..]),
+        Some(GovernanceChange::Entry { .. } | GovernanceChange::StampKey(_)) | None => return String::new(),
+    };
+    let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
+    let is_partly_shown = |pointer: &&&str| {
+        let is_inside = |entry: &str| entry.strip_prefix(**pointer).is_some_and(|rest| rest.starts_with('/'));
+        diff.is_some_and(|diff| diff.truncated || diff.entries.iter().any(|entry| is_inside(&entry.pointer)))
+    };
+    let format = |pointer: &&str| {
+        let yaml = to_yaml_file(after.pointer(pointer)?).ok()?;
+        let lines = yaml.lines().map(|line| format!("   {line}\n"));
+        Some(format!(" {pointer} becomes:\n{}", lines.collect::<Vec<_>>().concat()))
+    };
+    pointers.iter().filter(is_partly_shown).filter_map(format).collect()
 }
 
 fn format_side(json: Option<&RawValue>, binary: Option<BinaryView>) -> Option<String> {

@@ -15,7 +15,7 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 
 use crate::connection::{Connection, NamespacedObject};
-use crate::difference::format_unified;
+use crate::difference::{format_review_settings, format_unified};
 use crate::failure::{Failure, FailureKind};
 use crate::nodes::NodeConnection;
 use crate::request::{colorize_diff, format_effective_changes, format_fields};
@@ -266,7 +266,7 @@ impl GovernanceDiff {
         let held = review.and_then(|review| review.waiting.as_ref());
         Ok(Self {
             loosened_settings: loosened.unwrap_or_default(),
-            settings_diff: difference.map(format_unified).unwrap_or_default(),
+            settings_diff: difference.map(format_unified).unwrap_or_default() + &format_review_settings(found),
             effective_changes: inheritance::effective_lines(found),
             reason: reason.unwrap_or_default().to_owned(),
             approvals: approvals.unwrap_or_default(),

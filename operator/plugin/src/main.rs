@@ -4,6 +4,7 @@
 //! values, history and the audit log go to the nodes through `nodes`, by default over a port-forward. Without
 //! Kubernetes, requests go to the nodes too: see `backend`. Each subcommand is a module under `command`.
 
+mod approvals;
 mod args;
 mod backend;
 mod candidates;
@@ -11,6 +12,7 @@ mod cluster;
 mod command;
 mod completion;
 mod connection;
+mod contexts;
 mod credential;
 mod delivery;
 mod difference;

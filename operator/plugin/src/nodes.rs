@@ -26,7 +26,7 @@ use crate::login;
 use crate::output::print_notice;
 use crate::port_forward;
 use crate::proxy::{self, Proxies};
-use crate::suggestion::KUBECTL_CONFMAN;
+use crate::suggestion::{KUBECTL_CONFMAN, scoped_context};
 use crate::text::sanitize;
 
 const NODE_HTTP_PORT: u16 = 8080;
@@ -37,7 +37,11 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Clone)]
 pub(crate) struct NodeConnection {
     pub(crate) client: Client,
-    cluster: String,
+    /// The name of the `ConfmanCluster`, or without Kubernetes the URLs.
+    pub(crate) cluster: String,
+    pub(crate) cluster_id: Option<String>,
+    /// The UID of the `ConfmanCluster`. Unlike its name, it differs between installations.
+    pub(crate) object_uid: Option<String>,
     credential: Credential,
     /// The reason why the Kubernetes login is not in use. `None` if it is, or if a credential was given.
     login_failure: Option<Failure>,
@@ -64,6 +68,8 @@ impl NodeConnection {
         let nodes = Self {
             client: Box::pin(open_client(connection, cluster)).await?,
             cluster: cluster.name_any(),
+            cluster_id: cluster.status.as_ref().and_then(|status| status.cluster_id.clone()),
+            object_uid: cluster.uid(),
             credential: Credential::Anonymous,
             login_failure: None,
         };
@@ -81,6 +87,8 @@ impl NodeConnection {
         let nodes = Self {
             client: build_client(options, options.url.clone())?,
             cluster: options.url.join(", "),
+            cluster_id: None,
+            object_uid: None,
             credential: Credential::Anonymous,
             login_failure: None,
         };
@@ -90,9 +98,9 @@ impl NodeConnection {
     fn with_credential(&self, credential: Credential, login_failure: Option<Failure>) -> Self {
         Self {
             client: self.client.with_credential(credential.clone()),
-            cluster: self.cluster.clone(),
             credential,
             login_failure,
+            ..self.clone()
         }
     }
 
@@ -131,8 +139,10 @@ impl NodeConnection {
             Err(failure) => failure,
         };
         if fallback.is_some() {
+            let context = scoped_context().map(|name| format!(" in context {name}"));
             print_notice(&sanitize(&format!(
-                "warning: continuing without your Kubernetes login: {}",
+                "warning: continuing without your Kubernetes login{}: {}",
+                context.unwrap_or_default(),
                 failure.message
             )));
         }

@@ -12,6 +12,7 @@ use jiff::SignedDuration;
 use kube::ResourceExt as _;
 use kube::runtime::{WatchStreamExt as _, watcher};
 
+use crate::approvals::ApprovalDetails;
 use crate::connection::{Connection, NamespacedObject};
 use crate::failure::{Failure, FailureKind};
 use crate::output::Progress;
@@ -49,7 +50,7 @@ pub(crate) enum WaitUntil {
 }
 
 /// Parses a duration such as `30s`, `5m` or `2h`.
-fn parse_duration(text: &str) -> Result<Duration, String> {
+pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     let parsed = text.parse::<SignedDuration>().ok();
     let parsed = parsed.and_then(|given| Duration::try_from(given).ok());
     parsed.ok_or_else(|| "it must be a duration like 30s, 5m or 2h".to_owned())
@@ -135,7 +136,8 @@ pub(crate) fn progress_message(object: &PublishRequest) -> String {
         Some(status) if let Some(reason) = hold_reason(status) => format!("{name} is {reason}"),
         Some(status) if status.state.is_some() => {
             let approvals = format_approvals(status);
-            format!("{name} is {}, {approvals} approvals", state_name(object))
+            let summary = format!("{name} is {}, {approvals} approvals", state_name(object));
+            ApprovalDetails::from_status(status).append_to(summary)
         }
         Some(_) | None => format!("{name} is waiting for the operator"),
     }
@@ -206,7 +208,10 @@ pub(crate) fn final_outcome(object: &PublishRequest) -> Option<Result<String, Fa
     let status = object.status.as_ref()?;
     let name = object.name_any();
     match (state(object), stalled_message(status)) {
-        (Some(Published), None) => Some(Ok(published_message(object, status) + &undo_hint(object, status))),
+        (Some(Published), None) => {
+            let summary = published_message(object, status) + &undo_hint(object, status);
+            Some(Ok(ApprovalDetails::from_status(status).append_to(summary)))
+        }
         (_, Some(why)) => Some(Err(FailureKind::Rejected.with_message(format!("{name}: {why}")))),
         (Some(Superseded), None) => Some(Ok(format!("{name}: this change was already published"))),
         (_, None) => None,

@@ -98,8 +98,10 @@ impl Progress {
             return;
         }
         if io::stderr().is_terminal() {
+            // Only one line can be erased, so a longer message stays on the screen.
+            let end = if text.contains('\n') { "\n" } else { " …" };
             // Ignore errors: a closed terminal needs no progress.
-            let _ = write!(io::stderr(), "{}{text} …", Self::ERASE_LINE);
+            let _ = write!(io::stderr(), "{}{text}{end}", Self::ERASE_LINE);
         } else {
             print_notice(&text);
         }

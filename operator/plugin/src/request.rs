@@ -16,6 +16,7 @@ use confman_translate::terms::describe_undo;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
+use crate::approvals::ApprovalDetails;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::suggestion::KUBECTL_CONFMAN;
@@ -263,7 +264,7 @@ pub(crate) fn approvers_clause(eligible: impl IntoIterator<Item = impl ToString>
 /// Describes what an open request waits for, such as `NAME: 0 of 1 approvals; user:bob can approve`.
 pub(crate) fn pending_message(name: &str, status: &PublishRequestStatus) -> String {
     let approvers = approvers_clause(&status.eligible_approvers, status.needs_admin);
-    format!("{name}: {} approvals{approvers}", format_approvals(status))
+    ApprovalDetails::from_status(status).append_to(format!("{name}: {} approvals{approvers}", format_approvals(status)))
 }
 
 /// Returns the suffix for an approval count if one approver must be an admin; otherwise empty.

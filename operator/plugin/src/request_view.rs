@@ -6,11 +6,12 @@ use std::collections::BTreeSet;
 
 use confman_api::internal::RequestState;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
-use confman_crds::{ConfigNamespace, PublishRequest, PublishRequestStatus};
+use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED, PublishRequest, PublishRequestStatus};
 use confman_translate::{request_spec, terms};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
+use crate::approvals::ApprovalDetails;
 use crate::connection::Connection;
 use crate::difference::{RequestDiff, fetch_impact_line, format_impact};
 use crate::failure::Failure;
@@ -38,6 +39,7 @@ pub(crate) struct RequestView {
     reason: Option<String>,
     terms: Option<String>,
     approvals: String,
+    approval_details: ApprovalDetails,
     impact: Option<String>,
     digest: String,
     pub(crate) diff: RequestDiff,
@@ -67,6 +69,7 @@ impl RequestView {
             reason: spec.reason.clone(),
             terms: terms::effective_terms(object).ok().and_then(terms::describe),
             approvals: format_approvals(&status) + &approvers_clause(&status.eligible_approvers, status.needs_admin),
+            approval_details: ApprovalDetails::from_status(&status),
             impact: None,
             digest: request::status_digest(object),
             diff,
@@ -102,6 +105,7 @@ impl RequestView {
             reason: request.reason.clone(),
             terms: terms::describe(request.terms()),
             approvals: response_approvals(request, ""),
+            approval_details: ApprovalDetails::from_response(request),
             impact: review.and_then(|review| review.impact.as_ref()).map(format_impact),
             digest: request.digest.to_string(),
             diff: RequestDiff::from_response(request),
@@ -123,7 +127,9 @@ impl RequestView {
             self.co_authors,
             ("Reason", self.reason.unwrap_or_default()),
             ("Terms", self.terms.unwrap_or_default()),
+            ("Pull requests", self.approval_details.pull_requests.join("\n")),
             ("Approvals", self.approvals),
+            ("Still needs", self.approval_details.missing.join("\n")),
             ("Also changes", self.impact.unwrap_or_default()),
             ("Digest", self.digest),
         ]);
@@ -157,18 +163,31 @@ struct Row<'a> {
     /// The AGE column; `None` for a node's response, since only Kubernetes objects are listed with an age.
     age: Option<String>,
     reason: Option<&'a str>,
+    /// The links to the pull requests, or why there are none. The nodes' listing has neither.
+    pull_requests: String,
 }
 
 fn format_table<'a>(rows: impl Iterator<Item = Row<'a>>) -> String {
-    let mut rows = rows.peekable();
+    let rows: Vec<_> = rows.collect();
     let mut headings = vec!["REQUEST", "KEY", "OPERATION", "STATE", "APPROVALS", "REQUESTED BY"];
-    headings.extend(rows.peek().and_then(|row| row.age.as_ref()).map(|_| "AGE"));
+    headings.extend(rows.first().and_then(|row| row.age.as_ref()).map(|_| "AGE"));
     headings.push("REASON");
+    headings.extend(
+        rows.iter()
+            .any(|row| !row.pull_requests.is_empty())
+            .then_some("PULL REQUESTS"),
+    );
     let mut table = Table::new(&headings);
     for row in rows {
         let mut cells = vec![row.name.into(), row.target.into(), row.operations.into(), row.state];
         let reason = excerpt(row.reason.unwrap_or_default(), 40);
-        let rest = [Some(row.approvals), Some(row.requester), row.age, Some(reason)];
+        let rest = [
+            Some(row.approvals),
+            Some(row.requester),
+            row.age,
+            Some(reason),
+            Some(row.pull_requests),
+        ];
         cells.extend(rest.into_iter().flatten().map(Cell::from));
         table.add_row(cells);
     }
@@ -177,7 +196,15 @@ fn format_table<'a>(rows: impl Iterator<Item = Row<'a>>) -> String {
 
 pub(crate) fn format_object_table(objects: &[PublishRequest], now: Timestamp) -> String {
     let approvals = |status: &PublishRequestStatus| {
-        format_approvals(status) + if status.needs_admin { ", with an admin" } else { "" }
+        let unmet = unmet_rules_clause(ApprovalDetails::from_status(status).missing.len());
+        format_approvals(status) + if status.needs_admin { ", with an admin" } else { "" } + &unmet
+    };
+    let pull_requests = |status: &PublishRequestStatus| {
+        let check = status.conditions.iter().find(|it| it.type_ == PULL_REQUEST_VERIFIED);
+        match check.filter(|check| check.status != "True") {
+            Some(check) => check.reason.clone(),
+            None => comma_separated(status.pull_requests.iter().map(|pull| &pull.url)),
+        }
     };
     format_table(objects.iter().map(|object| Row {
         name: object.name_any(),
@@ -188,6 +215,7 @@ pub(crate) fn format_object_table(objects: &[PublishRequest], now: Timestamp) ->
         requester: requester(object).to_owned(),
         age: Some(request_age(object, now)),
         reason: object.spec.reason.as_deref(),
+        pull_requests: object.status.as_ref().map(pull_requests).unwrap_or_default(),
     }))
 }
 
@@ -201,15 +229,36 @@ pub(crate) fn format_response_table(items: &[PublishRequestItem]) -> String {
         },
         operations: format!("{:?}", item.operation),
         state: item.state.to_string().into(),
-        approvals: format!("{} of {}", item.approvers.len(), item.required_approvals),
+        approvals: match item.approvals {
+            Some(count) => format!(
+                "{} of {}{}",
+                count.counted,
+                count.needed,
+                unmet_rules_clause(count.unmet_rules)
+            ),
+            None => format!("{} of {}", item.approvers.len(), item.required_approvals),
+        },
         requester: item.requested_by.to_string(),
         age: None,
         reason: item.reason.as_deref(),
+        pull_requests: String::new(),
     }))
 }
 
-/// Summarizes in one line the state of a request that a node returned.
-pub(crate) fn status_line(request: &PublishRequestView) -> String {
+fn unmet_rules_clause(count: usize) -> String {
+    match count {
+        0 => String::new(),
+        1 => ", 1 rule unmet".to_owned(),
+        count => format!(", {count} rules unmet"),
+    }
+}
+
+/// Summarizes the state of a request that a node returned, followed by its pull requests and unmet rules.
+pub(crate) fn status_message(request: &PublishRequestView) -> String {
+    ApprovalDetails::from_response(request).append_to(status_line(request))
+}
+
+fn status_line(request: &PublishRequestView) -> String {
     let id = &request.id;
     let undo = request
         .undo_until

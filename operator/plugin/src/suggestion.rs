@@ -13,15 +13,34 @@ use kube::ResourceExt as _;
 pub(crate) const KUBECTL_CONFMAN: CommandPrefix = CommandPrefix;
 
 /// The options to repeat, each preceded by a space. Set once, when the command line is parsed.
-static REPEATED_OPTIONS: OnceLock<String> = OnceLock::new();
+static REPEATED_OPTIONS: OnceLock<Vec<String>> = OnceLock::new();
+
+tokio::task_local! {
+    /// Replaces `--context` while a command works in one of several contexts.
+    static CONTEXT: Option<String>;
+}
+
+/// Runs `work` with `context`, if there is one, in every suggested command.
+pub(crate) async fn with_context<T>(context: Option<String>, work: impl Future<Output = T>) -> T {
+    CONTEXT.scope(context, work).await
+}
+
+/// Returns the context of the enclosing [`with_context`].
+pub(crate) fn scoped_context() -> Option<String> {
+    CONTEXT.try_with(Clone::clone).ok().flatten()
+}
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CommandPrefix;
 
 impl fmt::Display for CommandPrefix {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let options = REPEATED_OPTIONS.get().map_or("", String::as_str);
-        write!(formatter, "kubectl confman{options}")
+        let mut options = REPEATED_OPTIONS.get().cloned().unwrap_or_default();
+        if let Some(context) = scoped_context() {
+            options.retain(|option| !option.starts_with(" --context "));
+            options.push(format!(" --context {}", shell_quote(&context)));
+        }
+        write!(formatter, "kubectl confman{}", options.concat())
     }
 }
 
@@ -39,8 +58,8 @@ pub(crate) fn record_options(command: &Command, matches: &ArgMatches) {
 
 /// Returns the Kubernetes and node options from the command line. Omits credentials, because people share terminal
 /// output.
-pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> String {
-    let mut options = String::new();
+pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> Vec<String> {
+    let mut options = Vec::new();
     for argument in command.get_arguments() {
         let is_repeated = argument.get_help_heading().is_some() && !argument.is_hide_env_values_set();
         let id = argument.get_id().as_str();
@@ -53,11 +72,11 @@ pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> Stri
             name => format!("--{name}"),
         };
         if !argument.get_action().takes_values() {
-            options.extend([" ", &name]);
+            options.push(format!(" {name}"));
             continue;
         }
         for value in matches.get_raw(id).into_iter().flatten() {
-            options.extend([" ", &name, " ", &shell_quote(&value.to_string_lossy())]);
+            options.push(format!(" {name} {}", shell_quote(&value.to_string_lossy())));
         }
     }
     options

@@ -2,7 +2,9 @@
 //! `compare`, `edit`, `export`, `import` and `promote`.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use confman_api::client::KeyFilter;
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::ConfigValue;
@@ -60,6 +62,34 @@ impl EffectiveView {
             values,
             nodes: nodes.clone(),
         })
+    }
+
+    pub(crate) fn is_in_cluster_of(&self, other: &Self) -> bool {
+        self.nodes.object_uid == other.nodes.object_uid
+    }
+
+    /// Returns a log index at which the namespace had exactly these values. Fails if they have changed since.
+    pub(crate) async fn confirm_index(&self) -> Result<u64, Failure> {
+        let (path, filter) = (&self.path, KeyFilter::default());
+        // A long poll from index 0 returns at once, with the current index.
+        let polled = self
+            .nodes
+            .client
+            .wait_for_keys(path, &filter, 0, Duration::from_secs(1))
+            .await;
+        let polled = polled.map_err(|error| self.nodes.to_failure(&format!("read {path}"), &error))?;
+        if !Self::from_nodes(&self.nodes, path.clone())
+            .await?
+            .versions()
+            .eq(self.versions())
+        {
+            return Err(FailureKind::Runtime.with_message(format!("{path} changed while it was read: try again")));
+        }
+        Ok(polled.index)
+    }
+
+    fn versions(&self) -> impl Iterator<Item = (&ConfigKey, &NamespacePath, u64)> {
+        self.values.values().map(|live| (&live.key, &live.origin, live.version))
     }
 
     pub(crate) fn own_value(&self, key: &ConfigKey) -> Option<&EffectiveValueView> {

@@ -3,12 +3,15 @@
 mod change_sets;
 mod cluster;
 mod config_sets;
+mod contexts;
 mod governance;
 mod imports;
 mod inheritance;
 mod login;
 mod other_namespaces;
+mod port_forward;
 mod proxies;
+mod review_rules;
 mod reviews;
 mod screens;
 mod terminal;

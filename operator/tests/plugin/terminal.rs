@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 
 use confman_operator_testing::service::pki_path;
 use kube::config::Kubeconfig;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::reviews::screen_and_code;
 
@@ -36,10 +36,25 @@ impl Terminal {
 
     /// Replaces how the context `name` authenticates.
     pub(crate) fn set_user(&self, name: &str, user: &Value) {
+        self.edit_kubeconfig(|mut kubeconfig| {
+            let named = kubeconfig.auth_infos.iter_mut().find(|named| named.name == name);
+            named.expect("the user is there").auth_info = serde_json::from_value(user.clone()).expect("a user");
+            kubeconfig
+        });
+    }
+
+    /// Adds the context `name`, which impersonates `user` at `server`.
+    pub(crate) fn add_context(&self, name: &str, server: &str, user: &str, namespace: &str) {
+        let added = json!({"clusters": [{"name": name, "cluster": {"server": server}}],
+            "users": [{"name": name, "user": {"as": user}}],
+            "contexts": [{"name": name, "context": {"cluster": name, "user": name, "namespace": namespace}}]});
+        let added = serde_json::from_value(added).expect("a kubeconfig");
+        self.edit_kubeconfig(|kubeconfig| kubeconfig.merge(added).expect("they can be merged"));
+    }
+
+    fn edit_kubeconfig(&self, edit: impl FnOnce(Kubeconfig) -> Kubeconfig) {
         let path = self.directory.path().join("kubeconfig");
-        let mut kubeconfig = Kubeconfig::read_from(&path).expect("the kubeconfig can be read");
-        let named = kubeconfig.auth_infos.iter_mut().find(|named| named.name == name);
-        named.expect("the user is there").auth_info = serde_json::from_value(user.clone()).expect("a user");
+        let kubeconfig = edit(Kubeconfig::read_from(&path).expect("the kubeconfig can be read"));
         let text = serde_yaml::to_string(&kubeconfig).expect("a kubeconfig is YAML");
         std::fs::write(path, text).expect("it can be written");
     }

@@ -13,7 +13,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
 use crate::request::print_effective_changes;
-use crate::request_view::status_line;
+use crate::request_view::status_message;
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::text::{comma_separated, sanitize};
 use crate::warnings;
@@ -70,7 +70,7 @@ pub(crate) async fn report_submission(
     warnings::print_all(&warnings::from_response(&request.warnings));
     with_progress(wait.timeout, "", async |progress| {
         while wait.wait.is_some() && !request.state.is_final() {
-            progress.update(sanitize(&status_line(&request)));
+            progress.update(sanitize(&status_message(&request)));
             tokio::time::sleep(POLL_INTERVAL).await;
             match get_request(nodes, request.id.as_str()).await {
                 Ok(read) => request = read,
@@ -84,15 +84,17 @@ pub(crate) async fn report_submission(
     print_outcome(options, &request, None)
 }
 
-/// Prints the request's status line. Returns it as an error instead if the request ended unpublished or was undone,
+/// Prints the request's status. Returns it as an error instead if the request ended unpublished or was undone,
 /// unless the caller's `decision` was to reject, withdraw or undo.
 fn print_outcome(options: &Options, request: &PublishRequestView, decision: Option<Decision>) -> Result<(), Failure> {
     let is_live = request.state == RequestState::Published && request.undone.is_none();
     let has_failed = request.state.is_final() && !is_live;
     if has_failed && !matches!(decision, Some(Decision::Reject | Decision::Withdraw | Decision::Undo)) {
-        return Err(FailureKind::Rejected.with_message(status_line(request)));
+        return Err(FailureKind::Rejected.with_message(status_message(request)));
     }
-    options.output.print(request, || sanitize(&status_line(request)) + "\n")
+    options
+        .output
+        .print(request, || sanitize(&status_message(request)) + "\n")
 }
 
 /// Sends a decision that is bound to the digest of `request`, and prints the outcome.

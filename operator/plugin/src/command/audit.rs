@@ -7,6 +7,7 @@ use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::listing::Paging;
 use serde_json::json;
 
+use crate::approvals::describe_pull_request;
 use crate::candidates;
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
@@ -143,13 +144,17 @@ fn format_table(events: &[AuditEventView], wide: bool) -> String {
         let location = resource.key.as_ref().map(|key| resource.namespace.join(key));
         let version = event.change.as_ref().and_then(|change| change.new_version);
         let action = serde_json::to_value(event.action).unwrap_or_default();
+        let comment = match event.workflow.as_ref().and_then(|it| it.pull_request.as_ref()) {
+            Some(pull) => describe_pull_request(&pull.url, pull.approvals.iter().map(|it| &it.principal)),
+            None => excerpt(event.comment.as_deref().unwrap_or_default(), 50),
+        };
         let mut row: Vec<Cell> = vec![
             Cell::styled(event.time.to_string(), DIM),
             action.as_str().unwrap_or_default().into(),
             event.actor.principal.to_string().into(),
             location.unwrap_or_else(|| resource.namespace.to_string()).into(),
             Cell::optional(version),
-            excerpt(event.comment.as_deref().unwrap_or_default(), 50).into(),
+            comment.into(),
         ];
         if wide {
             let request = event.workflow.as_ref().map(|workflow| &workflow.request_id);

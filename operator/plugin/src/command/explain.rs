@@ -8,6 +8,7 @@ use confman_crds::{PublishRequest, PublishRequestStatus, RecordedStep};
 use kube::ResourceExt as _;
 use serde::Serialize;
 
+use crate::approvals::ApprovalDetails;
 use crate::connection::Connection;
 use crate::failure::Failure;
 use crate::outcome::{published_message, was_already_live};
@@ -32,7 +33,7 @@ pub(crate) struct Explain {
 #[serde(rename_all = "camelCase")]
 struct Explanation {
     why: String,
-    /// The request's history: recorded steps, rejected reviews and delivery status.
+    /// The request's history: recorded steps, rejected reviews, pull requests, unmet rules and delivery status.
     facts: Vec<String>,
     /// The next action and who can take it; empty if there is none.
     next: String,
@@ -163,7 +164,8 @@ fn history_lines(status: &PublishRequestStatus) -> Vec<String> {
     });
     let delivery =
         delivery::delivered_condition(status).map(|delivered| format!("{}: {}", delivered.reason, delivered.message));
-    recorded.chain(refused).chain(delivery).collect()
+    let details = ApprovalDetails::from_status(status).into_lines();
+    recorded.chain(refused).chain(details).chain(delivery).collect()
 }
 
 fn render(explanation: &Explanation) -> String {

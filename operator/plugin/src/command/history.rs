@@ -18,7 +18,7 @@ use crate::location::ConfigLocation;
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::output::write;
 use crate::table::{Cell, SUCCESS, Table};
-use crate::text::excerpt;
+use crate::text::{comma_separated, excerpt};
 
 /// Arguments of `history`.
 #[derive(Clone, Debug, clap::Args)]
@@ -53,7 +53,36 @@ pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), F
     let requesters = find_requesters(&nodes, &location.namespace, key, &versions).await;
     let requesters =
         requesters.map_err(|error| nodes.to_failure(&format!("read the requesters of {}", location.path()), &error))?;
-    write(&format_table(&versions, &requesters, output.is_wide()))
+    let links = find_pull_requests(&nodes, &location.namespace).await;
+    let links =
+        links.map_err(|error| nodes.to_failure(&format!("read the pull requests of {}", location.path()), &error))?;
+    write(&format_table(&versions, &requesters, &links, output.is_wide()))
+}
+
+/// Looks up in the audit log the links to each request's pull requests, oldest first.
+async fn find_pull_requests(
+    nodes: &NodeConnection,
+    namespace: &NamespacePath,
+) -> Result<BTreeMap<RequestId, Vec<String>>, ClientError> {
+    let verified = AuditQuery {
+        action: Some(AuditAction::RequestApproved),
+        actor: Some(Principal::nodes()),
+        ..AuditQuery::default()
+    };
+    let (mut links, mut newest) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
+    for AuditEventView(event) in query_events(nodes, namespace, &verified).await? {
+        // The pull requests of one log entry replace those of earlier entries.
+        if let Some(workflow) = event.workflow
+            && let Some(pull) = workflow.pull_request
+            && *newest
+                .entry(workflow.request_id.clone())
+                .or_insert(event.position.index)
+                == event.position.index
+        {
+            links.entry(workflow.request_id).or_default().insert(0, pull.url);
+        }
+    }
+    Ok(links)
 }
 
 /// Looks up in the audit log who submitted the request behind each of `versions`.
@@ -90,21 +119,31 @@ async fn query_submitters(
         action: Some(AuditAction::RequestSubmitted),
         ..query
     };
-    let events = collect_pages(async |paging| {
-        let client = &nodes.client;
-        client
-            .list_audit_events(namespace, &submitted, AuditOrder::NewestFirst, &paging)
-            .await
-    });
-    let events = events.await?.into_iter();
+    let events = query_events(nodes, namespace, &submitted).await?.into_iter();
     Ok(events
         .filter_map(|AuditEventView(event)| Some((event.workflow?.request_id, event.actor.principal)))
         .collect())
 }
 
-fn format_table(versions: &[VersionView], requesters: &BTreeMap<RequestId, Principal>, wide: bool) -> String {
+async fn query_events(
+    nodes: &NodeConnection,
+    namespace: &NamespacePath,
+    query: &AuditQuery,
+) -> Result<Vec<AuditEventView>, ClientError> {
+    let (client, order) = (&nodes.client, AuditOrder::NewestFirst);
+    collect_pages(async |paging| client.list_audit_events(namespace, query, order, &paging).await).await
+}
+
+fn format_table(
+    versions: &[VersionView],
+    requesters: &BTreeMap<RequestId, Principal>,
+    links: &BTreeMap<RequestId, Vec<String>>,
+    wide: bool,
+) -> String {
+    let links_of = |version: &VersionView| links.get(version.request_id.as_ref()?);
     let mut headings = vec!["VERSION", "VALUE", "PUBLISHED", "REQUESTED BY", "APPROVED BY"];
     headings.extend(wide.then_some(["REQUEST", "DIGEST"]).into_iter().flatten());
+    headings.extend(versions.iter().find_map(links_of).map(|_| "PULL REQUESTS"));
     let mut table = Table::new(&headings);
     for version in versions {
         let number = if version.live {
@@ -131,6 +170,7 @@ fn format_table(versions: &[VersionView], requesters: &BTreeMap<RequestId, Princ
         if wide {
             row.extend([Cell::optional(request), Cell::optional(version.digest)]);
         }
+        row.push(Cell::optional(links_of(version).map(comma_separated)));
         table.add_row(row);
     }
     table.to_string()

@@ -1,14 +1,16 @@
-//! `promote`: copies values from one namespace to another, as one request.
+//! `promote`: copies values from one namespace to another, in the same context or in two, as one request.
 
 use std::collections::BTreeMap;
 
 use confman_api::ids::ConfigKey;
 
 use super::submit::{ChangeSetArgs, submit};
-use crate::connection::Connection;
+use crate::connection::Options;
+use crate::contexts::{Context, ContextPair, name_context};
 use crate::failure::{Failure, FailureKind};
 use crate::nodes::parse_value;
 use crate::output::print_notice;
+use crate::text::sanitize;
 use crate::view::EffectiveView;
 
 /// Arguments of `promote`.
@@ -16,21 +18,28 @@ use crate::view::EffectiveView;
 pub(crate) struct Promote {
     /// The namespace to copy from.
     from: String,
-    /// The `ConfigNamespace` to copy to. Nothing is deleted there.
-    to: String,
-    /// The keys to copy. Default: all of FROM's own keys, without inherited ones.
+    /// The `ConfigNamespace` to copy to. Nothing is deleted there. Default between contexts: the same as FROM.
+    #[arg(required_unless_present_any = ["from_context", "to_context"])]
+    to: Option<String>,
+    /// The keys to copy, which follow TO. Default: all of FROM's own keys, without inherited ones.
     #[arg(value_parser = ConfigKey::parse)]
     keys: Vec<ConfigKey>,
+    #[command(flatten)]
+    contexts: ContextPair,
     #[command(flatten)]
     change_set: ChangeSetArgs,
 }
 
-pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), Failure> {
-    let from = EffectiveView::read(connection, &args.from).await?;
-    let to = EffectiveView::read(connection, &args.to).await?;
+pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure> {
+    let [from_context, to_context] = args.contexts.open(options)?;
+    let from = from_context.read(&args.from).await?;
+    let to = to_context.read(args.to.as_ref().unwrap_or(&args.from)).await?;
+    let crosses_clusters = args.contexts.is_given() && !from.is_in_cluster_of(&to);
     let named = |key| {
         let missing = || FailureKind::NotFound.with_message(format!("{} has no value", from.path.join(key)));
-        from.values.get(key).ok_or_else(missing)
+        from.values
+            .get(key)
+            .ok_or_else(|| name_context(from_context.name.as_deref(), missing()))
     };
     let mut values = args.keys.iter().map(named).collect::<Result<Vec<_>, _>>()?;
     if values.is_empty() {
@@ -41,11 +50,17 @@ pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), F
         let (key, target) = (&source.key, to.values.get(&source.key));
         let value = Some(parse_value(source.value.get(), source.value_type)?);
         let current = target.map(|it| parse_value(it.value.get(), it.value_type));
-        if value == current.transpose()? {
+        let is_sensitive = source.sensitive || target.is_some_and(|target| target.sensitive);
+        if !(is_sensitive && crosses_clusters) && value == current.transpose()? {
             continue;
         }
-        if source.sensitive || target.is_some_and(|target| target.sensitive) {
-            let why = format!("{key} is sensitive, and a request object would show it; use `submit --draft`");
+        if is_sensitive {
+            let why = if crosses_clusters {
+                "is neither compared nor copied between clusters"
+            } else {
+                "a request object would show it"
+            };
+            let why = format!("{key} is sensitive, and {why}; use `submit --draft`");
             if !args.keys.is_empty() {
                 return Err(FailureKind::Rejected.with_message(why));
             }
@@ -55,11 +70,31 @@ pub(crate) async fn run(connection: &Connection, args: &Promote) -> Result<(), F
         changes.insert(key.clone(), value);
     }
     if changes.is_empty() {
-        print_notice(&format!("nothing to promote to {}", to.path));
+        print_notice(&sanitize(&format!("nothing to promote to {}", to_context.label(&to))));
         return Ok(());
     }
-    let reason = format!("promote from {}", from.path);
-    let request_args = args.change_set.to_request_args(Some(&reason));
-    let request = to.build_request(connection, &changes, &request_args).await?;
-    submit(connection, request, args.change_set.wait).await
+    let mut request_args = args.change_set.to_request_args(None);
+    request_args.reason = Some(match (request_args.reason.take(), args.contexts.is_given()) {
+        (Some(given), true) => format!(
+            "{given}; promoted from {}",
+            describe_source(&from_context, &from).await?
+        ),
+        (None, true) => format!("promote from {}", describe_source(&from_context, &from).await?),
+        (Some(given), false) => given,
+        (None, false) => format!("promote from {}", from.path),
+    });
+    let connection = &to_context.connection;
+    let submitted = to_context.run(async {
+        let request = to.build_request(connection, &changes, &request_args).await?;
+        submit(connection, request, args.change_set.wait).await
+    });
+    submitted.await
+}
+
+/// Says where the values come from. It includes the cluster's ID, because a context's name is only the caller's own.
+async fn describe_source(context: &Context, view: &EffectiveView) -> Result<String, Failure> {
+    let index = context.run(view.confirm_index()).await?;
+    let id = view.nodes.cluster_id.as_ref().map(|id| format!(" ({id})"));
+    let (namespace, cluster, id) = (context.label(view), &view.nodes.cluster, id.unwrap_or_default());
+    Ok(format!("{namespace}, cluster {cluster}{id}, at index {index}"))
 }

@@ -9,6 +9,7 @@ use confman_api::client::{ClientError, KeyFilter};
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{Operation, RequestSpec, RequestState};
 use confman_api::publish_request::{ImpactView, KeyChange, PublishRequestView};
+use confman_api::review_rules::PullRequestSource;
 use confman_api::value::ValueType;
 use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest, PublishRequestSpec};
@@ -36,7 +37,13 @@ pub(super) struct ObjectPlan {
     /// One line for each key whose old or new effective value is inherited.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) effective: Vec<String>,
+    /// The approvals needed in Confman if no pull request counts.
     pub(super) approvals_needed: Option<u8>,
+    /// What each matching approver rule requires.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) approver_rules: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) pull_request: Option<PullRequestPlan>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) needs_admin: bool,
     pub(super) impact: Option<ImpactView>,
@@ -44,6 +51,16 @@ pub(super) struct ObjectPlan {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) warnings: Vec<Warning>,
     pub(super) notes: Vec<String>,
+}
+
+/// How a pull request can approve the change.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct PullRequestPlan {
+    /// The approvals needed if a person is the pull request's author.
+    pub(super) approvals_needed: u8,
+    #[serde(flatten)]
+    pub(super) source: PullRequestSource,
 }
 
 pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Result<Vec<ObjectPlan>, Failure> {
@@ -193,7 +210,13 @@ async fn dry_run(
     planned.path = Some(path.clone());
     let what = format!("plan {}", planned.name);
     match dry_run_on_nodes(nodes, path, spec).await {
-        Ok(Some(request)) => fill_plan(request, spec, planned),
+        Ok(Some(request)) => {
+            // Pull requests are compared with a `ConfigSet` manifest, so they never account for another kind.
+            if request.pull_requests.is_some() && planned.kind == "ConfigSet" {
+                planned.pull_request = plan_pull_request(nodes, &request).await?;
+            }
+            fill_plan(request, spec, planned);
+        }
         Ok(None) => {}
         Err(error) => {
             let failure = nodes.to_failure(&what, &error);
@@ -230,6 +253,21 @@ async fn dry_run_on_nodes(
     nodes.client.plan_change_set(&body).await.map(Some)
 }
 
+async fn plan_pull_request(
+    nodes: &NodeConnection,
+    request: &PublishRequestView,
+) -> Result<Option<PullRequestPlan>, Failure> {
+    let found = nodes.client.get_namespace(&request.namespace).await;
+    let found = found.map_err(|error| nodes.to_failure(&format!("read {}", request.namespace), &error))?;
+    let source = found.and_then(|namespace| namespace.settings.governance.review_rules.pull_requests);
+    // The dry run of a machine includes its extra approval, which a person's pull request makes unnecessary.
+    let extra = u8::from(nodes.whoami().await?.person == Some(false));
+    Ok(source.map(|source| PullRequestPlan {
+        approvals_needed: request.required_approvals.saturating_sub(extra).max(1),
+        source,
+    }))
+}
+
 fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut ObjectPlan) {
     let in_set = request.changes.iter().filter(|change| change.sensitive);
     let single = request.key.iter().filter(|_| request.sensitive);
@@ -255,6 +293,8 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
         .notes
         .extend(frozen.map(|waiting| format!("Waiting: {}", code_span(&waiting.message))));
     planned.effective = inheritance::effective_lines(&request);
+    let rules = review.iter().flat_map(|review| &review.unmet_rules);
+    planned.approver_rules = rules.map(|rule| rule.message.clone()).collect();
     planned.needs_admin = review.is_some_and(|review| review.needs_admin);
     let diff = review.and_then(|review| review.diff.as_ref());
     let heading = request.key.map(|key| format!(" /{key}\n")).unwrap_or_default();

@@ -1,10 +1,11 @@
 //! Renders the plans of `diff -f` as text for a terminal, or as Markdown for a pull request.
 
 use super::plan::ObjectPlan;
+use crate::approvals::describe_native;
 use crate::difference::format_impact;
 use crate::request::{admin_clause, colorize_diff, format_effective_changes};
 use crate::table::{BOLD, ERROR};
-use crate::text::{longest_backtick_run, sanitize};
+use crate::text::{code_span, longest_backtick_run, sanitize};
 use crate::warnings;
 
 /// Character budget shared by all code blocks. A GitHub comment is limited to 65536 characters.
@@ -17,14 +18,32 @@ impl ObjectPlan {
     }
 
     fn summary(&self) -> String {
-        let summary = match self.approvals_needed {
+        let in_pull_request = self.pull_request.as_ref().map(|it| it.approvals_needed);
+        let counting = in_pull_request.map_or("", |_| "; approvals of the pull request count");
+        let summary = match in_pull_request.or(self.approvals_needed) {
             _ if !self.errors.is_empty() => "would be refused".to_owned(),
             _ if self.diff.is_empty() => "no changes".to_owned(),
-            Some(1) => "needs 1 approval".to_owned(),
-            Some(count) => format!("needs {count} approvals"),
+            Some(1) => format!("needs 1 approval{counting}"),
+            Some(count) => format!("needs {count} approvals{counting}"),
             None => "changes".to_owned(),
         };
         summary + &admin_clause(self.needs_admin && self.errors.is_empty())
+    }
+
+    /// Says whose approvals are needed, and where. Settings are in code spans, which keep subjects from becoming mentions.
+    fn approval_notes(&self) -> Vec<String> {
+        let rules = self.approver_rules.iter();
+        let mut notes: Vec<_> = rules.map(|rule| format!("Needs {}.\n", code_span(rule))).collect();
+        if let Some(source) = self.pull_request.as_ref().map(|it| &it.source) {
+            let native = usize::from(source.min_native_approvals);
+            notes.extend((native > 0).then(|| format!("Needs {}.\n", describe_native(native))));
+            let [branch, repository, files] =
+                [&source.branch, &source.repository, &source.files.join(", ")].map(|text| code_span(text));
+            notes.push(format!(
+                "A pull request counts if it is merged into {branch} of {repository}, and makes exactly this change in {files}.\n"
+            ));
+        }
+        notes
     }
 
     fn affected_namespaces(&self) -> Option<String> {
@@ -42,6 +61,7 @@ pub(super) fn render_text(plans: &[ObjectPlan]) -> String {
         parts.push(warnings::render(&warnings::from_response(&planned.warnings)));
         let affected = planned.affected_namespaces();
         parts.extend(affected.map(|names| format!("Also changes: {names}\n")));
+        parts.extend(planned.approval_notes());
         parts.extend(planned.notes.iter().map(|note| format!("{note}\n")));
         parts.concat()
     };
@@ -59,6 +79,7 @@ pub(super) fn render_markdown(plans: &[ObjectPlan]) -> String {
         parts.extend(code_block("diff", &planned.diff, &mut budget));
         let affected = planned.affected_namespaces();
         parts.extend(affected.map(|names| format!("Also changes: `{names}`\n")));
+        parts.extend(planned.approval_notes());
         parts.extend(planned.notes.iter().map(|note| format!("{note}\n")));
     }
     parts.join("\n")
@@ -81,7 +102,6 @@ fn code_block(language: &str, content: &str, budget: &mut usize) -> Option<Strin
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::code_span;
 
     #[test]
     fn values_and_names_cannot_escape_markdown_code() {
