@@ -207,7 +207,7 @@ func TestPullRequestApprovedOncePublishesInEveryCluster(t *testing.T) {
 	step("old pull request does not repeat a change that was taken back", func(t *testing.T) {
 		g.start(t)
 		production.flux.again(t)
-		production.expectWaiting(t, values{"timeout": "70s"}, "NotCovered", "timeout was written in Confman after its pull request")
+		production.expectWaiting(t, values{"timeout": "70s"}, "NotCovered", "no newly merged pull request changes timeout")
 		production.expectLive(t, values{"timeout": "60s"})
 	})
 	step("audit export passes the independent verifier", func(t *testing.T) {
