@@ -1,0 +1,183 @@
+//! Tests `workflow.approvers` over HTTP.
+//!
+//! Ada and Bob are root admins. In `/shop`, Eve is an editor, and Pat, Pam and Dee are publishers. Only Dee's token has
+//! the group `dba`.
+
+use confman_api::problem::ProblemType;
+use confman_core::identity::Issuer;
+use confman_core::ids::RequestId;
+use confman_core::principal::Principal;
+use serde_json::{Value, json};
+
+use crate::bodies::request_path;
+use crate::cluster::{Cluster, Settings};
+use crate::http::{ApiClient, HttpResponse};
+use crate::identity::TokenIssuer;
+
+const WORKFLOW: &str = "/namespaces/shop:workflow";
+
+struct Shop {
+    tokens: TokenIssuer,
+    cluster: Cluster,
+}
+
+impl Shop {
+    async fn start(workflow: Value) -> Self {
+        let tokens = TokenIssuer::new();
+        let admins = ["user:corp/ada", "user:corp/bob"].map(|subject| Principal::parse(subject).expect("a subject"));
+        let ready = Cluster::start(Settings::nodes(1).direct_writes()).ready(|body| {
+            body.identity.issuers = vec![Issuer {
+                groups_claim: Some("groups".to_owned()),
+                ..tokens.issuer()
+            }];
+            body.root_admins = admins.to_vec();
+        });
+        let cluster = ready.await;
+        let shop = Self { tokens, cluster };
+        let publishers = ["user:corp/pat", "user:corp/pam", "user:corp/dee"];
+        let roles = json!({"editor": ["user:corp/eve"], "publisher": publishers});
+        let governance = json!({"roles": roles, "workflow": workflow});
+        shop.user("ada").put_namespace("/shop", governance).await;
+        shop
+    }
+
+    fn user(&self, name: &str) -> ApiClient {
+        let groups = if name == "dee" { json!(["dba"]) } else { json!([]) };
+        let token = self.tokens.token(json!({"sub": name, "groups": groups}));
+        self.cluster.api(0).with_token(&token)
+    }
+
+    async fn submit(&self, query: &str, namespace: &str, key: &str) -> HttpResponse {
+        let body = json!({"namespace": namespace, "key": key, "value": 1});
+        self.user("eve").post(&format!("/publish-requests{query}"), body).await
+    }
+
+    async fn inbox(&self, name: &str) -> Vec<Value> {
+        let listed = self.user(name).get("/publish-requests?waiting-for=me").await;
+        listed.item_fields("approvals")
+    }
+}
+
+fn rule() -> Value {
+    json!({"keys": ["db.*"], "subjects": ["group:corp/dba"], "count": 1})
+}
+
+fn unmet_rules(response: &HttpResponse) -> Value {
+    response.json()["review"]["unmetRules"].take()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_matching_rule_waits_for_member_of_group() {
+    let shop = Shop::start(json!({"approvers": [rule()]})).await;
+    let unmet = json!([{"namespace": "/shop", "keys": ["db.*"], "subjects": ["group:corp/dba"], "count": 1,
+        "approvers": [], "message": "1 approval from group:corp/dba for db.*"}]);
+    assert_eq!(
+        unmet_rules(&shop.submit("?dryRun=true", "/shop", "port").await),
+        Value::Null
+    );
+    assert_eq!(
+        unmet_rules(&shop.submit("?dryRun=true", "/shop", "db.host").await),
+        unmet
+    );
+    let submitted = shop.submit("", "/shop", "db.host").await;
+    assert_eq!(unmet_rules(&submitted), unmet);
+
+    let request = submitted.json();
+    let approved = shop.user("pat").decide(&request, "approve").await;
+    assert_eq!(approved.json()["state"], "PendingReview");
+    assert_eq!(unmet_rules(&approved), unmet);
+    let count = json!({"counted": 1, "needed": 1, "unmetRules": 1});
+    for (name, inbox) in [("pat", vec![]), ("pam", vec![]), ("dee", vec![count])] {
+        assert_eq!(shop.inbox(name).await, inbox, "{name}");
+    }
+
+    let approved = shop.user("dee").decide(&request, "approve").await;
+    assert_eq!(approved.json()["state"], "Published");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ancestors_rule_applies_without_inheritance_and_refuses_direct_write() {
+    let shop = Shop::start(json!({"requireApproval": false, "approvers": [rule()]})).await;
+    let ada = shop.user("ada");
+    ada.put_namespace("/shop/eu", json!({"inherit": false})).await;
+    assert_eq!(
+        ada.get("/namespaces/shop/eu").await.json()["effective"]["approverRules"],
+        json!([{"namespace": "/shop", "keys": ["db.*"], "subjects": ["group:corp/dba"], "count": 1}])
+    );
+    for namespace in ["/shop", "/shop/eu"] {
+        ada.put(&format!("/config{namespace}/port"), 1).await.assert_status(200);
+        let refused = ada.put(&format!("/config{namespace}/db.host"), 1).await;
+        refused.assert_problem(ProblemType::ApprovalRequired);
+        refused.assert_contains("1 approval from group:corp/dba for db.*");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rule_of_descendant_applies_but_operator_does_not_see_its_path() {
+    let shop = Shop::start(json!({})).await;
+    let ada = shop.user("ada");
+    ada.put_namespace("/shop/hidden", json!({"workflow": {"approvers": [rule()]}}))
+        .await;
+    let request = shop.submit("", "/shop", "db.host").await.json();
+    let read = ada.get(&request_path(&request)).await;
+    assert_eq!(unmet_rules(&read)[0]["namespace"], "/shop/hidden");
+
+    // The operator shows its answer to everyone who can read the request's object.
+    let id = RequestId::parse(request["id"].as_str().expect("an ID")).expect("a valid ID");
+    let view = shop.cluster.operator_client(0).get_publish_request(&id).await;
+    let view = json!(view.expect("an answer"));
+    assert_eq!(view["review"]["unmetRules"][0]["keys"], json!(["db.*"]));
+    assert!(!view.to_string().contains("/shop/hidden"), "{view}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rule_survives_other_edits_and_its_removal_needs_approval() {
+    let shop = Shop::start(json!({"approvers": [rule()]})).await;
+    let ada = shop.user("ada");
+    let workflow = ada.get(WORKFLOW).await.json();
+    assert_eq!(workflow["workflow"]["approvers"], json!([rule()]));
+    for (part, body) in [
+        ("roles", json!({"roles": {"editor": ["user:corp/eve"]}})),
+        ("schema", json!({"schema": {"inline": "{}"}})),
+        ("freeze", json!({"freeze": {}})),
+        ("webhooks", json!({"webhooks": []})),
+        ("workflow", workflow.clone()),
+    ] {
+        let written = ada.put(&format!("/namespaces/shop:{part}"), body).await;
+        written.assert_status(200);
+        assert_eq!(ada.get(WORKFLOW).await.json(), workflow, "{part}");
+    }
+
+    let pending = ada.put(WORKFLOW, json!({"workflow": {}})).await;
+    pending.assert_status(202);
+    assert_eq!(ada.get(WORKFLOW).await.json(), workflow);
+    let request = ada
+        .get(&request_path(&json!({"id": pending.json()["requestId"]})))
+        .await;
+    request.assert_contains("workflow.approvers no longer requires 1 approval from group:corp/dba for db.*");
+    let approved = shop.user("bob").decide(&request.json(), "approve").await;
+    approved.assert_status(200);
+    ada.get(WORKFLOW).await.assert_omits("approvers");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn invalid_review_rules_are_rejected_with_their_field() {
+    let shop = Shop::start(json!({})).await;
+    let rule = |keys: Value, subject: &str| json!({"approvers": [{"keys": keys, "subjects": [subject]}]});
+    let source = |repository: &str, id: Value| {
+        json!({"pullRequests": {"forge": "git", "repository": repository, "repositoryId": id, "branch": "main",
+            "files": ["shop.yaml"]}})
+    };
+    for (workflow, field) in [
+        (rule(json!("db.*"), "group:dba"), "approvers[0].keys"),
+        (rule(json!([]), "group:dba"), "approvers[0].keys"),
+        (rule(json!(["*"]), "dba"), "approvers[0].subjects[0]"),
+        (rule(json!(["*"]), "key:ci"), "approvers[0].subjects"),
+        (source("acme/config", json!("1")), "pullRequests.repositoryId"),
+        (source("config", json!(1)), "pullRequests.repository"),
+        (json!({"approver": []}), "approver"),
+    ] {
+        let rejected = shop.user("ada").put(WORKFLOW, json!({"workflow": workflow})).await;
+        rejected.assert_field(&format!("workflow.{field}"));
+    }
+}
