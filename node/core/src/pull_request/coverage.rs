@@ -130,6 +130,7 @@ impl Baseline {
                 .ok_or("no merged pull request has the current prune, undoWindow, autoUndo and publishAt")?;
             coverage.insert(index, self.changes.keys().cloned().collect());
         }
+        cover_replaced_values(manifest, &newest_first, &mut coverage)?;
         Ok(coverage)
     }
 
@@ -176,6 +177,44 @@ fn is_from_pull_request<V: StateView>(
     Ok(result)
 }
 
+/// Adds the pull requests that replaced a part of what those in `coverage` changed. Without that, taking one key back
+/// would publish the rest of a change that was approved only as a whole.
+fn cover_replaced_values(
+    manifest: &Manifest,
+    newest_first: &[(usize, Candidate<'_>)],
+    coverage: &mut Coverage,
+) -> Result<(), String> {
+    let covering = newest_first.iter().filter(|(index, _)| coverage.contains_key(index));
+    let mut unchecked: Vec<_> = covering.map(|(_, (_, change))| *change).collect();
+    while let Some(change) = unchecked.pop() {
+        for (key, own) in &change.values {
+            let value = manifest.values.get(key).copied();
+            if own.after == value {
+                continue;
+            }
+            let changing = || {
+                newest_first
+                    .iter()
+                    .filter(|(_, (_, other))| other.values.contains_key(key))
+            };
+            let newest = changing().next().map(|(_, (merged_at, _))| *merged_at);
+            let (index, (_, last)) = changing()
+                .take_while(|(_, (merged_at, _))| Some(*merged_at) == newest)
+                .find(|(_, (_, other))| other.values.get(key).is_some_and(|it| it.after == value))
+                .ok_or_else(|| direct_push_reason(key))?;
+            if !coverage.contains_key(index) {
+                unchecked.push(*last);
+            }
+            coverage.entry(*index).or_default().insert(key.clone());
+        }
+    }
+    Ok(())
+}
+
+fn direct_push_reason(key: &ConfigKey) -> String {
+    format!("{key} was changed on the branch without a pull request")
+}
+
 /// Follows `key` back from the `requested` value to the live one, and returns the pull requests on the way.
 fn trace_key(
     key: &ConfigKey,
@@ -192,7 +231,7 @@ fn trace_key(
         // A merge queue merges several pull requests within one second, so their order follows from their content.
         let mut tied = remaining.iter().take_while(|(_, merged_at, _)| *merged_at == newest);
         let position = tied.position(|(_, _, change)| change.after == value);
-        let position = position.ok_or_else(|| format!("{key} was changed on the branch without a pull request"))?;
+        let position = position.ok_or_else(|| direct_push_reason(key))?;
         let (index, _, change) = remaining.remove(position);
         chain.push(index);
         value = change.before;
