@@ -6,5 +6,7 @@ pub mod acts;
 pub mod alter;
 pub mod builders;
 pub mod calls;
+pub mod forge;
+pub mod git_history;
 pub mod history;
 pub mod world;

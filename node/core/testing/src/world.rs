@@ -115,7 +115,9 @@ impl World {
         }
         let is_event = |change: &Change| matches!(change, Change::AppendAudit(_));
         let events = applied.changes.iter().any(is_event);
-        assert_eq!(events, changes_governed_state(&applied), "{:?}", applied.changes);
+        let is_report = matches!(proposal.command, Command::ReportPullRequestCheck(_));
+        let is_audited = changes_governed_state(&applied) && !is_report;
+        assert_eq!(events, is_audited, "{:?}", applied.changes);
         self.state.commit(applied.changes.clone());
         self.log.push(LoggedProposal {
             at,

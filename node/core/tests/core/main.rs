@@ -19,6 +19,7 @@ mod oracle;
 mod outbox;
 mod permissions;
 mod recovery;
+mod review_rules;
 mod reviewers;
 mod safeguards;
 mod scenario;

@@ -6,6 +6,7 @@
 
 mod action;
 mod oracle;
+mod pull_requests;
 mod time;
 
 use std::collections::BTreeSet;

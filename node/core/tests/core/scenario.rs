@@ -7,10 +7,22 @@
 //! An action line gives the time in seconds since bootstrap, the user, a verb, its target and options. The next line is
 //! the expected result: the outcome with its audit events in brackets or `(unchanged)`, or `refused` and the reason.
 //!
-//! `live PATH KEY`, `version PATH KEY NUMBER`, `draft PATH KEY`, `counted ID`, `noted ID` and `deliveries` query the
-//! state. A user is `ada`, or `ada+staff` with groups; over HTTP it can be any subject. `called=ID` names a request
-//! made over HTTP, `repeat=KEY` sets an idempotency key, and `#` starts a comment.
+//! `live PATH KEY`, `version PATH KEY NUMBER`, `draft PATH KEY`, `counted ID`, `noted ID`, `status ID` and
+//! `deliveries` query the state. A user is `ada`, or `ada+staff` with groups; over HTTP it can be any subject.
+//! `called=ID` names a request made over HTTP, `repeat=KEY` sets an idempotency key, `seconded` has ruth approve a
+//! loosening, and `#` starts a comment.
+//!
+//! A table of cases is shorter in this form:
+//!
+//! ```text
+//! case A reviewer without the role does not count
+//!   ada merges rate=2 reviews=eve; key:flux syncs r1; leader verifies r1 => PendingReview *
+//! ```
+//! Each `case` starts from the state before the first one. An action without a time comes 10 seconds after the last,
+//! and one without a result must be accepted. In a result, `*` matches any text, and a refusal may be followed by
+//! `: MESSAGE`. `define WORD TEXT` replaces the word throughout the file.
 
+mod git;
 mod http;
 mod step;
 
@@ -21,54 +33,107 @@ use confman_core::apply::Transition;
 use confman_core::audit;
 use confman_core::digest::Digest;
 use confman_core::idempotency::Idempotency;
+use confman_core::identity::glob_matches;
+use confman_core::ids::Timestamp;
 use confman_core::outcome::Outcome;
+use confman_core::proposal::Command;
 use confman_core::state::StateView as _;
 use confman_core::webhook::Delivery;
 use confman_testing::builders::{action_name, key, path, reason, seconds, user};
+use confman_testing::forge::Branch;
 use confman_testing::world::World;
 use step::Step;
 
-/// Fails at the first unexpected result.
+const QUERIES: [&str; 7] = ["live", "version", "draft", "counted", "noted", "deliveries", "status"];
+
+/// Fails with the first unexpected result of each case.
 pub(crate) fn run(name: &str, text: &str) -> Result<(), String> {
     run_to_world(name, text).map(|_| ())
 }
 
 /// Like `run`, but returns the final world.
 pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
+    let mut text = text.to_owned();
+    while let Some((_, rest)) = text.split_once("\ndefine ") {
+        let definition = rest.lines().next().and_then(|line| line.split_once(' '));
+        let (word, meaning) = definition.expect("a word and its meaning");
+        text = text.replacen("\ndefine ", "\n# ", 1).replace(word, meaning);
+    }
+    let lines = (1..).zip(text.lines().map(str::trim));
+    let lines: Vec<_> = lines
+        .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
+        .collect();
+    let mut parts = lines.split(|(_, line)| line.starts_with("case "));
     let mut runner = ScenarioRunner {
         world: World::empty(),
+        branch: Branch::default(),
         names: BTreeMap::new(),
+        refusal: String::new(),
     };
-    let lines = text.lines().map(str::trim).enumerate();
-    let mut lines = lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
-    let mut checked = 0;
-    while let Some((number, line)) = lines.next() {
-        let (_, expected) = lines.next().expect("every line has its result");
-        let expected = expected.strip_prefix("=>").expect("a result begins with =>").trim();
-        let result = runner.execute_line(line);
-        if result.trim_end() != expected {
-            return Err(format!("{name}:{}: {line}\n  => {result}, not {expected}", number + 1));
-        }
-        checked += 1;
-    }
-    assert!(checked > 0, "{name} is empty");
-    audit::verify(runner.world.state.audit(), &runner.world.audit_head())
-        .map_err(|error| format!("{name}: the audit log is invalid: {error:?}"))?;
-    Ok(runner.world)
+    runner.run_lines(name, parts.next().unwrap_or_default())?;
+    let failures: Vec<_> = parts
+        .filter_map(|case| runner.clone().run_lines(name, case).err())
+        .collect();
+    failures
+        .is_empty()
+        .then_some(runner.world)
+        .ok_or_else(|| failures.join("\n"))
 }
 
+#[derive(Clone)]
 struct ScenarioRunner {
     world: World,
+    branch: Branch,
     /// Request IDs by the names that the scenario gives them.
     names: BTreeMap<String, String>,
+    /// The message of the last rejection.
+    refusal: String,
 }
 
 impl ScenarioRunner {
+    fn run_lines(&mut self, name: &str, lines: &[(usize, &str)]) -> Result<(), String> {
+        assert!(
+            lines.iter().any(|(_, line)| line.contains("=>")),
+            "{name} expects nothing"
+        );
+        let mut lines = lines.iter().peekable();
+        while let Some((number, line)) = lines.next() {
+            let below = lines.next_if(|(_, next)| next.starts_with("=>"));
+            let line = format!("{line} {}", below.map_or("", |(_, next)| next));
+            let (steps, expected) = line
+                .split_once("=>")
+                .map_or((&*line, None), |(it, end)| (it, Some(end.trim())));
+            let mut steps = steps.split("; ").peekable();
+            while let Some(step) = steps.next() {
+                let result = self.execute_line(step);
+                let with_message = format!("{result}: {}", self.refusal);
+                let is_refused = result.starts_with("refused ");
+                let is_expected = expected
+                    .filter(|_| steps.peek().is_none())
+                    .map_or(!is_refused, |expected| {
+                        glob_matches(expected, result.trim_end())
+                            || (is_refused && glob_matches(expected, &with_message))
+                    });
+                if !is_expected {
+                    let result = if is_refused { with_message } else { result };
+                    let expected = expected.unwrap_or("accepted");
+                    return Err(format!("{name}:{number}: {step}\n  => {result}, not {expected}"));
+                }
+            }
+        }
+        audit::verify(self.world.state.audit(), &self.world.audit_head())
+            .map_err(|error| format!("{name}: the audit log is invalid: {error:?}"))
+    }
+
     fn execute_line(&mut self, line: &str) -> String {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {
             ["at", time, who, verb, target, options @ ..] => {
                 self.world.now = seconds(time.parse().expect("a number of seconds"));
+                self.execute_action(who, verb, target, options)
+            }
+            [who, verb, target, options @ ..] if !QUERIES.contains(who) => {
+                self.world.now = Timestamp::from_millis(self.world.now.as_millis() + 10_000);
                 self.execute_action(who, verb, target, options)
             }
             query => execute_query(&self.world, query, |name| self.id(name)),
@@ -97,12 +162,44 @@ impl ScenarioRunner {
             key: Digest::of(format!("{who} {name}").as_bytes()),
             fingerprint: Digest::of(format!("{who} {verb} {target} {options:?}").as_bytes()),
         });
-        let command = Step::new(who, &target, &options).command(&self.world, verb);
+        let step = Step::new(who, &target, &options);
+        let is_seconded = step.has("seconded");
+        let command = self.build_command(&step, verb);
+        assert_eq!(step.remaining_options(), BTreeMap::new(), "no such options");
+        let Some(command) = command else {
+            return "committed".to_owned();
+        };
         let applied = self.world.propose_idempotent(command, idempotency);
-        if let (Some(name), Some(id)) = (request_option("called="), request_of(&applied)) {
+        self.refusal = applied
+            .result
+            .as_ref()
+            .err()
+            .map(ToString::to_string)
+            .unwrap_or_default();
+        let name = request_option("called=").or((verb == "syncs").then_some(target.as_str()));
+        if let (Some(name), Some(id)) = (name, request_of(&applied)) {
             self.names.insert(name.to_owned(), id);
         }
+        if is_seconded && applied.result.is_ok() {
+            return match request_of(&applied) {
+                Some(id) => self.execute_action("ruth", "approves", &id, &["http"]),
+                None => "refused to second what is no loosening".to_owned(),
+            };
+        }
         format_result(&applied, &self.world.last_events())
+    }
+
+    /// Returns `None` after an action that changes only the branch.
+    fn build_command(&mut self, step: &Step<'_>, verb: &str) -> Option<Command> {
+        match verb {
+            "merges" => step.merge(&mut self.branch, self.world.now),
+            "pushes" => self.branch.files = step.edit_files(&self.branch.files),
+            _ => {
+                let command = step.git_command(&self.world, &self.branch, verb);
+                return Some(command.unwrap_or_else(|| step.command(&self.world, verb)));
+            }
+        }
+        None
     }
 }
 
@@ -150,6 +247,7 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
             let note = request.steps.last().and_then(|step| step.comment.clone());
             note.unwrap_or_default()
         }
+        ["status", name] => git::describe_status(world, &world.request(&id(name)).expect("the request exists")),
         ["deliveries"] => {
             let label = |it: &Delivery| format!("{}:{}@{}", it.event.payload_type(), it.target, it.namespace);
             world.state.deliveries().map(label).collect::<Vec<_>>().join(" ")

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
 use confman_core::digest::Digest;
+use confman_core::effect::{Edit, Effect};
 use confman_core::entry::EntryMeta;
 use confman_core::identity::{HumanPatterns, Identity};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::schema_lineage;
+use confman_core::namespace::{Governance, schema_lineage};
 use confman_core::principal::Actor;
 use confman_core::proposal::{
     AddStampKey, Command, DeleteDraft, DeleteEntry, DeleteNamespace, IssueApiKey, OpenRequest, Precondition, PutDraft,
@@ -16,12 +17,17 @@ use confman_core::proposal::{
 use confman_core::publish_request::{Operation, RequestSpec};
 use confman_core::schema::{KeyRules, Violation};
 use confman_core::state::StateView as _;
-use confman_core::verdict::Verdict;
+use confman_core::verdict::{ReadSet, Verdict};
 use confman_core::warning::Warning;
 use confman_core::webhook::WebhookTarget;
-use confman_testing::builders::{caller, key, path, request_id, seconds, spec, value, webhook_target};
+use confman_testing::builders::{
+    caller, key, path, put_namespace_command, request_id, seconds, settings, spec, value, webhook_target,
+};
 use confman_testing::calls::put_or_delete_spec;
 use confman_testing::world::{World, lineage};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
 use super::step::Step;
 
@@ -83,7 +89,16 @@ impl Step<'_> {
                 path: path(self.target),
                 expected_revision: self.number("revision"),
             }),
-            "describes" => self.describe(actor),
+            "patches" if self.target == "identity" => Command::SetIdentity(SetIdentity {
+                actor,
+                identity: self.patch(&world.cluster().identity),
+            }),
+            "patches" => {
+                let current = world.namespace(self.target).map(|it| it.settings.governance.clone());
+                let governance = self.patch(&current.unwrap_or_else(Governance::inherited));
+                put_namespace_command(self.who, self.target, settings(governance))
+            }
+            "describes" => self.describe(world, actor),
             "stores" => Command::PutSchema(PutSchema {
                 actor,
                 path: path(self.target),
@@ -102,6 +117,28 @@ impl Step<'_> {
             }),
             _ => return None,
         })
+    }
+
+    /// Sets a member of the JSON form of `current` for each option, as in `workflow.approvers.0.count=2`. A value is
+    /// JSON, a time as `@SECONDS`, or text; `null` removes the member.
+    fn patch<T: Serialize + DeserializeOwned>(&self, current: &T) -> T {
+        let mut root = json!(current);
+        for (field, text) in self.remaining_options() {
+            let mut names: Vec<&str> = field.split('.').collect();
+            let last = names.pop().expect("a field");
+            let parent = names
+                .into_iter()
+                .fold(&mut root, |json, name| match name.parse::<usize>() {
+                    Ok(index) => &mut json[index],
+                    Err(_) => &mut json[name],
+                });
+            let time = text.strip_prefix('@').map(|at| seconds(at.parse().expect("seconds")));
+            match time.map_or_else(|| serde_json::from_str(text), |time| Ok(json!(time))) {
+                Ok(Value::Null) => _ = parent.as_object_mut().expect("an object").remove(last),
+                parsed => parent[last] = parsed.unwrap_or_else(|_| text.into()),
+            }
+        }
+        serde_json::from_value(root).expect("the patched settings parse")
     }
 
     fn key_path(&self) -> (NamespacePath, ConfigKey) {
@@ -155,8 +192,12 @@ impl Step<'_> {
         })
     }
 
-    fn describe(&self, actor: Actor) -> Command {
+    fn describe(&self, world: &World, actor: Actor) -> Command {
         let (namespace, key) = self.key_path();
+        let is_final = self.has("final");
+        let lineage = lineage(&world.state, &namespace);
+        let effect = || Effect::compute(&world.state, &lineage, &Edit::Final(&key, is_final));
+        let verdict = self.has("viewed").then(|| verdict_on_views(world, effect()));
         let numbers = self.list("pins").into_iter();
         Command::DescribeEntry(UpdateEntryMetadata {
             actor,
@@ -165,7 +206,7 @@ impl Step<'_> {
             meta: EntryMeta {
                 description: self.option("text").map(str::to_owned),
                 tags: BTreeSet::new(),
-                is_final: self.has("final"),
+                is_final,
                 pins: numbers.map(|number| number.parse().expect("a version")).collect(),
             },
             expected: self.option("over").map_or(Precondition::Any, |text| {
@@ -175,7 +216,7 @@ impl Step<'_> {
                 };
                 Precondition::Digest(Digest::of_canonical(&before))
             }),
-            verdict: None,
+            verdict,
         })
     }
 
@@ -230,6 +271,10 @@ impl Step<'_> {
 
     pub(super) fn request_verdict(&self, world: &World) -> Option<Verdict> {
         let request = world.request(self.target)?;
+        if self.has("viewed") {
+            let effect = request.compute_effect(&world.state, &lineage(&world.state, &request.namespace));
+            return Some(verdict_on_views(world, effect));
+        }
         let key = request.key()?.clone();
         self.verdict(world, &request.namespace, &key)
     }
@@ -274,5 +319,16 @@ impl Step<'_> {
             warnings: self.number("warned").map(|count| (0..count).map(warning).collect()),
             views: None,
         })
+    }
+}
+
+/// The verdict for the option `viewed`: the leader has found the views of `effect` valid.
+pub(super) fn verdict_on_views(world: &World, effect: Result<Option<Effect>, impl std::fmt::Debug>) -> Verdict {
+    let effect = effect.expect("memory is always readable").expect("an effect");
+    let fingerprint = effect.fingerprint(&world.state, &ReadSet::default());
+    let views = json!({"fingerprint": fingerprint.expect("memory is always readable"), "read": {}});
+    Verdict {
+        views: Some(serde_json::from_value(views).expect("validated views")),
+        ..Verdict::default()
     }
 }

@@ -23,6 +23,7 @@ use confman_testing::builders::{
     KEY, caller, claim, cluster_id, http_review_command, initialise, key, nonce, path, put_entry_command, request_id,
     seconds, settings, sign, signing_key, spec, stamp_key, stamped_review_command, subject, user, value,
 };
+use confman_testing::forge::source;
 use confman_testing::world::World;
 
 /// One action line: the user, the target and the options. Options are consumed as they are read, and an unused one
@@ -47,6 +48,10 @@ impl<'a> Step<'a> {
 
     pub(super) fn option(&self, name: &str) -> Option<&'a str> {
         self.options.borrow_mut().remove(name)
+    }
+
+    pub(super) fn remaining_options(&self) -> BTreeMap<&'a str, &'a str> {
+        self.options.take()
     }
 
     pub(super) fn option_or(&self, name: &str, otherwise: &'a str) -> &'a str {
@@ -163,6 +168,7 @@ impl<'a> Step<'a> {
             }),
             ..Governance::inherited()
         };
+        governance.review_rules.pull_requests = self.has("pull-requests").then(source);
         for role in Role::ALL {
             let names = self.list(&role.to_string());
             if !names.is_empty() {
@@ -183,7 +189,7 @@ impl<'a> Step<'a> {
     }
 
     pub(super) fn command(&self, world: &World, verb: &str) -> Command {
-        let command = match verb {
+        match verb {
             "initialises" => self.initialise(world),
             "registers" => self.register(world),
             "retires" => Command::RetireStampKey(RetireStampKey {
@@ -232,10 +238,7 @@ impl<'a> Step<'a> {
             other => self
                 .http_command(world, other)
                 .unwrap_or_else(|| unreachable!("unknown verb {other}")),
-        };
-        let unused = self.options.borrow();
-        assert!(unused.is_empty(), "no such options: {unused:?}");
-        command
+        }
     }
 
     fn initialise(&self, world: &World) -> Command {

@@ -1,0 +1,86 @@
+//! Tests the JSON form of approver rules and `workflow.pullRequests`, and the cluster version that they need. Their
+//! behaviour is in the scenarios `approver-rules.txt` and `pull-request*.txt`.
+
+use confman_core::namespace::Governance;
+use confman_core::proposal::{Command, ReportPullRequestCheck, SetIdentity};
+use confman_core::publish_request::PullRequestCheck;
+use confman_testing::builders::{caller, put_namespace_command, request_id, result_label, settings, workflow};
+use confman_testing::forge::{Branch, forge_identity, source};
+use confman_testing::world::World;
+use serde_json::{Value, json};
+
+fn with_workflow(workflow: &Value) -> Result<Governance, serde_json::Error> {
+    serde_json::from_value(json!({ "workflow": workflow }))
+}
+
+fn rule() -> Value {
+    json!({"keys": ["db.*"], "subjects": ["group:dba"]})
+}
+
+/// Digests and stamps hash this form, so settings without rules must keep it.
+#[test]
+fn rules_are_members_of_workflow_and_absent_when_unset() {
+    let plain = json!({"requireApproval": true, "minApprovers": 1});
+    let mut full = plain.clone();
+    full["approvers"] = json!([{"keys": ["db.*"], "subjects": ["group:dba"], "count": 1}]);
+    full["pullRequests"] = json!({
+        "forge": "git", "repository": "acme/config", "repositoryId": 7, "branch": "main",
+        "files": ["payments.yaml"], "minNativeApprovals": 0,
+    });
+    for (given, written) in [
+        (Value::Null, Value::Null),
+        (json!({}), plain.clone()),
+        (json!({"approvers": [], "pullRequests": null}), plain),
+        (json!({"approvers": [rule()], "pullRequests": source()}), full),
+    ] {
+        let governance = with_workflow(&given).expect("valid settings");
+        let expected = json!({"owner": null, "inherit": true, "roles": {}, "workflow": written});
+        assert_eq!(json!(governance), expected);
+        assert_eq!(with_workflow(&written).expect("valid settings"), governance);
+    }
+}
+
+#[test]
+fn misspelt_or_missing_fields_are_rejected() {
+    for (given, expected) in [
+        (json!({"approver": [rule()]}), "unknown field `approver`"),
+        (json!({"approvers": [{"key": "a"}]}), "unknown field `key`"),
+        (json!({"approvers": [{"keys": ["a"]}]}), "missing field `subjects`"),
+        (json!({"pullRequests": {"forge": "git"}}), "missing field `repository`"),
+    ] {
+        let error = with_workflow(&given).expect_err("invalid settings").to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn rules_without_workflow_are_rejected() {
+    let mut governance = with_workflow(&json!({"approvers": [rule()]})).expect("valid settings");
+    governance.workflow = None;
+    let result = World::new().apply(put_namespace_command("root", "/web", settings(governance)));
+    assert_eq!(result_label(&result), "InvalidField");
+}
+
+/// The leader proposes no command that needs a higher version than the cluster has.
+#[test]
+fn new_settings_and_commands_need_cluster_version_3() {
+    let put = |workflow| put_namespace_command("root", "/web", settings(with_workflow(&workflow).expect("settings")));
+    let (actor, identity) = (caller("root"), forge_identity());
+    let report = ReportPullRequestCheck {
+        request_id: request_id("r1"),
+        check: PullRequestCheck::NotCovered(String::new()),
+    };
+    for (command, version) in [
+        (put(json!({"approvers": []})), 1),
+        (put(json!({"approvers": [rule()]})), 3),
+        (put(json!({"pullRequests": source()})), 3),
+        (Command::SetIdentity(SetIdentity { actor, identity }), 3),
+        (
+            Branch::default().verify_command(&World::with_request(workflow(1)), "r1"),
+            3,
+        ),
+        (Command::ReportPullRequestCheck(report), 3),
+    ] {
+        assert_eq!(command.min_cluster_version(), version, "{command:?}");
+    }
+}
