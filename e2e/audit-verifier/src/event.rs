@@ -6,6 +6,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::json::{self, Members as _};
+use super::pull_request::PullRequest;
 use super::terms::Terms;
 
 pub(super) enum Line {
@@ -62,6 +63,7 @@ pub(super) struct Workflow {
     pub(super) set_size: Option<u64>,
     pub(super) set_position: Option<u64>,
     pub(super) terms: Option<Terms>,
+    pub(super) pull_request: Option<PullRequest>,
 }
 
 impl Line {
@@ -169,6 +171,7 @@ impl Workflow {
             set_size: workflow.optional_number("setSize")?,
             set_position: workflow.optional_number("setPosition")?,
             terms: workflow.member("terms").map(Terms::from_json).transpose()?,
+            pull_request: workflow.member("pullRequest").map(PullRequest::from_json).transpose()?,
         })
     }
 }

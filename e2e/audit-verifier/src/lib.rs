@@ -2,11 +2,13 @@
 //! code with the product, so that a bug there is not repeated here.
 //!
 //! `verify` parses each line (`event`), checks the hash chain (`chain`), and checks versions and approvals (`rules`,
-//! `undo`).
+//! `approvals`, `undo`).
 
+mod approvals;
 mod chain;
 mod event;
 mod json;
+mod pull_request;
 mod rules;
 mod terms;
 mod undo;

@@ -5,8 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
+use super::approvals::{Approvals, is_person};
 use super::event::{Event, Workflow, canonical_hash};
+use super::pull_request::{PullRequest, PullRequestId};
 use super::undo::UndoTracker;
+
+const NODES: &str = "user:system:confman-node";
 
 #[derive(Default)]
 pub(super) struct Rules {
@@ -18,6 +22,8 @@ pub(super) struct Rules {
     requests: BTreeMap<String, Request>,
     set: Option<PublishedSet>,
     undos: UndoTracker,
+    /// Each namespace with the pull requests that have published there.
+    used_pull_requests: BTreeSet<(String, PullRequestId)>,
     pub(super) checked: u64,
     pub(super) unreviewed: u64,
     pub(super) unchecked: u64,
@@ -42,10 +48,7 @@ struct PublishedSet {
 struct Request {
     digest: String,
     target: (String, Option<String>),
-    contributors: BTreeSet<String>,
-    required: u64,
-    /// For each approver, their principal and login names.
-    approvers: Vec<BTreeSet<String>>,
+    approvals: Approvals,
     has_ended: bool,
 }
 
@@ -82,7 +85,10 @@ impl Rules {
         self.undos.check_complete(event, &mut violations);
         match (event.action.as_str(), &event.workflow) {
             ("request.submitted", Some(workflow)) => self.on_submitted(event, workflow, &mut violations),
-            ("request.approved", Some(workflow)) => self.on_approved(event, workflow, &mut violations),
+            ("request.approved", Some(workflow)) => match &workflow.pull_request {
+                Some(pull) => self.on_verified(event, workflow, pull, &mut violations),
+                None => self.on_approved(event, workflow, &mut violations),
+            },
             ("request.rejected" | "request.withdrawn" | "request.superseded", Some(workflow)) => {
                 self.on_ended(event, workflow, &mut violations);
             }
@@ -115,9 +121,7 @@ impl Rules {
         let request = Request {
             digest: workflow.digest.clone(),
             target: event_target(event),
-            contributors,
-            required: required.max(minimum),
-            approvers: Vec::new(),
+            approvals: Approvals::new(&event.principal, contributors, required.max(minimum)),
             has_ended: !is_pending,
         };
         if self.requests.insert(workflow.request_id.clone(), request).is_some() {
@@ -148,30 +152,37 @@ impl Rules {
         if request.target.0 != event.namespace || (request.target != event_target(event) && !is_part_of_set) {
             violations.push(format!("is about another key than request {id}"));
         }
-        request.contributors.extend(workflow.contributors.iter().cloned());
-        request.required = request.required.max(workflow.required_approvals.unwrap_or(0));
+        let approvals = &mut request.approvals;
+        approvals.contributors.extend(workflow.contributors.iter().cloned());
+        approvals.required = approvals.required.max(workflow.required_approvals.unwrap_or(0));
         Some(request)
     }
 
     fn on_approved(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
         let approver = &event.principal;
-        let is_person = is_person(approver);
-        if !is_person {
+        if !is_person(approver) {
             violations.push(format!("{approver} is no person and approves"));
         }
-        let Some(request) = self.find_request(event, workflow, violations) else {
-            return;
-        };
-        let names: BTreeSet<String> = [approver].into_iter().chain(&event.login).cloned().collect();
-        if !names.is_disjoint(&request.contributors) {
-            violations.push(format!("{approver} approves what they made"));
+        if let Some(request) = self.find_request(event, workflow, violations) {
+            request.approvals.add_native(approver, event.login.as_ref(), violations);
         }
-        let mut earlier = request.approvers.iter_mut();
-        match earlier.find(|other| !names.is_disjoint(other)) {
-            // An approver who lost the role and regained it approves again, but counts only once.
-            Some(existing) => existing.extend(names),
-            None if is_person => request.approvers.push(names),
-            None => {}
+    }
+
+    /// The event's actor approves nothing: the nodes only report what the forge said.
+    fn on_verified(&mut self, event: &Event, workflow: &Workflow, pull: &PullRequest, violations: &mut Vec<String>) {
+        if event.principal != NODES {
+            violations.push(format!(
+                "{} verifies a pull request, which only the nodes do",
+                event.principal
+            ));
+        }
+        if let Some(operation @ ("Govern" | "Rollback")) = workflow.operation.as_deref() {
+            violations.push(format!("a pull request cannot approve a {operation} request"));
+        }
+        if let Some(request) = self.find_request(event, workflow, violations) {
+            request
+                .approvals
+                .add_pull_request(event.position.index, pull, violations);
         }
     }
 
@@ -228,16 +239,16 @@ impl Rules {
             self.unchecked += u64::from(self.has_hidden);
             return;
         };
-        // Approvers who turned out to be contributors do not count.
-        let approvers = request.approvers.iter();
-        let counts = |names: &&BTreeSet<String>| names.is_disjoint(&request.contributors);
-        let counted = approvers.filter(counts).count() as u64;
-        let required = request.required;
         request.has_ended = true;
-        self.checked += 1;
-        if counted < required {
-            violations.push(format!("took effect with {counted} approvals of {required}"));
+        for id in request.approvals.check_enough(violations) {
+            let number = id.2;
+            if !self.used_pull_requests.insert((event.namespace.clone(), id)) {
+                violations.push(format!(
+                    "rests on pull request {number}, which had published here before"
+                ));
+            }
         }
+        self.checked += 1;
     }
 
     /// The digest that approvals of this change must name, or `None` if the event lacks the fields to compute it.
@@ -296,13 +307,4 @@ impl Rules {
 
 fn event_target(event: &Event) -> (String, Option<String>) {
     (event.namespace.clone(), event.key.clone())
-}
-
-/// Whether `principal` is a human: a user of any realm, except the system identities that log in as users.
-fn is_person(principal: &str) -> bool {
-    let Some(user) = principal.strip_prefix("user:") else {
-        return false;
-    };
-    let name = user.split_once('/').map_or(user, |(_, name)| name);
-    !name.starts_with("system:") && name != "kubernetes-admin"
 }

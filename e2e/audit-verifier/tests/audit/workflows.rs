@@ -4,9 +4,12 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use confman_core::audit::{AuditAction, AuditEvent};
-use confman_testing::acts::{History, any_history};
+use confman_core::publish_request::RequestState;
+use confman_testing::acts::any_history;
+use confman_testing::git_history::{GitWorld, any_git_history};
 use confman_testing::history::play;
-use proptest::strategy::{Strategy as _, ValueTree as _};
+use confman_testing::world::World;
+use proptest::strategy::{Strategy, ValueTree as _};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
 use crate::{export, verify_lines};
@@ -15,18 +18,35 @@ use crate::{export, verify_lines};
 const DEFAULT_WORKFLOWS: u64 = 3000;
 
 /// Generates the history for the seed `number`, reproducibly.
-fn seeded_history(number: u64) -> History {
+fn seeded<S: Strategy>(strategy: &S, number: u64) -> S::Value {
     let mut seed = [0; 32];
     seed[..8].copy_from_slice(&number.to_le_bytes());
     let random = TestRng::from_seed(RngAlgorithm::ChaCha, &seed);
     let mut runner = TestRunner::new_with_rng(Config::default(), random);
-    any_history().new_tree(&mut runner).expect("a history").current()
+    strategy.new_tree(&mut runner).expect("a history").current()
+}
+
+/// Plays the history for the seed `number`. Every eighth one has pull requests and approver rules.
+fn play_seeded(number: u64) -> World {
+    if !number.is_multiple_of(8) {
+        return play(&seeded(&any_history(), number));
+    }
+    let (policy, actions) = seeded(&any_git_history(), number);
+    let mut git = GitWorld::new(policy);
+    for action in actions {
+        git.perform(action);
+    }
+    git.world
 }
 
 type Scenario = (&'static str, fn(&AuditEvent) -> bool);
 
 /// Scenarios that must each occur regularly; otherwise the run proves nothing about them.
-const SCENARIOS: [Scenario; 7] = [
+const SCENARIOS: [Scenario; 8] = [
+    (
+        "pull requests that completed the approvals",
+        |event| matches!(&event.workflow, Some(it) if it.pull_request.is_some() && it.state == RequestState::Approved),
+    ),
     (
         "second keys of change sets",
         |event| matches!(&event.workflow, Some(workflow) if workflow.set_position == Some(2)),
@@ -66,9 +86,9 @@ impl Counters {
     fn run_until(&self, target: u64) {
         while self.workflows.load(Ordering::Relaxed) < target {
             let number = self.histories.fetch_add(1, Ordering::Relaxed);
-            let world = play(&seeded_history(number));
+            let world = play_seeded(number);
             let report = verify_lines(&export(&world, |_| true), None);
-            assert_eq!(report.objections, [], "history {number}: {:#?}", seeded_history(number));
+            assert_eq!(report.objections, [], "history {number}: {:#?}", world.state.audit());
             let events = world.state.audit().iter();
             let submitted = events.filter(|event| event.action == AuditAction::RequestSubmitted);
             self.workflows.fetch_add(submitted.count() as u64, Ordering::Relaxed);
