@@ -81,6 +81,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(governance_commands());
     commands.extend(internal_commands());
     commands.extend(undo_and_schedule_commands());
+    commands.extend(super::pull_requests::commands());
     commands
 }
 

@@ -3,6 +3,7 @@
 #![allow(clippy::missing_panics_doc, reason = "test data")]
 
 pub mod commands;
+pub mod pull_requests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,10 +25,9 @@ use confman_core::namespace::{
 use confman_core::outcome::Outcome;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, InitialiseCluster, Precondition, Proposal, PutEntry, Review, ReviewRequest};
-use confman_core::publish_request::Requirements;
 use confman_core::publish_request::{
     Decision, GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec,
-    RequestState, SettingsChange, Step, StepKind, Subject, Terms, UndoRecord,
+    RequestState, Requirements, SettingsChange, Step, StepKind, Subject, Terms, UndoRecord,
 };
 use confman_core::review_rules::ReviewRules;
 use confman_core::schema::KeyRules;

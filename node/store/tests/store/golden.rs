@@ -33,8 +33,8 @@ use confman_store::{
 use confman_store_samples::commands::commands;
 use confman_store_samples::{
     api_key, audit_event, change_set_request, cluster_id, cluster_record, delegations, delivery, draft,
-    governance_request, idempotency, identity, key, meta, namespace, path, position, proposal, put, request,
-    request_id, schema, stamp_key, time, undo_event, undone_request, version,
+    governance_request, idempotency, identity, key, meta, namespace, path, position, proposal, pull_requests, put,
+    request, request_id, schema, stamp_key, time, undo_event, undone_request, version,
 };
 use openraft::EntryPayload;
 use openraft::raft::StreamAppendError;
@@ -147,6 +147,7 @@ fn records_and_keys_match_golden_bytes() {
     check_raft(&mut golden);
     check_rows(&mut golden);
     check_other_rows(&mut golden);
+    check_pull_requests(&mut golden);
     check_files(&mut golden);
     check_wire(&mut golden);
     keys::check(&mut golden);
@@ -359,6 +360,13 @@ fn check_other_rows(golden: &mut Golden) {
         time: time(5),
     };
     golden.check("", &head);
+}
+
+fn check_pull_requests(golden: &mut Golden) {
+    golden.check("forge", &pull_requests::cluster_record());
+    golden.check("review-rules", &pull_requests::namespace());
+    golden.check("verified", &pull_requests::request());
+    golden.check("pull-request", &pull_requests::audit_event());
 }
 
 fn manifest() -> SnapshotManifest {
