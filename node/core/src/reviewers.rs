@@ -128,6 +128,11 @@ pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>
     weakest.unwrap_or(native)
 }
 
+/// Returns whether `request` has verified pull requests, and too few approvals without them.
+pub fn rests_on_pull_requests(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> bool {
+    request.evidence().is_some() && !count_native_approvals(request, lineage, identity).are_enough()
+}
+
 /// Counts the approvals of `pull` together with the `native` ones.
 fn count_with_pull_request(
     request: &PublishRequest,
@@ -136,16 +141,17 @@ fn count_with_pull_request(
     identity: &Identity,
     native: &Approvals,
 ) -> Approvals {
+    let forge_approvals = pull.record.current_approvals(identity);
     let counted_steps = request
         .approvals()
         .filter(|step| resolve_step_authors(identity, step).is_subset(&native.persons));
-    let forge_approvals = pull.record.approvals.iter().map(Approval::from_forge);
+    let forge_approvals = forge_approvals.iter().map(Approval::from_forge);
     let candidates = Candidates {
         approvals: forge_approvals.chain(counted_steps.map(Approval::from_step)).collect(),
         contributors: request
             .contributors
             .iter()
-            .chain(pull.record.mapped_contributors())
+            .chain(pull.record.mapped_contributors(identity))
             .collect(),
         identity,
     };
@@ -216,7 +222,7 @@ fn count_native_approvals(
 ) -> Approvals {
     let candidates = Candidates {
         approvals: request.approvals().map(Approval::from_step).collect(),
-        contributors: contributors(request).collect(),
+        contributors: contributors(request, identity).collect(),
         identity,
     };
     let approvers_with = |has_right: &dyn Fn(&Actor) -> bool| candidates.count(has_right);
@@ -331,7 +337,7 @@ pub(crate) fn can_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespac
 }
 
 /// Everyone who may not approve `request` in Confman, which includes the authors of its pull requests.
-fn contributors(request: &PublishRequest) -> impl Iterator<Item = &Principal> {
+fn contributors<'a>(request: &'a PublishRequest, identity: &'a Identity) -> impl Iterator<Item = &'a Principal> {
     let pulls = request
         .evidence()
         .into_iter()
@@ -339,12 +345,12 @@ fn contributors(request: &PublishRequest) -> impl Iterator<Item = &Principal> {
     request
         .contributors
         .iter()
-        .chain(pulls.flat_map(|pull| pull.record.mapped_contributors()))
+        .chain(pulls.flat_map(move |pull| pull.record.mapped_contributors(identity)))
 }
 
 /// The contributors, resolved under the current aliases.
-fn resolved_contributors(request: &PublishRequest, identity: &Identity) -> BTreeSet<Principal> {
-    contributors(request)
+pub(crate) fn resolved_contributors(request: &PublishRequest, identity: &Identity) -> BTreeSet<Principal> {
+    contributors(request, identity)
         .map(|login| identity.resolve_person(login))
         .collect()
 }
@@ -360,7 +366,7 @@ pub(crate) fn find_contributor_name(
     let names = [identity.resolve_person(login), login.clone()];
     names
         .into_iter()
-        .find(|name| persons.contains(name) || contributors(request).any(|other| other == name))
+        .find(|name| persons.contains(name) || contributors(request, identity).any(|other| other == name))
 }
 
 /// Checks that `login` is provably a different person from all contributors and approvers. The error is the principal
@@ -371,7 +377,7 @@ pub(crate) fn check_distinguishable(
     login: &Principal,
 ) -> Result<(), Principal> {
     let approvers = request.approvals().flat_map(Step::actor_and_login);
-    let others = contributors(request).chain(approvers);
+    let others = contributors(request, identity).chain(approvers);
     let everyone: Vec<_> = others.chain([login]).collect();
     identity.check_comparable(&everyone)
 }

@@ -103,7 +103,7 @@ pub struct PublishHeld {
     pub refusal: Option<String>,
 }
 
-/// What the leader read from the forge about a pending request. Only the leader proposes it, never for a caller.
+/// What the leader read from the forge about an open request. Only the leader proposes it, never for a caller.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct VerifyPullRequests {
@@ -114,7 +114,7 @@ pub struct VerifyPullRequests {
     pub source: Digest,
     /// The manifest at the tip of the branch.
     pub manifest: Manifest,
-    /// The pull requests that [`crate::pull_request::Baseline::cover`] selected.
+    /// The pull requests that [`crate::pull_request::Baseline::cover`] selected; none for an approved request.
     pub pull_requests: Vec<MergedPullRequest>,
     /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
+use crate::identity::Identity;
 use crate::ids::{ConfigKey, Timestamp};
 use crate::principal::Principal;
 
@@ -86,9 +87,24 @@ impl PullRequestCheck {
 }
 
 impl PullRequestRecord {
-    /// The contributors that are known outside the forge. An unmapped account is left out: it can approve nothing, and
-    /// as a name from another realm it would make every approver indistinguishable from it.
-    pub(crate) fn mapped_contributors(&self) -> impl Iterator<Item = &Principal> {
-        self.contributors.iter().filter(|name| name.realm != self.forge)
+    /// The contributors that are known outside the forge under the current aliases. An unmapped account is left out: it
+    /// can approve nothing, and as a name from another realm it would make every approver indistinguishable from it.
+    pub(crate) fn mapped_contributors<'a>(&'a self, identity: &'a Identity) -> impl Iterator<Item = &'a Principal> {
+        let is_mapped = move |name: &&Principal| name.realm != self.forge || identity.aliases.contains_key(*name);
+        self.contributors.iter().filter(is_mapped)
+    }
+
+    /// The approvals whose accounts still have an alias, with the groups that the forge still lists them in.
+    pub(crate) fn current_approvals(&self, identity: &Identity) -> Vec<ForgeApproval> {
+        let forge = identity.forges.iter().find(|forge| forge.name == self.forge);
+        let mapped = self
+            .approvals
+            .iter()
+            .filter(|it| identity.aliases.contains_key(&it.login));
+        let current = mapped.map(|approval| ForgeApproval {
+            groups: &approval.groups & &forge.map(|it| it.groups_of(&approval.principal)).unwrap_or_default(),
+            ..approval.clone()
+        });
+        current.collect()
     }
 }

@@ -13,7 +13,9 @@ use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestSpec, RequestState, Requirements, StepKind, Subject};
 use crate::reviewers::{Approvals, count_approvals, required_in_confman};
+use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
+use crate::webhook::WebhookEvent;
 
 use super::review::Review;
 
@@ -182,4 +184,26 @@ pub(crate) fn supersede_request<V: StateView>(context: &Context<'_, V>, review: 
     journal.record_event(event.comment(Some(note)));
     journal.put(Change::PutRequest(Box::new(request.clone())));
     journal.finish(Outcome::Request(Box::new(request)))
+}
+
+/// Closes an approved request that may no longer be published, although nobody has acted on it.
+pub(crate) fn supersede_approved<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    request: &mut PublishRequest,
+    lineage: &Lineage,
+    mut note: String,
+) -> ApplyResult<(), V> {
+    note.truncate(note.floor_char_boundary(ReviewStatement::MAX_COMMENT_BYTES));
+    let operator = Principal::operator();
+    request.state = RequestState::Superseded;
+    request
+        .steps
+        .push(new_step(context, StepKind::Superseded, &operator, Some(&note)));
+    let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, &operator, &request.namespace);
+    journal.record_event(event.for_request(request).comment(Some(&note)));
+    // No client is waiting for a response, so the webhook is how people learn of the failure.
+    journal.enqueue_webhooks(context, lineage, WebhookEvent::Rejected)?;
+    journal.put(Change::PutRequest(Box::new(request.clone())));
+    Ok(())
 }

@@ -6,20 +6,15 @@
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::inheritance::{effect_of_request, is_frozen};
-use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::steps::new_step;
-use crate::apply::workflow::decide::{require_approvals, stale_reason};
+use crate::apply::journal::Journal;
+use crate::apply::workflow::decide::{require_approvals, stale_reason, supersede_approved};
 use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
-use crate::audit::AuditAction;
 use crate::hold::Hold;
 use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
-use crate::principal::Principal;
 use crate::proposal::PublishHeld;
-use crate::publish_request::{PublishRequest, RequestState, StepKind};
-use crate::stamp::ReviewStatement;
+use crate::publish_request::{PublishRequest, RequestState};
 use crate::state::{Change, StateView};
-use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> ApplyResult<StateUpdate, V> {
     let request = context.load_request(&command.request_id)?;
@@ -122,18 +117,8 @@ fn supersede_held<V: StateView>(
     lineage: &Lineage,
     cause: &str,
 ) -> ApplyResult<StateUpdate, V> {
-    let mut note = format!("not published when due: {cause}");
-    note.truncate(note.floor_char_boundary(ReviewStatement::MAX_COMMENT_BYTES));
-    let operator = Principal::operator();
-    request.state = RequestState::Superseded;
-    request
-        .steps
-        .push(new_step(context, StepKind::Superseded, &operator, Some(&note)));
     let mut journal = Journal::new(context);
-    let event = AuditEventBuilder::new(AuditAction::RequestSuperseded, &operator, &request.namespace);
-    journal.record_event(event.for_request(&request).comment(Some(&note)));
-    // No client is waiting for a response, so the webhook is how people learn of the failure.
-    journal.enqueue_webhooks(context, lineage, WebhookEvent::Rejected)?;
-    journal.put(Change::PutRequest(Box::new(request.clone())));
+    let note = format!("not published when due: {cause}");
+    supersede_approved(context, &mut journal, &mut request, lineage, note)?;
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }

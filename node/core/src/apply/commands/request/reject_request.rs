@@ -1,13 +1,17 @@
 //! Rejects a request. One rejection is final, even from a reviewer who approved earlier.
 
+use std::collections::BTreeMap;
+
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyResult, Context};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::workflow::decide::supersede_approved;
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
-use crate::publish_request::{Decision, RequestState, StepKind};
+use crate::publish_request::{Decision, PublishRequest, RequestState, StepKind};
+use crate::reviewers::rests_on_pull_requests;
 use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
 
@@ -34,8 +38,36 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Rejected)?;
     // Otherwise, submitting the manifest again would have its pull requests overrule the rejection.
     let namespace = lineage.first().filter(|_| request.spec().is_some());
-    let namespace = namespace.and_then(|namespace| namespace.expire_pull_requests(context.time));
-    journal.put_all(namespace.map(Box::new).map(Change::PutNamespace));
+    if let Some(namespace) = namespace.and_then(|namespace| namespace.expire_pull_requests(context.time)) {
+        journal.put(Change::PutNamespace(Box::new(namespace)));
+        supersede_copies(context, &mut journal, &request, &lineage)?;
+    }
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
+}
+
+/// Closes the other requests that wait to publish a part of `rejected` on the strength of pull requests. Any editor can
+/// submit such a copy, and no reviewer in Confman has seen it.
+fn supersede_copies<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    rejected: &PublishRequest,
+    lineage: &Lineage,
+) -> ApplyResult<(), V> {
+    let values: BTreeMap<_, _> = rejected.effective_changes().map(|it| (it.key, it.value)).collect();
+    for id in context.view.open_requests().map_err(ApplyError::Storage)? {
+        let mut other = context.load_request(&id)?;
+        if id != rejected.id
+            && other.state == RequestState::Approved
+            && other.namespace == rejected.namespace
+            && other
+                .effective_changes()
+                .any(|it| values.get(it.key) == Some(&it.value))
+            && rests_on_pull_requests(&other, lineage, &context.cluster()?.identity)
+        {
+            let note = format!("request {}, which makes the same change, was rejected", rejected.id);
+            supersede_approved(context, journal, &mut other, lineage, note)?;
+        }
+    }
+    Ok(())
 }

@@ -8,7 +8,7 @@ use crate::apply::context::{
 use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::approval::{Approved, advance_request, tally_and_set_state};
-use crate::apply::workflow::decide::stale_reason;
+use crate::apply::workflow::decide::{stale_reason, supersede_approved};
 use crate::audit::AuditAction;
 use crate::ids::RequestId;
 use crate::outcome::{Outcome, Rejection};
@@ -16,17 +16,26 @@ use crate::principal::Principal;
 use crate::proposal::{ReportPullRequestCheck, VerifyPullRequests};
 use crate::publish_request::{Evidence, PublishRequest, PullRequestCheck, RequestState};
 use crate::pull_request::{Baseline, MAX_PULL_REQUESTS, ReviewContext};
-use crate::reviewers::current_evidence;
+use crate::reviewers::{current_evidence, resolved_contributors, rests_on_pull_requests};
 use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
+
+/// How far the forge's clock may be ahead. A later merge time would outrank rejections and undos until it has passed.
+const MAX_CLOCK_SKEW_MS: i64 = 60_000;
 
 pub(crate) fn apply<V: StateView>(
     context: &Context<'_, V>,
     command: &VerifyPullRequests,
 ) -> ApplyResult<StateUpdate, V> {
-    let stored = load_pending(context, &command.request_id)?;
+    let stored = context.load_request(&command.request_id)?;
+    if stored.state.is_final() {
+        Err(Rejection::RequestNotPending { state: stored.state })?;
+    }
     check_digest_matches(stored.digest, command.digest)?;
     let lineage = context.existing_lineage(&stored.namespace)?;
+    if stored.state == RequestState::Approved {
+        return recheck_approved(context, stored, &lineage, command);
+    }
     let effect = effect_of_request(context, &stored, &lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
     if let Some(reason) = stale_reason(context, &stored, effect)? {
@@ -59,6 +68,38 @@ pub(crate) fn apply<V: StateView>(
     advance_request(context, journal, approved)
 }
 
+/// Supersedes a request that is waiting to be published if the branch has moved on, as after a revert. A GitOps tool
+/// replaces its own request then, but it may be suspended, and it knows nothing of copies that others submitted.
+fn recheck_approved<V: StateView>(
+    context: &Context<'_, V>,
+    mut request: PublishRequest,
+    lineage: &Lineage,
+    command: &VerifyPullRequests,
+) -> ApplyResult<StateUpdate, V> {
+    let has_same_source = request
+        .evidence()
+        .is_some_and(|evidence| evidence.source == command.source);
+    if !has_same_source || !rests_on_pull_requests(&request, lineage, &context.cluster()?.identity) {
+        Err(Rejection::RequestNotPending { state: request.state })?;
+    }
+    let mut journal = Journal::new(context);
+    if let Err(reason) = load_baseline(context, &request, lineage)?.check_manifest(&command.manifest) {
+        let note = format!("its pull requests no longer approve it: {reason}");
+        supersede_approved(context, &mut journal, &mut request, lineage, note)?;
+    }
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
+}
+
+fn load_baseline<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+) -> ApplyResult<Baseline, V> {
+    let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
+    let baseline = Baseline::load(context.view, request, namespace).map_err(ApplyError::Storage)?;
+    Ok(baseline.map_err(not_covered)?)
+}
+
 /// Stores why a request has no evidence, so that every node can show it. Evidence that still counts is kept.
 pub(crate) fn report<V: StateView>(
     context: &Context<'_, V>,
@@ -72,9 +113,14 @@ pub(crate) fn report<V: StateView>(
         }
     }
     let lineage = context.existing_lineage(&request.namespace)?;
-    let has_evidence = current_evidence(&request, &lineage, &context.cluster()?.identity).is_some();
+    let identity = &context.cluster()?.identity;
+    let has_evidence = current_evidence(&request, &lineage, identity).is_some();
     if has_evidence || request.pull_request_check.as_deref() == Some(&command.check) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
+    }
+    if request.evidence().is_some() {
+        // The evidence no longer counts, but the authors that it names still wrote the change.
+        request.contributors.extend(resolved_contributors(&request, identity));
     }
     request.pull_request_check = Some(Box::new(command.check.clone()));
     let mut journal = Journal::new(context);
@@ -106,8 +152,7 @@ fn build_evidence<V: StateView>(
         .pull_request_source(identity)
         .filter(|(source, forge)| source.digest(forge) == command.source)
         .ok_or_else(|| not_covered("workflow.pullRequests or its forge has changed"))?;
-    let baseline = Baseline::load(context.view, request, namespace).map_err(ApplyError::Storage)?;
-    let baseline = baseline.map_err(not_covered)?;
+    let baseline = load_baseline(context, request, lineage)?;
     let pulls = command.pull_requests.iter();
     let candidates: Vec<_> = pulls.map(|pull| (pull.merged_at, &pull.change)).collect();
     let mut coverage = baseline.cover(&command.manifest, &candidates).map_err(not_covered)?;
@@ -127,6 +172,12 @@ fn build_evidence<V: StateView>(
     let mut pull_requests = Vec::new();
     for (index, pull) in command.pull_requests.iter().enumerate() {
         let Some(keys) = coverage.remove(&index) else { continue };
+        if pull.merged_at.as_millis() > context.time.as_millis().saturating_add(MAX_CLOCK_SKEW_MS) {
+            let number = pull.number;
+            Err(not_covered(format!(
+                "pull request {number} has a merge time in the future; check the clocks"
+            )))?;
+        }
         for key in baseline.unpruned_keys(&command.manifest, &pull.change) {
             if context.live_head(&request.namespace, key)?.is_some() {
                 let number = pull.number;
