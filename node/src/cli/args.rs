@@ -122,7 +122,8 @@ pub struct RunArgs {
     #[arg(long, env = "CONFMAN_SEALING_KEYS")]
     pub sealing_keys: Option<PathBuf>,
     /// Directory with the credentials of each forge in `identity.forges`: `NAME/token`, or for a GitHub App `NAME/appId`,
-    /// `NAME/installationId` and `NAME/privateKey`. Read on each use.
+    /// `NAME/installationId` and `NAME/privateKey`. If `NAME/url` exists, they are sent only to a forge with that URL.
+    /// Read on each use.
     #[arg(long, env = "CONFMAN_FORGE_SECRETS_DIR")]
     pub forge_secrets_dir: Option<PathBuf>,
     /// Cluster ID. The operator uses the UID of the `ConfmanCluster`.

@@ -135,11 +135,18 @@ async fn every_way_of_merging_publishes() {
         repository.update_branch(number, "eve");
         repository.merge(&[number], Merge);
     };
+    let rebased: Act = |repository| {
+        let number = repository.open_approved(&[("b", 4)]);
+        merge_approved(repository, "c", 3);
+        repository.force_push(number, &[("b", 4)]);
+        repository.merge(&[number], Squash);
+    };
     for (act, numbers) in [
         (several_merges, &[2, 1, 3][..]),
         (merge_queue, &[4, 5, 6]),
         (revert, &[7]),
         (updated_branch, &[9, 8]),
+        (rebased, &[11, 10]),
     ] {
         assert_eq!(harness.wait_published(&harness.sync(id, act).await).await, numbers);
     }
@@ -150,7 +157,8 @@ async fn every_way_of_merging_publishes() {
 async fn pull_request_without_a_valid_approval_publishes_nothing() {
     let harness = Harness::start(1).await;
     // Each follows Pat's approval of pull request 1.
-    let cases: [(&str, Act); 7] = [
+    let cases: [(&str, Act); 8] = [
+        ("pat approved other content", |it| it.force_push(1, &[("a", 2)])),
         ("pat approved other content", |it| it.push(1, "eve", &[("a", 2)])),
         ("before the base branch changed", |it| it.retarget_to_main(1)),
         ("pat had their review dismissed", |it| it.dismiss_last_review(1)),
@@ -193,13 +201,58 @@ async fn pull_request_without_a_valid_approval_publishes_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs GitHub's API description; run `make github`"]
+async fn approval_counts_only_for_the_diff_against_the_branch_at_that_time() {
+    let harness = Harness::start(1).await;
+    let cases: [(&str, Act); 4] = [
+        ("pushed later", |it| it.land_first_commit(2, Some(1))),
+        ("pushed in the same second", |it| it.land_first_commit(2, Some(0))),
+        ("first parent of the merge", |it| it.land_first_commit(2, None)),
+        ("earlier pushes unknown", |it| {
+            it.land_first_commit(2, Some(1));
+            it.activity.drain(..it.activity.len() - 1);
+        }),
+    ];
+    for (case, act) in cases {
+        let id = harness.add_repository().await;
+        let first = harness.sync(id, |it| merge_approved(it, "a", 1)).await;
+        harness.wait_published(&first).await;
+        // Pat sees no change of `a`. Once the first commit is on the branch, the same head changes it from 1 to 9.
+        let request = harness.sync(id, |repository| {
+            repository.push_to_main(&[("a", 9)]);
+            repository.open("eve", &[("a", 1)]);
+            repository.push(2, "eve", &[("a", 9)]);
+            repository.review(2, "pat", "APPROVED");
+            act(repository);
+            repository.merge(&[2], Merge);
+        });
+        let evidence = harness.wait(&request.await, PENDING, &["not counted: pat"]).await;
+        assert_eq!(evidence["items"][0]["approvers"], json!([]), "{case}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
+async fn credentials_for_another_url_are_not_sent() {
+    let harness = Harness::start(1).await;
+    harness.set_secret("url", "https://git.example");
+    let request = sync_approved(&harness).await;
+    harness
+        .wait(&request, PENDING, &[UNAVAILABLE, "meant for another url"])
+        .await;
+    assert_eq!(harness.exchanges(|_| true).len(), 0);
+    harness.set_secret("url", &harness.github.url);
+    harness.wait_published(&request).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
 async fn later_pages_are_read_and_rechecks_are_conditional() {
     let harness = Harness::start(1).await;
     let request = harness.sync(harness.add_repository().await, |repository| {
         repository.open_approved(&[("a", 1)]);
         for _ in 0..100 {
-            repository.review(1, "pam", "COMMENTED");
-            repository.push(1, "eve", &[]);
+            repository.within_next_second(|it| it.review(1, "pam", "COMMENTED"));
+            repository.within_next_second(|it| it.push(1, "eve", &[]));
         }
         repository.review(1, "pat", "CHANGES_REQUESTED");
         repository.merge(&[1], Squash);
@@ -271,7 +324,7 @@ async fn failing_forge_only_delays_and_leaves_ordinary_review_working() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs GitHub's API description; run `make github`"]
-async fn pull_request_with_more_commits_than_github_lists_publishes_nothing() {
+async fn fixed_limits_leave_the_request_not_covered() {
     let harness = Harness::start(1).await;
     let request = harness.sync(harness.add_repository().await, |repository| {
         repository.open_approved(&[("a", 1)]);
@@ -279,7 +332,18 @@ async fn pull_request_with_more_commits_than_github_lists_publishes_nothing() {
         repository.merge(&[1], Squash);
     });
     harness
-        .wait(&request.await, PENDING, &[UNAVAILABLE, "every commit"])
+        .wait(&request.await, PENDING, &["NotCovered", "250 commits"])
+        .await;
+
+    let request = harness.sync(harness.add_repository().await, |repository| {
+        merge_approved(repository, "a", 1);
+        for _ in 0..500 {
+            let number = repository.open("eve", &[]);
+            repository.merge(&[number], Squash);
+        }
+    });
+    harness
+        .wait(&request.await, PENDING, &["NotCovered", "the 500 most"])
         .await;
 }
 

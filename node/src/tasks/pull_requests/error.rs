@@ -32,7 +32,9 @@ impl CheckError {
                 "does not find a commit or pull request; the credentials must be able to read the repository's \
                  contents and pull requests"
             }
-            Self::TooLarge => "sent a response that is too large",
+            Self::TooLarge => {
+                return PullRequestCheck::NotCovered("a response of the forge is too large to read".to_owned());
+            }
         };
         PullRequestCheck::ForgeUnavailable(truncate(&format!("forge {forge} {predicate}"), limit))
     }

@@ -9,30 +9,38 @@ mod files;
 mod gitea;
 mod github;
 mod model;
+mod pushes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use confman_core::digest::Digest;
 use confman_core::identity::{Forge, ForgeKind};
+use confman_core::ids::Timestamp;
 use confman_core::pull_request::{ForgeReview, ForgeUser, Manifest, ManifestChange, MergedPullRequest, ReviewDecision};
 use confman_core::review_rules::PullRequestSource;
 use parking_lot::Mutex;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use self::api::{Api, Pages};
 use self::cache::Cache;
 use self::client::Client;
 pub(super) use self::model::PullRequest;
 use self::model::{Account, ChangedFile, Commit, Id, ObjectId, Refs};
+use self::pushes::{Pushes, TipRange};
 use super::error::{CheckError, Result, optional};
 use crate::egress::EgressProxy;
 use crate::telemetry::metrics::Metrics;
+use crate::time::now;
 
 /// Pull requests are large objects and slow to list, and the first few usually suffice.
 const PULL_REQUESTS_PER_PAGE: usize = 25;
 /// GitHub lists no more commits of a pull request, and does not say that it left some out.
 const MAX_COMMITS: usize = 250;
+/// How long after a merge a push that is missing from the forge's record is still expected.
+const RECORDING_MS: i64 = 60_000;
 
 /// The connections to the cluster's forges.
 pub(crate) struct Forges {
@@ -100,6 +108,11 @@ pub(super) struct Repository<'a> {
 
 impl Repository<'_> {
     pub(super) async fn manifest_at_tip(&self) -> Result<Manifest> {
+        Ok(self.read_tip().await?.1)
+    }
+
+    /// Returns the ID of the commit at the tip of the branch, and its manifest.
+    pub(super) async fn read_tip(&self) -> Result<(String, Manifest)> {
         let branch = &self.source.branch;
         let tip = optional(self.resolve(&format!("heads/{branch}")).await)?.ok_or_else(|| {
             CheckError::NotCovered(format!(
@@ -108,7 +121,17 @@ impl Repository<'_> {
                 self.source.repository
             ))
         })?;
-        files::read_manifest(&self.api, self.source, &tip).await
+        let manifest = files::read_manifest(&self.api, self.source, &tip).await?;
+        Ok((tip.into(), manifest))
+    }
+
+    /// Returns what was remembered under `key` with the same settings, if the cache still has it.
+    pub(super) fn recall<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
+        self.api.recall(&format!("{key} {:?}", self.source))
+    }
+
+    pub(super) fn remember(&self, key: &str, value: &impl Serialize) {
+        self.api.remember(&format!("{key} {:?}", self.source), value);
     }
 
     /// The closed pull requests, most recently updated first. Older Gitea versions ignore the filter by branch.
@@ -141,7 +164,7 @@ impl Repository<'_> {
             }
         };
         let base = match self.api.kind() {
-            ForgeKind::Github => self.merge_base(pull, &commit, &commit).await?,
+            ForgeKind::Github => self.base_at_merge(pull, &commit, &commit).await?,
             ForgeKind::Gitea => pull.recorded_base()?,
         };
         let diff = self.diff(&base, &commit).await?;
@@ -152,29 +175,58 @@ impl Repository<'_> {
     pub(super) async fn describe(&self, pull: &PullRequest, change: Change) -> Result<MergedPullRequest> {
         let history = async {
             match self.api.kind() {
-                ForgeKind::Github => github::read_history(&self.api, pull, self.source.repository_id).await,
-                ForgeKind::Gitea => gitea::read_history(&self.api, pull, self.source.repository_id).await,
+                ForgeKind::Github => github::read_history(&self.api, pull).await,
+                ForgeKind::Gitea => gitea::read_history(&self.api, pull).await,
             }
         };
         let (mut history, committers) = tokio::try_join!(history, self.committers(pull, &change.commit))?;
+        let (api, last, approved_at) = (&self.api, &change.commit, history.first_approval());
+        let is_from_fork = !pull.head.is_in(self.source.repository_id);
+        let pushes = match api.kind() {
+            kind if is_from_fork => Pushes::new(kind),
+            ForgeKind::Github => github::read_pushes(api, pull, last, approved_at).await?,
+            ForgeKind::Gitea => gitea::read_pushes(api, pull, last, approved_at).await?,
+        };
+        let pushers = pushes.pushers(pull, last);
+        let mut is_established = pushers.is_some();
         history.reviews.sort_by_key(|(review, _)| review.submitted_at);
         let mut reviews = Vec::<ForgeReview>::new();
         for (mut review, commit) in history.reviews.into_iter().rev() {
             let is_latest = reviews.iter().all(|later| later.user.id != review.user.id);
             if let Some(commit) = commit.filter(|_| is_latest && review.decision == ReviewDecision::Approved) {
-                review.change = self.reviewed_change(pull, &change, &commit).await?;
+                review.change = match self
+                    .reviewed_change(pull, last, &pushes, review.submitted_at, &commit)
+                    .await
+                {
+                    Err(CheckError::NotFound | CheckError::NotCovered(_)) => None,
+                    digest => Some(digest?),
+                };
+                is_established &= review.change.is_some();
             }
             reviews.push(review);
         }
         reviews.reverse();
+        let (merge_commit, merged_at) = (pull.merge_commit()?, history.merged_at.unwrap_or_default());
+        let is_recorded = pushes
+            .base
+            .iter()
+            .any(|push| push.after.as_ref() == Some(&merge_commit));
+        let is_recent = now().as_millis() - merged_at.as_millis() < RECORDING_MS;
+        if !is_established && !is_from_fork && approved_at.is_some() && !is_recorded && is_recent {
+            let predicate = format!(
+                "does not list the merge of pull request {} in its activity yet",
+                pull.number
+            );
+            return Err(CheckError::Unavailable(predicate));
+        }
         Ok(MergedPullRequest {
             number: pull.number,
             commit: change.commit.into(),
-            merge_commit: pull.merge_commit()?.into(),
-            merged_at: pull.merged_at.unwrap_or_default(),
+            merge_commit: merge_commit.into(),
+            merged_at,
             change: change.diff,
             author: Account::to_user(pull.user.as_ref()),
-            pushers: history.pushers.map(distinct),
+            pushers: pushers.map(|pushers| distinct([pushers, history.pushers].concat())),
             committers,
             retargeted_at: history.retargeted_at,
             reviews,
@@ -197,7 +249,7 @@ impl Repository<'_> {
         let listing = async {
             let mut pages = self.api.pages::<ChangedFile>(&path, &[], usize::MAX);
             match pages.next().await {
-                Err(CheckError::TooLarge) => Ok(None),
+                Err(CheckError::TooLarge | CheckError::NotFound) => Ok(None),
                 page => Ok(page?.filter(|files| !files.is_empty() && !pages.has_next())),
             }
         };
@@ -207,24 +259,53 @@ impl Repository<'_> {
     }
 
     /// Finds where `commit` left the branch as it was before the merge. Afterwards, the branch may contain `commit`.
-    async fn merge_base(&self, pull: &PullRequest, last: &ObjectId, commit: &ObjectId) -> Result<ObjectId> {
+    ///
+    /// Whoever pushes a merge commit chooses its parents, so this says nothing about what a reviewer saw.
+    async fn base_at_merge(&self, pull: &PullRequest, last: &ObjectId, commit: &ObjectId) -> Result<ObjectId> {
         let finding = async {
             let merge_commit = pull.merge_commit()?;
             let branch = if merge_commit == *last {
                 // After a fast-forward, the first parent may belong to the pull request.
                 pull.recorded_base()?
             } else {
-                let path = format!("git/commits/{merge_commit}");
-                let merged: Commit = self.api.get(&path, self.commit_query()).await?;
-                merged.parents.into_iter().next().ok_or(CheckError::NotFound)?.sha
+                let parents = self.parents(&merge_commit).await?;
+                parents.into_iter().next().ok_or(CheckError::NotFound)?
             };
-            match self.api.kind() {
-                ForgeKind::Github => github::merge_base(&self.api, &branch, commit).await,
-                ForgeKind::Gitea => gitea::merge_base(&self.api, &branch, commit).await,
-            }
+            self.merge_base(&branch, commit).await
         };
         let key = format!("merge base of {commit} in {}", pull.number);
         self.api.memoize(&key, finding).await
+    }
+
+    async fn merge_base(&self, branch: &ObjectId, commit: &ObjectId) -> Result<ObjectId> {
+        let finding = async {
+            match self.api.kind() {
+                ForgeKind::Github => github::merge_base(&self.api, branch, commit).await,
+                ForgeKind::Gitea => gitea::merge_base(&self.api, branch, commit).await,
+            }
+        };
+        let key = format!("merge base of {commit} and {branch}");
+        self.api.memoize(&key, finding).await
+    }
+
+    /// Finds the merge base of `commit` that holds for the whole range of tips. `NotFound` if it may have moved.
+    async fn base_within(&self, (from, to): TipRange<'_>, commit: &ObjectId) -> Result<ObjectId> {
+        let base = self.merge_base(to, commit).await?;
+        let is_fixed = if let Some(from) = from {
+            self.merge_base(from, commit).await? == base
+        } else {
+            // Only a root commit rules out an earlier merge base.
+            self.parents(&base).await?.is_empty()
+        };
+        is_fixed.then_some(base).ok_or(CheckError::NotFound)
+    }
+
+    async fn parents(&self, commit: &ObjectId) -> Result<Vec<ObjectId>> {
+        let found: Commit = self
+            .api
+            .get(&format!("git/commits/{commit}"), self.commit_query())
+            .await?;
+        Ok(found.parents.into_iter().map(|parent| parent.sha).collect())
     }
 
     async fn diff(&self, base: &ObjectId, commit: &ObjectId) -> Result<ManifestChange> {
@@ -233,30 +314,54 @@ impl Repository<'_> {
         Ok(ManifestChange::between(&before?, &after?))
     }
 
-    /// The digest of the change that a reviewer saw at `commit`; `None` if that is gone or was no valid manifest.
-    async fn reviewed_change(&self, pull: &PullRequest, merged: &Change, commit: &ObjectId) -> Result<Option<Digest>> {
-        if *commit == merged.commit {
-            return Ok(Some(merged.diff.digest()));
+    /// The digest of the change that a reviewer of `commit` saw, against the branch as it was `at` the review. A merge
+    /// base moves when commits of the pull request reach the branch, which alters the diff without a new commit.
+    ///
+    /// `NotFound` unless every state that the two branches may have been in gives the same change.
+    async fn reviewed_change(
+        &self,
+        pull: &PullRequest,
+        last: &ObjectId,
+        pushes: &Pushes,
+        at: Timestamp,
+        commit: &ObjectId,
+    ) -> Result<Digest> {
+        let tips = pushes.tips_at(at, commit, &pull.merge_commit()?);
+        let tips = tips.ok_or(CheckError::NotFound)?;
+        let (mut heads, mut diffs) = (BTreeSet::from([commit]), Vec::new());
+        if self.api.kind() == ForgeKind::Github {
+            // After a force push, GitHub may move a review to the new commit, which belongs to a later base.
+            if pushes.first_push(commit).is_some_and(|push| push.at > at) {
+                heads.clear();
+                diffs.push((self.base_at_merge(pull, last, commit).await?, commit));
+            }
+            heads.extend(pushes.heads_at(at).ok_or(CheckError::NotFound)?);
         }
-        let diff = async {
-            self.diff(&self.merge_base(pull, &merged.commit, commit).await?, commit)
-                .await
-        };
-        match diff.await {
-            Err(CheckError::NotFound | CheckError::NotCovered(_)) => Ok(None),
-            diff => Ok(Some(diff?.digest())),
+        for head in heads {
+            for tip in &tips {
+                diffs.push((self.base_within(*tip, head).await?, head));
+            }
         }
+        diffs.dedup();
+        let mut digests = Vec::new();
+        for (base, head) in diffs {
+            digests.push(self.diff(&base, head).await?.digest());
+        }
+        digests.dedup();
+        digests.pop().filter(|_| digests.is_empty()).ok_or(CheckError::NotFound)
     }
 
     async fn committers(&self, pull: &PullRequest, last: &ObjectId) -> Result<Vec<ForgeUser>> {
         let path = format!("pulls/{}/commits", pull.number);
         let commits: Vec<Commit> = self.api.list(&path, self.commit_query()).await?;
-        let is_capped = self.api.kind() == ForgeKind::Github && commits.len() >= MAX_COMMITS;
-        if is_capped || commits.iter().all(|commit| commit.sha != *last) {
-            return Err(CheckError::unavailable(format!(
-                "does not list every commit of pull request {}; review the request in Confman",
-                pull.number
-            )));
+        let number = pull.number;
+        if self.api.kind() == ForgeKind::Github && commits.len() >= MAX_COMMITS {
+            let reason = format!("pull request {number} has {MAX_COMMITS} commits or more, and GitHub lists no more");
+            return Err(CheckError::NotCovered(reason));
+        }
+        if commits.iter().all(|commit| commit.sha != *last) {
+            let predicate = format!("does not list every commit of pull request {number}");
+            return Err(CheckError::Unavailable(predicate));
         }
         let accounts = commits.iter().flat_map(|commit| [&commit.author, &commit.committer]);
         let users = accounts.map(|account| Account::to_user(account.as_ref()));

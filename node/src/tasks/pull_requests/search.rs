@@ -2,24 +2,73 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
 use confman_core::pull_request::{Baseline, Coverage, MAX_PULL_REQUESTS, Manifest, ManifestChange, MergedPullRequest};
+use serde::{Deserialize, Serialize};
 
 use super::error::{CheckError, Result};
 use super::forge::{Change, PullRequest, Repository};
+use crate::time::now;
 
 /// The most closed pull requests that one check reads.
 const MAX_LISTED: usize = 500;
+/// How long the forge's lists get to catch up before a failed search is believed.
+const SETTLING_MS: i64 = 3 * 60_000;
+/// How long a failed search is believed then. A pull request can be marked as merged without moving the branch.
+const REUSE_MS: i64 = 10 * 60_000;
+
+/// A search that found no evidence, and that would read the same pages again while the branch and the request stay.
+#[derive(Serialize, Deserialize)]
+struct FailedSearch {
+    first_at: Timestamp,
+    last_at: Timestamp,
+    /// Pull requests of which one has unknown pushers, or why none cover the request.
+    result: std::result::Result<Vec<MergedPullRequest>, String>,
+}
+
+impl FailedSearch {
+    fn is_reusable(&self, now: Timestamp) -> bool {
+        let [first, last, now] = [self.first_at, self.last_at, now].map(Timestamp::as_millis);
+        last - first >= SETTLING_MS && (0..REUSE_MS).contains(&(now - last))
+    }
+}
 
 /// Returns the manifest at the tip of the branch, and the pull requests that account for the request.
 pub(super) async fn find_pull_requests(
     repository: &Repository<'_>,
     baseline: &Baseline,
 ) -> Result<(Manifest, Vec<MergedPullRequest>)> {
-    let manifest = repository.manifest_at_tip().await?;
+    let (tip, manifest) = repository.read_tip().await?;
     baseline.check_manifest(&manifest).map_err(CheckError::NotCovered)?;
+    let key = format!("search at {tip} for {}", Digest::of(format!("{baseline:?}").as_bytes()));
+    let result = match repository.recall::<FailedSearch>(&key) {
+        Some(failed) if failed.is_reusable(now()) => failed.result,
+        failed => {
+            let result = match search(repository, baseline, &manifest).await {
+                Ok(pulls) if pulls.iter().all(|pull| pull.pushers.is_some()) => return Ok((manifest, pulls)),
+                Err(CheckError::NotCovered(reason)) => Err(reason),
+                other => Ok(other?),
+            };
+            let failed = FailedSearch {
+                first_at: failed.map_or_else(now, |failed| failed.first_at),
+                last_at: now(),
+                result,
+            };
+            repository.remember(&key, &failed);
+            failed.result
+        }
+    };
+    Ok((manifest, result.map_err(CheckError::NotCovered)?))
+}
+
+async fn search(
+    repository: &Repository<'_>,
+    baseline: &Baseline,
+    manifest: &Manifest,
+) -> Result<Vec<MergedPullRequest>> {
     let mut candidates = Vec::new();
-    let coverage = walk_back(repository, baseline, &manifest, &mut candidates).await?;
+    let coverage = walk_back(repository, baseline, manifest, &mut candidates).await?;
     if coverage.len() > MAX_PULL_REQUESTS {
         let reason = format!("the change comes from more than {MAX_PULL_REQUESTS} pull requests");
         return Err(CheckError::NotCovered(reason));
@@ -30,7 +79,7 @@ pub(super) async fn find_pull_requests(
             selected.push(repository.describe(&pull, change).await?);
         }
     }
-    Ok((manifest, selected))
+    Ok(selected)
 }
 
 /// Adds the pull requests that changed the manifest to `candidates`, newest first, until they cover the request.
@@ -52,9 +101,8 @@ async fn walk_back(
     );
     while !order.is_complete() {
         if order.seen.len() >= MAX_LISTED {
-            return Err(CheckError::unavailable(format!(
-                "lists more than {MAX_LISTED} recently closed pull requests, and the newest do not cover the request; \
-                 review it in Confman"
+            return Err(CheckError::NotCovered(format!(
+                "the {MAX_LISTED} most recently updated closed pull requests do not cover the request, and no more are read"
             )));
         }
         order.add_page(pages.next().await?.unwrap_or_default(), pages.has_next());
@@ -132,6 +180,26 @@ impl MergeOrder {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn failed_search_is_reused_for_ten_minutes_once_it_has_failed_for_three() {
+        let minute = |minutes: i64| Timestamp::from_millis(minutes * 60_000);
+        for (last, now, expected) in [
+            (0, 5, false),
+            (2, 3, false),
+            (3, 4, true),
+            (3, 12, true),
+            (3, 13, false),
+            (3, 2, false),
+        ] {
+            let failed = FailedSearch {
+                first_at: minute(0),
+                last_at: minute(last),
+                result: Err(String::new()),
+            };
+            assert_eq!(failed.is_reusable(minute(now)), expected, "{last} {now}");
+        }
+    }
 
     #[test]
     fn merge_order_waits_until_no_newer_merge_can_follow() {

@@ -48,6 +48,8 @@ pub(super) struct Repository {
     clock: i64,
     commits: Vec<Commit>,
     main: usize,
+    /// The pushes to `main`, oldest first.
+    pub(super) activity: Vec<Value>,
     pulls: Vec<Pull>,
 }
 
@@ -58,9 +60,11 @@ impl Repository {
             clock: 0,
             commits: Vec::new(),
             main: 0,
+            activity: Vec::new(),
             pulls: Vec::new(),
         };
         repository.commit(vec![], Values::new(), "eve", "eve");
+        repository.record_main("branch_creation", 1);
         repository
     }
 
@@ -106,6 +110,34 @@ impl Repository {
         self.move_head(number, pusher, commit);
     }
 
+    /// Replaces the commits with one on top of `main`. The reviews move along, as they can on GitHub.
+    pub(super) fn force_push(&mut self, number: usize, changes: &[(&'static str, i64)]) {
+        self.pull(number).head = self.main;
+        self.push(number, "eve", changes);
+        let head = self.head(number);
+        for review in &mut self.pull(number).reviews {
+            review["commit_id"] = head.clone().into();
+        }
+    }
+
+    pub(super) fn push_to_main(&mut self, changes: &[(&'static str, i64)]) {
+        let values = self.values().into_iter().chain(changes.iter().copied()).collect();
+        self.main = self.commit(vec![self.main], values, "eve", "eve");
+        self.record_main("push", self.clock);
+    }
+
+    /// Moves `main` to the pull request's first commit, in a push `delay` seconds after the last action. Without a
+    /// delay, the commit arrives with the next merge, as the first parent of a merge commit that Eve pushes herself.
+    pub(super) fn land_first_commit(&mut self, number: usize, delay: Option<i64>) {
+        let head = self.pull(number).head;
+        self.main = self.commits_between(self.main, head)[0];
+        self.pull(number).base_commit = self.main;
+        if let Some(delay) = delay {
+            self.clock += delay;
+            self.record_main("push", self.clock);
+        }
+    }
+
     /// Presses "Update branch", which merges `main` into the pull request.
     pub(super) fn update_branch(&mut self, number: usize, user: &'static str) {
         let head = self.pull(number).head;
@@ -145,9 +177,17 @@ impl Repository {
                 self.main = self.commit(parents, self.merged_values(step), author, "web-flow");
             }
             self.pull(number).merged = Some((at, self.main));
+            self.record_main("pr_merge", at);
             self.add_event(number, "merged");
             self.add_activity(number, "pat", "branch_deletion", &sha('0', 0));
         }
+    }
+
+    /// Runs an action without advancing the clock, since nodes refuse a merge that is far in the future.
+    pub(super) fn within_next_second(&mut self, act: impl FnOnce(&mut Self)) {
+        let clock = self.clock;
+        act(self);
+        self.clock = clock;
     }
 
     /// Returns the time of an action on a pull request.
@@ -176,9 +216,12 @@ impl Repository {
     }
 
     fn add_activity(&mut self, number: usize, actor: &str, kind: &str, after: &str) {
-        let activity = json!({"ref": format!("refs/heads/change-{number}"), "activity_type": kind, "after": after,
-            "actor": account(actor), "timestamp": time(self.tick(number))});
-        self.pull(number).activity.push(activity);
+        let (at, branch) = (self.tick(number), format!("change-{number}"));
+        record_push(&mut self.pull(number).activity, &branch, actor, kind, after, at);
+    }
+
+    fn record_main(&mut self, kind: &str, at: i64) {
+        record_push(&mut self.activity, "main", "eve", kind, &sha('c', self.main), at);
     }
 
     fn add_event(&mut self, number: usize, event: &str) {
@@ -242,7 +285,7 @@ impl Repository {
             ["issues", number, "events"] => ("/issues/{issue_number}/events", pull(number).map(|it| json!(it.events))),
             ["activity"] => {
                 let own = self.pulls.iter().filter(|pull| !pull.is_from_fork);
-                let newest_first = own.flat_map(|pull| &pull.activity).rev();
+                let newest_first = own.flat_map(|pull| &pull.activity).chain(&self.activity).rev();
                 let selected = newest_first.filter(|it| query.get("ref").is_none_or(|name| it["ref"] == **name));
                 ("/activity", Some(selected.cloned().collect()))
             }
@@ -329,6 +372,16 @@ impl Repository {
         };
         pulls.into_iter().map(describe).collect()
     }
+}
+
+fn record_push(activity: &mut Vec<Value>, branch: &str, actor: &str, kind: &str, after: &str, at: i64) {
+    let before = activity
+        .last()
+        .map_or_else(|| sha('0', 0).into(), |last| last["after"].clone());
+    activity.push(
+        json!({"ref": format!("refs/heads/{branch}"), "activity_type": kind, "before": before, "after": after,
+        "actor": account(actor), "timestamp": time(at)}),
+    );
 }
 
 /// The ID of a commit (`c`), or of its directory (`d`) or blob (`b`).

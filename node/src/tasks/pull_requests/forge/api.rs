@@ -73,13 +73,24 @@ impl<'a> Api<'a> {
         key: &str,
         compute: impl Future<Output = Result<T>>,
     ) -> Result<T> {
-        let key = format!("{} {} {key}", self.source.repository_id, self.url("", &[]));
-        if let Some(value) = self.cache.get(&key) {
+        if let Some(value) = self.recall(key) {
             return Ok(value);
         }
         let value = Box::pin(compute).await?;
-        self.cache.insert(key, &value);
+        self.remember(key, &value);
         Ok(value)
+    }
+
+    pub(super) fn recall<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
+        self.cache.get(&self.cache_key(key))
+    }
+
+    pub(super) fn remember(&self, key: &str, value: &impl Serialize) {
+        self.cache.insert(self.cache_key(key), value);
+    }
+
+    fn cache_key(&self, key: &str) -> String {
+        format!("{} {} {key}", self.source.repository_id, self.url("", &[]))
     }
 
     /// Starts a list, with pages of `size` items or the forge's maximum.
@@ -159,11 +170,16 @@ impl<T: Serialize + DeserializeOwned> Pages<'_, T> {
         self.next.is_some()
     }
 
+    /// Whether there is a next page within the limit.
+    pub(super) const fn can_continue(&self) -> bool {
+        self.has_next() && self.count < MAX_PAGES
+    }
+
     pub(in crate::tasks::pull_requests) async fn next(&mut self) -> Result<Option<Vec<T>>> {
         let Some(url) = self.next.take() else { return Ok(None) };
         if self.count == MAX_PAGES {
-            let predicate = format!("sent a list of more than {MAX_PAGES} pages; review the request in Confman");
-            return Err(CheckError::Unavailable(predicate));
+            let reason = format!("a list on the forge has more than {MAX_PAGES} pages");
+            return Err(CheckError::NotCovered(reason));
         }
         let reply: Reply<Option<Vec<T>>> = match self.api.revalidate(url).await {
             Err(CheckError::NotFound) if self.count > 0 => Err(CheckError::unavailable("sent a truncated list")),

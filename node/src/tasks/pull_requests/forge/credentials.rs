@@ -30,6 +30,15 @@ pub(super) struct App {
 pub(super) async fn read(secrets_dir: Option<&Path>, forge: &Forge) -> Result<Credentials> {
     let dir = secrets_dir.map(|dir| dir.join(&forge.name));
     let read = |key: &'static str| read_file(dir.as_deref(), key);
+    // Files change at once, while a new URL waits for a second root admin.
+    let url = read("url").await?;
+    if url.is_some_and(|url| url.trim_end_matches('/') != forge.url) {
+        return Err(CheckError::unavailable(format!(
+            "has credentials that are meant for another url than {}, so they are not sent; approve the pending change \
+             of identity.forges and let the pods restart, or correct {}/url below --forge-secrets-dir",
+            forge.url, forge.name
+        )));
+    }
     if let Some(token) = read("token").await? {
         let is_valid = token.bytes().all(|byte| byte.is_ascii_graphic());
         let credentials = is_valid.then_some(Credentials::Token(token));

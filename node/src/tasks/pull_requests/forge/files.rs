@@ -97,12 +97,18 @@ async fn find_entry(api: &Api<'_>, tree: &ObjectId, name: &str) -> Result<Option
     let path = format!("git/trees/{tree}");
     // Only Gitea splits a large tree into pages.
     let pages = if api.kind() == ForgeKind::Gitea { MAX_PAGES } else { 1 };
+    let truncated = || CheckError::unavailable("sent a truncated list of a directory's files");
     for page in 1..=pages {
         let number = page.to_string();
         let query = Vec::from_iter((page > 1).then_some(("page", number.as_str())));
-        let listing: Tree = api
-            .memoize(&format!("{path} {page}"), api.get_once(&path, &query))
-            .await?;
+        // Only a complete answer may be cached, and on GitHub a truncated one has no further pages.
+        let reading = async {
+            let listing: Tree = api.get_once(&path, &query).await?;
+            (pages > 1 || !listing.truncated)
+                .then_some(listing)
+                .ok_or_else(truncated)
+        };
+        let listing = api.memoize(&format!("{path} {page}"), reading).await?;
         let entries = listing.tree.unwrap_or_default();
         let is_last = !listing.truncated || (page > 1 && entries.is_empty());
         let entry = entries.into_iter().find(|entry| entry.path == name);
@@ -110,7 +116,8 @@ async fn find_entry(api: &Api<'_>, tree: &ObjectId, name: &str) -> Result<Option
             return Ok(entry);
         }
     }
-    Err(CheckError::unavailable("sent a truncated list of a directory's files"))
+    let reason = format!("a directory above the files of workflow.pullRequests has more than {pages} pages of entries");
+    Err(CheckError::NotCovered(reason))
 }
 
 async fn read_blob(api: &Api<'_>, entry: &Entry) -> Result<Vec<u8>> {

@@ -1,12 +1,14 @@
-//! What only Gitea and Forgejo do their own way: merge bases, and a pull request's timeline.
+//! What only Gitea and Forgejo do their own way: merge bases, a pull request's timeline, and the activity feed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::identity::ForgeKind;
 use confman_core::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::api::{Api, MAX_PAGES};
 use super::model::{Account, Commit, History, ObjectId, PullRequest, Review};
+use super::pushes::{GITEA_LAG_MS, Push, PushKind, Pushes};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
 /// Without these, Gitea computes a diff and checks a signature for every commit.
@@ -20,6 +22,36 @@ struct Event {
     created_at: Timestamp,
     #[serde(default)]
     review_id: u64,
+}
+
+/// An item of the repository's activity feed.
+#[derive(Serialize, Deserialize)]
+struct Action {
+    id: u64,
+    op_type: String,
+    /// Whose feed the item belongs to. Older versions list one copy for each watcher.
+    user_id: i64,
+    act_user_id: i64,
+    act_user: Option<Account>,
+    ref_name: String,
+    /// For a push, [`PushContent`] as JSON.
+    content: String,
+    created: Timestamp,
+}
+
+#[derive(Deserialize)]
+struct PushContent {
+    #[serde(rename = "HeadCommit")]
+    head: PushedCommit,
+    /// Ends in `/BEFORE...AFTER`.
+    #[serde(rename = "CompareURL")]
+    compare_url: String,
+}
+
+#[derive(Deserialize)]
+struct PushedCommit {
+    #[serde(rename = "Sha1")]
+    id: ObjectId,
 }
 
 /// Gitea has no endpoint for a merge base. It is the newest parent at which the commits that `branch` lacks end.
@@ -44,7 +76,7 @@ async fn list_commits(api: &Api<'_>, from: &ObjectId, without: &ObjectId) -> Res
     api.list("commits", &[&range[..], &WITHOUT_DIFFS].concat()).await
 }
 
-pub(super) async fn read_history(api: &Api<'_>, pull: &PullRequest, repository_id: u64) -> Result<History> {
+pub(super) async fn read_history(api: &Api<'_>, pull: &PullRequest) -> Result<History> {
     let reviews: Vec<Review> = api.list(&format!("pulls/{}/reviews", pull.number), &[]).await?;
     let timeline = read_timeline(api, pull.number).await?;
     let events = |kind: &'static str| timeline.iter().filter(move |event| event.kind == kind);
@@ -57,8 +89,10 @@ pub(super) async fn read_history(api: &Api<'_>, pull: &PullRequest, repository_i
     let pushers = events("pull_push").map(|event| Account::to_user(event.user.as_ref()));
     Ok(History {
         reviews: reviews.collect(),
-        pushers: pull.head.is_in(repository_id).then(|| pushers.collect()),
+        pushers: pushers.collect(),
         retargeted_at: events("change_target_branch").map(|event| event.created_at).max(),
+        // After a manual merge, the pull request's `merged_at` is the author date of a commit, which anyone can choose.
+        merged_at: events("merge_pull").map(|event| event.created_at).min(),
     })
 }
 
@@ -66,15 +100,120 @@ pub(super) async fn read_history(api: &Api<'_>, pull: &PullRequest, repository_i
 /// page therefore marks the end only after the merge.
 async fn read_timeline(api: &Api<'_>, number: u32) -> Result<Vec<Event>> {
     let (path, mut timeline) = (format!("issues/{number}/timeline"), Vec::<Event>::new());
+    let mut is_at_end = false;
     for page in 1..=MAX_PAGES {
         let events: Option<Vec<Event>> = api.get(&path, &[("limit", "50"), ("page", &page.to_string())]).await?;
         let events = events.unwrap_or_default();
-        if events.is_empty() && timeline.iter().any(|event| event.kind == "merge_pull") {
+        is_at_end = events.is_empty();
+        if is_at_end && timeline.iter().any(|event| event.kind == "merge_pull") {
             return Ok(timeline);
         }
         timeline.extend(events);
     }
-    Err(CheckError::unavailable(format!(
-        "does not list the whole timeline of pull request {number}; review the request in Confman"
-    )))
+    Err(if is_at_end {
+        CheckError::unavailable(format!("does not list the whole timeline of pull request {number}"))
+    } else {
+        CheckError::NotCovered(format!(
+            "the timeline of pull request {number} has more than {MAX_PAGES} pages"
+        ))
+    })
+}
+
+/// Reads the activity feed back to the head branch's creation, and to the base branch's last push before `approved_at`.
+///
+/// The timeline cannot replace it: that has no pushes from before the pull request was opened or while it was closed,
+/// and a force push deletes the earlier ones.
+pub(super) async fn read_pushes(
+    api: &Api<'_>,
+    pull: &PullRequest,
+    last: &ObjectId,
+    approved_at: Option<Timestamp>,
+) -> Result<Pushes> {
+    let head = pull
+        .head
+        .label
+        .as_ref()
+        .filter(|_| pull.head.name.starts_with("refs/pull/"));
+    let head = head.unwrap_or(&pull.head.name);
+    let mut pages = api.pages::<Action>("activities/feeds", &[], usize::MAX);
+    let (mut actions, mut pushes) = (BTreeMap::new(), Pushes::new(ForgeKind::Gitea));
+    while !(pushes.spans_head(pull, last) && pushes.spans_base(approved_at)) && pages.can_continue() {
+        let page = pages.next().await?.unwrap_or_default();
+        // The feed is sorted only by second, so the next page may have more of this page's last second.
+        let partial = page.last().map(|action| action.created).filter(|_| pages.has_next());
+        actions.extend(page.into_iter().map(|action| (action.id, action)));
+        let complete = || actions.values().filter(|action| Some(action.created) > partial);
+        (pushes.base, pushes.head) = (to_pushes(complete(), &pull.base.name), to_pushes(complete(), head));
+    }
+    Ok(pushes)
+}
+
+/// Gitea records a branch's creation as an action without content. The first push follows, unless it was a rename.
+fn to_pushes<'a>(oldest_first: impl Iterator<Item = &'a Action>, branch: &str) -> Vec<Push> {
+    let (name, mut pushes) = (format!("refs/heads/{branch}"), Vec::<Push>::new());
+    for action in oldest_first.filter(|it| it.ref_name == name && it.user_id == it.act_user_id) {
+        let kind = match action.op_type.as_str() {
+            "commit_repo" if action.content.is_empty() => PushKind::Creation,
+            "commit_repo" => PushKind::Update,
+            "delete_branch" => PushKind::Deletion,
+            _ => continue,
+        };
+        let content = serde_json::from_str::<PushContent>(&action.content).ok();
+        let range = content.as_ref().and_then(|it| it.compare_url.rsplit('/').next());
+        let push = Push {
+            kind,
+            before: range.and_then(|range| ObjectId::parse(range.split_once("...")?.0).ok()),
+            after: content.map(|content| content.head.id),
+            at: action.created,
+            pusher: Account::to_user(action.act_user.as_ref()),
+            sequence: action.id,
+        };
+        let is_its_creation = |last: &&mut Push| {
+            (last.kind, kind) == (PushKind::Creation, PushKind::Update)
+                && last.after.is_none()
+                && last.pusher == push.pusher
+                && push.at.as_millis() - last.at.as_millis() <= GITEA_LAG_MS
+        };
+        match pushes.last_mut().filter(is_its_creation) {
+            Some(creation) => creation.after = push.after,
+            None => pushes.push(push),
+        }
+    }
+    pushes
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn feed_yields_one_push_for_each_move_of_the_branch() {
+        let content = |before: &str, after: &str| {
+            let [before, after] = [before, after].map(|digit| digit.repeat(40));
+            json!({"HeadCommit": {"Sha1": after}, "CompareURL": format!("a/b/compare/{before}...{after}")}).to_string()
+        };
+        let feed = [
+            ("commit_repo", "topic", 1, 1, String::new()),
+            ("commit_repo", "topic", 1, 1, content("9", "a")),
+            ("commit_repo", "topic", 1, 7, content("9", "a")),
+            ("commit_repo", "other", 2, 2, content("a", "c")),
+            ("commit_repo", "topic", 2, 2, content("a", "b")),
+            ("delete_branch", "topic", 1, 1, String::new()),
+            ("commit_repo", "topic", 1, 1, String::new()),
+            ("commit_repo", "topic", 2, 2, content("c", "d")),
+        ];
+        let actions = feed.map(|(op_type, branch, actor, owner, content)| {
+            let json = json!({"id": 1, "op_type": op_type, "user_id": owner, "act_user_id": actor, "content": content,
+                "act_user": {"id": actor}, "ref_name": format!("refs/heads/{branch}"), "created": Timestamp::default()});
+            serde_json::from_value::<Action>(json).expect("an action")
+        });
+        let show = |push: &Push| {
+            let [before, after] = [&push.before, &push.after].map(|id| id.as_ref().map_or("", ObjectId::as_str));
+            format!("{before:.1}>{after:.1}:{}", push.pusher.id)
+        };
+        let pushes: Vec<_> = to_pushes(actions.iter(), "topic").iter().map(show).collect();
+        assert_eq!(pushes, [">a:1", "a>b:2", ">:1", ">:1", "c>d:2"]);
+    }
 }

@@ -92,11 +92,11 @@ pub(in crate::tasks::pull_requests) struct PullRequest {
 }
 
 impl PullRequest {
-    /// Opened at second 10, with `last` as its last commit.
+    /// Opened at second 10.
     #[cfg(test)]
     pub(in crate::tasks::pull_requests) fn example(number: u32, merged_at: Option<i64>, updated_at: i64) -> Self {
         let time = |seconds: i64| Timestamp::from_millis(seconds * 1000);
-        let branch = serde_json::json!({"ref": "main", "sha": "last"});
+        let branch = serde_json::json!({"ref": "main", "sha": ""});
         let json = serde_json::json!({
             "number": number, "created_at": time(10), "merged_at": merged_at.map(time), "updated_at": time(updated_at),
             "head": branch, "base": branch,
@@ -121,6 +121,8 @@ pub(super) struct Branch {
     pub(super) name: String,
     /// Empty on Gitea if the branch is gone.
     pub(super) sha: String,
+    /// On Gitea, the name that the branch had before it was deleted.
+    pub(super) label: Option<String>,
     repo: Option<Id>,
 }
 
@@ -210,6 +212,16 @@ impl Review {
 /// What happened to a pull request while it was open.
 pub(super) struct History {
     pub(super) reviews: Vec<(ForgeReview, Option<ObjectId>)>,
-    pub(super) pushers: Option<Vec<ForgeUser>>,
+    /// The pushers that the pull request's own events name, which may not be all.
+    pub(super) pushers: Vec<ForgeUser>,
     pub(super) retargeted_at: Option<Timestamp>,
+    pub(super) merged_at: Option<Timestamp>,
+}
+
+impl History {
+    pub(super) fn first_approval(&self) -> Option<Timestamp> {
+        let reviews = self.reviews.iter().map(|(review, _)| review);
+        let approvals = reviews.filter(|review| review.decision == ReviewDecision::Approved);
+        approvals.map(|review| review.submitted_at).min()
+    }
 }

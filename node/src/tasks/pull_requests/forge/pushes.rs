@@ -1,0 +1,228 @@
+//! What a forge's record of pushes proves: who pushed to a pull request, and where its branches were at a review.
+//!
+//! Commits cannot prove either, because whoever pushes them chooses their authors, dates and parents.
+
+use confman_core::identity::ForgeKind;
+use confman_core::ids::Timestamp;
+use confman_core::pull_request::ForgeUser;
+
+use super::model::{ObjectId, PullRequest};
+
+/// Gitea records a push from a queue, so its time can be this much too late.
+pub(super) const GITEA_LAG_MS: i64 = 30_000;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PushKind {
+    Creation,
+    Update,
+    Deletion,
+}
+
+pub(super) struct Push {
+    pub(super) kind: PushKind,
+    pub(super) before: Option<ObjectId>,
+    pub(super) after: Option<ObjectId>,
+    pub(super) at: Timestamp,
+    pub(super) pusher: ForgeUser,
+    /// Orders the pushes to different branches. Always 0 on GitHub.
+    pub(super) sequence: u64,
+}
+
+/// The tip of a branch between two recorded pushes. The ends differ if pushes are missing from the record, and the
+/// first is `None` if the record does not go back that far.
+pub(super) type TipRange<'a> = (Option<&'a ObjectId>, &'a ObjectId);
+
+/// The latest pushes to the two branches of a pull request, oldest first.
+pub(super) struct Pushes {
+    forge: ForgeKind,
+    pub(super) base: Vec<Push>,
+    pub(super) head: Vec<Push>,
+}
+
+impl Pushes {
+    pub(super) const fn new(forge: ForgeKind) -> Self {
+        Self {
+            forge,
+            base: Vec::new(),
+            head: Vec::new(),
+        }
+    }
+
+    /// Whether older pushes to the head branch can add nothing.
+    pub(super) fn spans_head(&self, pull: &PullRequest, last: &ObjectId) -> bool {
+        let is_start = |push: &Push| push.kind == PushKind::Creation && push.at <= pull.created_at;
+        self.head.iter().any(is_start) || self.pushers(pull, last).is_some()
+    }
+
+    /// Whether the pushes to the base branch go back to before the first approval, if there is one.
+    pub(super) fn spans_base(&self, approved_at: Option<Timestamp>) -> bool {
+        approved_at.is_none_or(|at| self.base.iter().any(|push| push.at < at))
+    }
+
+    /// Returns who pushed from the head branch's creation to its merge at `last`; `None` unless all of that is recorded.
+    ///
+    /// A branch's name can be reused, and a branch can be deleted and restored while its pull request exists.
+    pub(super) fn pushers(&self, pull: &PullRequest, last: &ObjectId) -> Option<Vec<ForgeUser>> {
+        let merged_at = pull.merged_at?;
+        let is_last = |push: &Push, by| push.after.as_ref() == Some(last) && push.at <= by;
+        let end = self.head.iter().rposition(|push| is_last(push, merged_at));
+        let end = end.or_else(|| {
+            self.head
+                .iter()
+                .position(|push| is_last(push, self.with_lag(merged_at)))
+        })?;
+        let is_start = |push: &Push| push.kind == PushKind::Creation && push.at <= self.with_lag(pull.created_at);
+        let start = self.head.iter().take(end + 1).rposition(is_start)?;
+        let pushes: Vec<_> = (self.head.iter().enumerate().skip(start))
+            .filter(|(index, push)| push.kind != PushKind::Deletion && (*index <= end || push.at <= merged_at))
+            .collect();
+        // Gitea leaves out the pushes of users who hide their activity, so each push must continue a recorded one.
+        let is_continuation = |(index, push): &(usize, &Push)| {
+            let is_restored = push.kind == PushKind::Creation;
+            let from = if is_restored { &push.after } else { &push.before };
+            from.is_some() && pushes.iter().any(|(other, it)| other != index && it.after == *from)
+        };
+        let is_complete = self.forge == ForgeKind::Github || pushes.iter().skip(1).all(is_continuation);
+        is_complete.then(|| pushes.iter().map(|(_, push)| push.pusher.clone()).collect())
+    }
+
+    /// Returns where the base branch may have been when `commit` was reviewed `at` that time; `None` if unknown.
+    pub(super) fn tips_at(&self, at: Timestamp, commit: &ObjectId, merge: &ObjectId) -> Option<Vec<TipRange<'_>>> {
+        let latest = self.with_lag(at);
+        // What was pushed before the reviewed commit was also pushed before the review.
+        let reviewed = self.first_push(commit).map_or(0, |push| push.sequence);
+        let is_earlier = |push: &&Push| push.at < at || (push.at <= latest && push.sequence < reviewed);
+        let (mut from, mut tips) = (None, Vec::new());
+        if let Some(push) = self.base.iter().take_while(is_earlier).last() {
+            from = Some(push.after.as_ref()?);
+        }
+        for push in self.base.iter().skip_while(is_earlier) {
+            tips.push((from, push.before.as_ref()?));
+            if push.at > latest || push.after.as_ref() == Some(merge) {
+                return Some(tips);
+            }
+            from = Some(push.after.as_ref()?);
+        }
+        None
+    }
+
+    /// Returns where the head branch may have been `at` that second; `None` if unknown.
+    pub(super) fn heads_at(&self, at: Timestamp) -> Option<Vec<&ObjectId>> {
+        let earlier = self.head.iter().rfind(|push| push.at < at);
+        let pushes = earlier.into_iter().chain(self.head.iter().filter(|push| push.at == at));
+        Some(Vec::from_iter(pushes.filter_map(|push| push.after.as_ref()))).filter(|heads| !heads.is_empty())
+    }
+
+    pub(super) fn first_push(&self, commit: &ObjectId) -> Option<&Push> {
+        self.head.iter().find(|push| push.after.as_ref() == Some(commit))
+    }
+
+    fn with_lag(&self, at: Timestamp) -> Timestamp {
+        match self.forge {
+            ForgeKind::Github => at,
+            ForgeKind::Gitea => Timestamp::from_millis(at.as_millis().saturating_add(GITEA_LAG_MS)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_core::identity::ForgeKind::{Gitea, Github};
+
+    use super::super::model::Account;
+    use super::*;
+
+    fn id(digit: &str) -> Option<ObjectId> {
+        ObjectId::parse(&digit.repeat(40)).ok()
+    }
+
+    /// Parses pushes like `15:a>b:2`, which is the second, the commits, and both the pusher and the sequence number.
+    fn parse(text: &str) -> Vec<Push> {
+        let push = |word: &str| {
+            let parts: Vec<_> = word.split([':', '>']).collect();
+            let number = |index: usize| parts.get(index).map_or(0, |it| it.parse::<i64>().expect("a number"));
+            Push {
+                kind: match (parts[1], parts[2]) {
+                    ("", _) => PushKind::Creation,
+                    (_, "") => PushKind::Deletion,
+                    _ => PushKind::Update,
+                },
+                before: id(parts[1]),
+                after: id(parts[2]),
+                at: Timestamp::from_millis(number(0) * 1000),
+                pusher: ForgeUser {
+                    id: number(3),
+                    ..Account::to_user(None)
+                },
+                sequence: number(3).unsigned_abs(),
+            }
+        };
+        text.split_whitespace().map(push).collect()
+    }
+
+    #[test]
+    fn pushers_are_known_only_from_creation_to_merge() {
+        // The pull request was opened at second 10, and merged at second 100 with `f` as its last commit.
+        for (case, forge, head, expected) in [
+            ("deleted pusher", Github, "5:>a:1 15:a>f:0", Some(vec![1, 0])),
+            ("no creation", Github, "15:a>f:1", None),
+            ("no last commit", Github, "5:>a:1", None),
+            ("name reused", Github, "1:>c:2 5:>f:1 101:>b:3", Some(vec![1])),
+            ("restored", Github, "5:>f:2 15:f>:3 16:>f:1", Some(vec![2, 1])),
+            ("restored", Gitea, "5:>f:2 55:f>:3 56:>f:1", Some(vec![2, 1])),
+            ("restored elsewhere", Gitea, "5:>a:2 55:a>:3 56:>f:1", None),
+            ("recorded late", Gitea, "12:>a:1 102:a>f:2 103:f>b:3", Some(vec![1, 2])),
+            ("reordered", Gitea, "5:>a:1 50:b>f:3 50:a>b:2", Some(vec![1, 3, 2])),
+            ("hidden push", Gitea, "5:>a:1 50:b>f:1", None),
+            ("renamed", Gitea, "5:>:1 50:b>f:2", None),
+        ] {
+            let mut pushes = Pushes::new(forge);
+            pushes.head = parse(head);
+            let pushers = pushes.pushers(&PullRequest::example(1, Some(100), 100), &id("f").expect("an ID"));
+            let ids = pushers.map(|users| users.iter().map(|user| user.id).collect());
+            assert_eq!(ids, expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn tips_at_a_review_include_every_candidate() {
+        // The review of `e` was at second 50, and `f` is the merge commit.
+        for (case, forge, base, expected) in [
+            ("moved later", Github, "1:>a 9:a>b 51:b>c 60:c>f", Some("b-b")),
+            ("same second", Github, "9:a>b 50:b>c 50:c>d 60:d>f", Some("b-b c-c d-d")),
+            ("merged at once", Github, "9:a>b 50:b>f 50:f>d", Some("b-b")),
+            ("merged before", Github, "9:a>f 60:f>d", Some("f-f")),
+            ("no earlier push", Github, "60:b>f", Some("?-b")),
+            ("no later push", Github, "9:a>b", None),
+            ("deleted", Github, "9:a> 60:>f", None),
+            (
+                "recorded late",
+                Gitea,
+                "9:a>b:1 55:b>c:6 90:c>d:7 99:d>f:8",
+                Some("b-b c-c"),
+            ),
+            ("older than the commit", Gitea, "9:a>b:1 52:b>c:4 53:c>f:6", Some("c-c")),
+            ("hidden push", Gitea, "9:a>b:1 90:c>f:6", Some("b-c")),
+        ] {
+            let mut pushes = Pushes::new(forge);
+            (pushes.base, pushes.head) = (parse(base), parse(if forge == Gitea { "52:>e:5" } else { "40:>e" }));
+            let [commit, merge] = ["e", "f"].map(|digit| id(digit).expect("an ID"));
+            let show =
+                |(from, to): TipRange<'_>| format!("{:.1}-{:.1}", from.map_or("?", |it| it.as_str()), to.as_str());
+            let tips = pushes.tips_at(Timestamp::from_millis(50_000), &commit, &merge);
+            let tips = tips.map(|tips| tips.into_iter().map(show).collect::<Vec<_>>().join(" "));
+            assert_eq!(tips.as_deref(), expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn heads_at_a_review_include_those_of_the_same_second() {
+        let mut pushes = Pushes::new(Github);
+        pushes.head = parse("5:>a 7:a>b 9:b>c 9:c>");
+        for (seconds, expected) in [(4, None), (6, Some("a")), (7, Some("ab")), (9, Some("bc")), (10, None)] {
+            let heads = pushes.heads_at(Timestamp::from_millis(seconds * 1000));
+            let digits = heads.map(|heads| heads.iter().map(|it| &it.as_str()[..1]).collect::<String>());
+            assert_eq!(digits.as_deref(), expected, "{seconds}");
+        }
+    }
+}
