@@ -2,10 +2,11 @@
 
 use confman_crds::{BackupPlace, ConfmanCluster, RestoreFrom, TlsMode};
 use k8s_openapi::api::core::v1::{
-    Capabilities, ConfigMapVolumeSource, Container, ContainerPort, EnvFromSource, EnvVar, EnvVarSource, HTTPGetAction,
-    KeyToPath, Lifecycle, LifecycleHandler, ObjectFieldSelector, PersistentVolumeClaimVolumeSource, PodSecurityContext,
-    PodSpec, Probe, SeccompProfile, SecretEnvSource, SecretVolumeSource, SecurityContext, SleepAction, Volume,
-    VolumeMount,
+    Capabilities, ConfigMapVolumeSource, Container, ContainerPort, DownwardAPIProjection, DownwardAPIVolumeFile,
+    EnvFromSource, EnvVar, EnvVarSource, HTTPGetAction, KeyToPath, Lifecycle, LifecycleHandler, ObjectFieldSelector,
+    PersistentVolumeClaimVolumeSource, PodSecurityContext, PodSpec, Probe, ProjectedVolumeSource, SeccompProfile,
+    SecretEnvSource, SecretProjection, SecretVolumeSource, SecurityContext, SleepAction, Volume, VolumeMount,
+    VolumeProjection,
 };
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
@@ -28,6 +29,8 @@ const PRE_STOP_SECONDS: i64 = 3;
 
 const CLUSTER_ID_VARIABLE: &str = "CONFMAN_CLUSTER_ID";
 pub(crate) const ENCRYPTION_KEYS_ENTRY: &str = "keys";
+/// The entries of a forge's Secret: a token, or the credentials of a GitHub App.
+const FORGE_ENTRIES: [&str; 4] = ["token", "appId", "installationId", "privateKey"];
 const DATA_DIR: &str = "/var/lib/confman";
 
 /// The name and number of a container port.
@@ -78,6 +81,10 @@ pub(super) fn pod_spec(
     if let Some(volume) = tls_volume(cluster, names) {
         let directory = mount_config(&mut pod, &mut node, volume);
         append(&mut node.env, env_var("CONFMAN_HTTP_TLS_DIR", &directory));
+    }
+    if let Some(volume) = forges_volume(cluster) {
+        let directory = mount_config(&mut pod, &mut node, volume);
+        append(&mut node.env, env_var("CONFMAN_FORGE_SECRETS_DIR", &directory));
     }
     // After a quorum recovery, every pod permanently has the `recover` init container. In the pod at `address`, it
     // turns the surviving volume into the new cluster. In the other pods it moves the lost cluster's data aside, even
@@ -213,6 +220,56 @@ fn tls_volume(cluster: &ConfmanCluster, names: &ClusterNames) -> Option<Volume> 
         ..required_secret(&tls::secret_name(tls, names))
     };
     Some(secret_volume(tls::VOLUME_NAME, source))
+}
+
+/// Builds a volume with one directory for each forge that has a Secret; `None` if none has. The sources are optional, so
+/// a missing Secret or entry blocks no pod.
+///
+/// The file `url` tells the node where the credentials may go, since its own URL for the forge changes only on approval.
+fn forges_volume(cluster: &ConfmanCluster) -> Option<Volume> {
+    let sources =
+        settings::forge_secrets(&cluster.spec)
+            .into_iter()
+            .enumerate()
+            .flat_map(|(index, (forge, (secret, _)))| {
+                let items = FORGE_ENTRIES.map(|entry| KeyToPath {
+                    key: entry.to_owned(),
+                    path: format!("{forge}/{entry}"),
+                    mode: None,
+                });
+                let credentials = VolumeProjection {
+                    secret: Some(SecretProjection {
+                        name: secret.to_owned(),
+                        items: Some(items.into()),
+                        optional: Some(true),
+                    }),
+                    ..VolumeProjection::default()
+                };
+                let file = DownwardAPIVolumeFile {
+                    path: format!("{forge}/url"),
+                    field_ref: Some(ObjectFieldSelector {
+                        api_version: Some("v1".to_owned()),
+                        field_path: format!("metadata.annotations['{}']", settings::forge_url_annotation(index)),
+                    }),
+                    ..DownwardAPIVolumeFile::default()
+                };
+                let url = VolumeProjection {
+                    downward_api: Some(DownwardAPIProjection {
+                        items: Some(vec![file]),
+                    }),
+                    ..VolumeProjection::default()
+                };
+                [credentials, url]
+            });
+    let sources: Vec<_> = sources.collect();
+    (!sources.is_empty()).then(|| Volume {
+        name: "forges".to_owned(),
+        projected: Some(ProjectedVolumeSource {
+            sources: Some(sources),
+            default_mode: None,
+        }),
+        ..Volume::default()
+    })
 }
 
 /// Adds the backup settings to the node's container, and the restore init container if a restore is pending.
@@ -364,6 +421,52 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn each_forge_secret_is_an_optional_directory_with_its_url() {
+        let forge = |name: &str, secret| json!({"name": name, "type": "github", "url": "https://git.example", "secretRef": secret});
+        let forges = [
+            forge("git.corp", json!({"name": "reader"})),
+            forge("public", json!(null)),
+        ];
+        let spec = json!({"rootAdmins": ["user:ada"], "identity": {"forges": forges}});
+        let cluster = ConfmanCluster::new("demo", serde_json::from_value(spec).expect("a spec"));
+        let inputs = ResourceInputs {
+            replicas: 1,
+            storage: &cluster.spec.storage,
+            operator_namespace: "confman-system",
+            server_ca: None,
+            token_issuer: None,
+            cluster_id: "cluster-0",
+            platform_assigns_ids: false,
+            recovery_source: None,
+        };
+        let pod = json!(pod_spec(&cluster, &ClusterNames::for_cluster(&cluster), &inputs).expect("a pod"));
+        let items = ["token", "appId", "installationId", "privateKey"]
+            .map(|key| json!({"key": key, "path": format!("git.corp/{key}")}));
+        let source = json!({"secret": {"name": "reader", "optional": true, "items": items}});
+        let field = json!({"apiVersion": "v1", "fieldPath": "metadata.annotations['confman.io/forge-url-0']"});
+        let url = json!({"downwardAPI": {"items": [{"path": "git.corp/url", "fieldRef": field}]}});
+        let annotations = settings::pod_annotations(&cluster.spec);
+        assert_eq!(annotations["confman.io/forge-url-0"], "https://git.example");
+        let node = &pod["containers"][0];
+        for (list, item) in [
+            (
+                &pod["volumes"],
+                json!({"name": "forges", "projected": {"sources": [source, url]}}),
+            ),
+            (
+                &node["volumeMounts"],
+                json!({"name": "forges", "mountPath": "/etc/confman/forges", "readOnly": true}),
+            ),
+            (
+                &node["env"],
+                json!({"name": "CONFMAN_FORGE_SECRETS_DIR", "value": "/etc/confman/forges"}),
+            ),
+        ] {
+            assert!(list.as_array().is_some_and(|list| list.contains(&item)), "{list}");
+        }
+    }
 
     #[test]
     fn shared_restore_and_backup_claim_is_one_volume() {

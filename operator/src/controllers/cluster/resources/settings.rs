@@ -3,6 +3,8 @@
 //! The digest covers only the spec. A newer operator may generate a different template, but that restarts no pod: pods
 //! pick it up when they are replaced for another reason.
 
+use std::collections::BTreeMap;
+
 use confman_api::digest::Digest;
 use confman_crds::{ConfmanCluster, ConfmanClusterSpec, EgressProxy, KeyDiscovery, Placement, SecretRef, Tracing};
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -47,9 +49,35 @@ pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     };
     remove_fields(settings.get_mut("tls"), &NON_POD_TLS_FIELDS);
     remove_fields(Some(&mut settings), &NON_POD_FIELDS);
+    // The forges' Secrets and their URLs are the only part of `identity` that pods depend on.
+    let forge_secrets = forge_secrets(spec);
+    if !forge_secrets.is_empty() {
+        settings["forgeSecrets"] = json!(forge_secrets);
+    }
     // Sort the keys, so that the digest does not depend on whether `serde_json` has the `preserve_order` feature.
     settings.sort_all_objects();
     hex::encode(Digest::of(settings.to_string().as_bytes()).as_bytes())[..16].to_owned()
+}
+
+/// Maps the name of each forge that has a Secret to the name of that Secret and the forge's URL.
+pub(super) fn forge_secrets(spec: &ConfmanClusterSpec) -> BTreeMap<&str, (&str, &str)> {
+    let forges = spec.identity.iter().flat_map(|identity| &identity.forges);
+    let secrets = forges.filter_map(|forge| {
+        let secret = forge.secret_ref.as_ref()?.name.as_str();
+        Some((forge.name.as_str(), (secret, forge.url.as_str())))
+    });
+    secrets.collect()
+}
+
+/// The pod annotation with the URL of the forge at `index` in [`forge_secrets`]. A forge's name may not fit into a key.
+pub(super) fn forge_url_annotation(index: usize) -> String {
+    format!("confman.io/forge-url-{index}")
+}
+
+pub(super) fn pod_annotations(spec: &ConfmanClusterSpec) -> BTreeMap<String, String> {
+    let forges = forge_secrets(spec).into_values().enumerate();
+    let urls = forges.map(|(index, (_, url))| (forge_url_annotation(index), url.to_owned()));
+    urls.chain([(SETTINGS_ANNOTATION.to_owned(), digest(spec))]).collect()
 }
 
 pub(crate) fn template_matches_spec(spec: &ConfmanClusterSpec, set: &StatefulSet) -> bool {
@@ -230,6 +258,7 @@ mod tests {
             json!({"replicas": 5}),
             json!({"storage": {"size": "20Gi"}}),
             json!({"paused": true}),
+            json!({"identity": {"forges": [{"name": "git", "type": "gitea", "url": "https://git.example"}]}}),
             json!({"prometheus": {"url": "http://prometheus:9090"}}),
             json!({"requests": {"ttlAfterFinished": "72h"}}),
             json!({"serviceAccountAnnotations": {"iam.gke.io/gcp-service-account": "confman"}}),
@@ -252,6 +281,7 @@ mod tests {
             json!({"placement": {"priorityClassName": "important"}}),
             json!({"webhooks": {"allow": ["10.96.0.10/32"]}}),
             json!({"tls": {"mode": "managed"}}),
+            json!({"identity": {"forges": [{"name": "git", "type": "gitea", "url": "https://git.example", "secretRef": {"name": "git"}}]}}),
             json!({"imagePullSecrets": [{"name": "registry"}]}),
             json!({"metadata": {"labels": {"team": "platform"}}}),
             json!({"restoreFrom": {"source": {"url": "s3://backups/confman"}}}),

@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::convert::convert;
 use super::metadata::{Labels, annotations, labels, metadata_with_name, pod_selector};
 use super::pod::pod_spec;
-use super::settings::{self, SETTINGS_ANNOTATION};
+use super::settings;
 use crate::controllers::cluster::model::ResourceInputs;
 use crate::error::Error;
 use crate::names::ClusterNames;
@@ -30,7 +30,6 @@ pub(super) fn stateful_set(
     inputs: &ResourceInputs<'_>,
 ) -> Result<DynamicObject, Error> {
     let deletion_policy: String = convert(&cluster.spec.volumes.unwrap_or_default().deletion_policy)?;
-    let settings = [(SETTINGS_ANNOTATION.to_owned(), settings::digest(&cluster.spec))];
     let mut set: DynamicObject = convert(&StatefulSet {
         metadata: metadata_with_name(&names.cluster),
         spec: Some(StatefulSetSpec {
@@ -49,7 +48,7 @@ pub(super) fn stateful_set(
             template: PodTemplateSpec {
                 metadata: Some(ObjectMeta {
                     labels: Some(pod_labels(cluster, names)),
-                    annotations: Some(annotations(cluster, settings.into())),
+                    annotations: Some(annotations(cluster, settings::pod_annotations(&cluster.spec))),
                     ..ObjectMeta::default()
                 }),
                 spec: Some(pod_spec(cluster, names, inputs)?),
