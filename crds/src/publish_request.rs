@@ -351,6 +351,9 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 1024)))]
     pub unmet_rules: Vec<String>,
+    /// How many more approvals `minNativeApprovals` needs in Confman, besides those of the pull requests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub native_approvals_missing: Option<i32>,
     /// The merged pull requests that made this change, oldest first. Each needs enough approvals by itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]

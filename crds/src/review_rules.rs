@@ -66,4 +66,7 @@ pub struct PullRequestStatus {
     /// The people whose approvals of the pull request counted when it was verified.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub approvers: Vec<String>,
+    /// Why a review does not count, or why the author is not established: at most 16 sentences.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }

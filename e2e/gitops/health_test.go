@@ -37,6 +37,10 @@ var verdicts = map[string]struct{ argo, flux string }{
 	"applied before": {"Healthy", "Current"},
 	"drifted":        {"Degraded", "Failed"},
 	"govern":         {"Suspended", "Current"},
+	"checking":       {"Progressing", "InProgress"},
+	"not covered":    {"Suspended", "Current"},
+	"forge down":     {"Suspended", "Current"},
+	"verified":       {"Healthy", "Current"},
 
 	// The reasons of the Delivered condition.
 	"Queued":          {"Progressing", "InProgress"},

@@ -207,7 +207,7 @@ impl Validator {
                 verdict => held.verdict = verdict?,
             },
             Command::VerifyPullRequests(verify) => {
-                verify.verdict = self.validate_request(view, &verify.request_id, None)?
+                verify.verdict = self.validate_request(view, &verify.request_id, None)?;
             }
             Command::UndoRequest(undo) => {
                 undo.verdict = self.validate_undo(view, &undo.request_id, http_reviewer(&undo.review))?;

@@ -24,6 +24,8 @@ pub(crate) enum Reason {
     ValuesHold, ValuesTooOld, WriteDenied,
     // Reasons of a `PublishRequest`.
     AlreadyApplied, OfAnotherCluster, Submitted, Unreadable, ValueChangedSince, WaitingForPublisher,
+    // Reasons of the `PullRequestVerified` condition.
+    Checking, ForgeUnavailable, NotCovered, Verified,
     // Reasons of a `ConfigSet`.
     Drifted, KeyClaimedTwice, NotPruned, PrunesClaimedKey, Submitting,
     // Reasons of the `Delivered` condition; `DeliveryReason` defines their priority.

@@ -33,6 +33,10 @@ data:
     if is("Ready", "True") then
       return {status = "Healthy", message = found.Ready.message}
     end
+    -- The request may be published in a moment, by the approvals of its pull requests.
+    if is("PullRequestVerified", "Unknown") and found.PullRequestVerified.reason == "Checking" then
+      return {status = "Progressing", message = found.PullRequestVerified.message}
+    end
     -- People decide, and may take their time: nothing is in progress, and nothing is wrong.
     if found.Approved ~= nil then
       return {status = "Suspended", message = found.Approved.message}

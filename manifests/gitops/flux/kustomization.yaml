@@ -32,12 +32,14 @@ spec:
   prune: true
   wait: true
   # Flux knows done, failed and not yet. A request that waits for people is done: Flux has brought it to them.
+  # One whose pull requests are being checked is not, since it may be published in a moment.
   healthCheckExprs:
     - apiVersion: confman.io/v1alpha1
       kind: PublishRequest
       # Flux evaluates inProgress first, so it must not hide a stalled object.
       inProgress: &rollingOut >-
-        status.?conditions.orValue([]).exists(c, c.type == 'Delivered' && c.reason in ['Queued', 'RollingOut', 'Soaking', 'Baking'])
+        status.?conditions.orValue([]).exists(c, c.type == 'Delivered' && c.reason in ['Queued', 'RollingOut', 'Soaking', 'Baking']
+        || c.type == 'PullRequestVerified' && c.reason == 'Checking')
         && !status.conditions.exists(c, c.type == 'Stalled' && c.status == 'True')
       failed: &failed >-
         status.?conditions.orValue([]).exists(c, c.type == 'Stalled' && c.status == 'True'

@@ -131,7 +131,14 @@ impl ReviewRules {
             let what = format!("workflow.pullRequests {what}, for branch {branch} of {repository} on {forge}");
             Some(Loosening::with_content(&what, after))
         });
-        rules.chain(source).collect()
+        // The minimum also binds the pull requests of ancestors, which stay on.
+        let had_minimum = self
+            .pull_requests
+            .as_ref()
+            .is_some_and(|before| before.min_native_approvals > 0);
+        let minimum = (had_minimum && next.pull_requests.is_none())
+            .then(|| Loosening::new("workflow.pullRequests.minNativeApprovals is removed".to_owned()));
+        rules.chain(source).chain(minimum).collect()
     }
 }
 

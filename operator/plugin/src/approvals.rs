@@ -4,14 +4,9 @@
 use confman_api::approval_status::PullRequestState;
 use confman_api::internal::RequestState;
 use confman_api::publish_request::PublishRequestView;
-use confman_crds::{PULL_REQUEST_VERIFIED, PublishRequestStatus};
+use confman_crds::{PULL_REQUEST_VERIFIED, PublishRequestStatus, PullRequestStatus};
+use confman_translate::pull_requests::{describe, to_status};
 use confman_translate::text::escape_unprintable;
-
-use crate::text::comma_separated;
-
-/// Ends the part of the `Approved` condition's message about missing native approvals, which have no status field.
-const NATIVE_SUFFIX: &str = " in Confman, by minNativeApprovals";
-const MISSING_PREFIX: &str = "still needs ";
 
 /// Every line is escaped, line breaks included, so that a forge's text cannot pass for a line of its own.
 #[derive(Debug, PartialEq, Eq)]
@@ -24,65 +19,57 @@ pub(crate) struct ApprovalDetails {
 
 impl ApprovalDetails {
     pub(crate) fn from_status(status: &PublishRequestStatus) -> Self {
-        let condition = |type_: &str| status.conditions.iter().find(|it| it.type_ == type_);
-        let (reason, message) = condition(PULL_REQUEST_VERIFIED).map_or(("", ""), |it| (&it.reason, &it.message));
-        let mut lines = Vec::new();
-        for pull in &status.pull_requests {
-            lines.push(describe_pull_request(&pull.url, &pull.approvers));
-            // Only the condition's message has the notes. They follow the part about their pull request.
-            let is_about = |part: &str, url: &str| part.split(' ').next() == Some(url);
-            let rest = message
-                .split("; ")
-                .skip_while(|part| !is_about(part, &pull.url))
-                .skip(1);
-            let notes = rest.take_while(|part| !status.pull_requests.iter().any(|it| is_about(part, &it.url)));
-            lines.extend(notes_line(&notes.collect::<Vec<_>>().join("; ")));
-        }
-        if status.state.as_deref().and_then(|it| it.parse().ok()) != Some(RequestState::PendingReview) {
-            return Self::new(&lines, &[]);
-        }
-        let state = serde_json::from_value(reason.into()).ok();
-        lines.extend(state.and_then(|state| describe_state(state, message)));
-        let mut parts = condition("Approved").into_iter().flat_map(|it| it.message.split("; "));
-        let native = parts.find_map(|part| {
-            part.strip_prefix(MISSING_PREFIX)?
-                .strip_suffix(NATIVE_SUFFIX)?
-                .parse()
-                .ok()
+        let condition = status.conditions.iter().find(|it| it.type_ == PULL_REQUEST_VERIFIED);
+        let check = condition.and_then(|it| {
+            Some((
+                serde_json::from_value(it.reason.as_str().into()).ok()?,
+                it.message.as_str(),
+            ))
         });
-        let rules = status.unmet_rules.iter().cloned();
-        Self::new(&lines, &rules.chain(native.map(describe_native)).collect::<Vec<_>>())
+        let native = status.native_approvals_missing.and_then(|count| count.try_into().ok());
+        let missing = status.unmet_rules.iter().cloned().chain(native.map(describe_native));
+        let state = status.state.as_deref().and_then(|it| it.parse().ok());
+        Self::new(state, &status.pull_requests, check, missing)
     }
 
     pub(crate) fn from_response(request: &PublishRequestView) -> Self {
-        let (view, mut lines) = (request.pull_requests.as_ref(), Vec::new());
-        for pull in view.iter().flat_map(|view| &view.items) {
-            lines.push(describe_pull_request(&pull.url, &pull.approvers));
-            lines.extend(notes_line(&pull.notes.join("; ")));
-        }
-        if request.state != RequestState::PendingReview {
-            return Self::new(&lines, &[]);
-        }
-        lines.extend(view.and_then(|view| describe_state(view.state, view.message.as_deref().unwrap_or_default())));
-        let review = request.review.as_ref();
+        let (view, review) = (request.pull_requests.as_ref(), request.review.as_ref());
+        let pulls: Vec<_> = view.iter().flat_map(|view| &view.items).map(to_status).collect();
+        let check = view.map(|view| (view.state, view.message.as_deref().unwrap_or_default()));
         let rules = review
             .iter()
             .flat_map(|it| &it.unmet_rules)
             .map(|it| it.message.clone());
         let native = review.and_then(|review| review.native_approvals_missing);
-        Self::new(&lines, &rules.chain(native.map(describe_native)).collect::<Vec<_>>())
+        Self::new(
+            Some(request.state),
+            &pulls,
+            check,
+            rules.chain(native.map(describe_native)),
+        )
     }
 
-    fn new(pull_requests: &[String], missing: &[String]) -> Self {
-        let escape = |lines: &[String]| lines.iter().map(|line| escape_unprintable(line)).collect();
+    fn new(
+        state: Option<RequestState>,
+        pulls: &[PullRequestStatus],
+        check: Option<(PullRequestState, &str)>,
+        missing: impl Iterator<Item = String>,
+    ) -> Self {
+        let pulls = pulls.iter().flat_map(|pull| {
+            let notes = (!pull.notes.is_empty()).then(|| format!("  {}", pull.notes.join("; ")));
+            [describe(&pull.url, &pull.approvers)].into_iter().chain(notes)
+        });
+        let check = check.filter(|_| state == Some(RequestState::PendingReview));
+        let lines = pulls.chain(check.and_then(|(state, message)| describe_state(state, message)));
+        let missing = missing.filter(|_| state.is_some_and(|state| !state.is_final()));
         Self {
-            pull_requests: escape(pull_requests),
-            missing: escape(missing),
+            pull_requests: lines.map(|line| escape_unprintable(&line)).collect(),
+            missing: missing.map(|line| escape_unprintable(&line)).collect(),
         }
     }
 
     pub(crate) fn into_lines(self) -> impl Iterator<Item = String> {
-        let missing = self.missing.into_iter().map(|it| format!("{MISSING_PREFIX}{it}"));
+        let missing = self.missing.into_iter().map(|it| format!("still needs {it}"));
         self.pull_requests.into_iter().chain(missing)
     }
 
@@ -90,17 +77,6 @@ impl ApprovalDetails {
     pub(crate) fn append_to(self, summary: String) -> String {
         self.into_lines().fold(summary, |text, line| text + "\n  " + &line)
     }
-}
-
-pub(crate) fn describe_pull_request(url: &str, approvers: impl IntoIterator<Item = impl ToString>) -> String {
-    match comma_separated(approvers).as_str() {
-        "" => format!("{url} has no approval that counts"),
-        approvers => format!("{url} was approved by {approvers}"),
-    }
-}
-
-fn notes_line(notes: &str) -> Option<String> {
-    (!notes.is_empty()).then(|| format!("  {notes}"))
 }
 
 fn describe_state(state: PullRequestState, message: &str) -> Option<String> {
@@ -115,7 +91,10 @@ fn describe_state(state: PullRequestState, message: &str) -> Option<String> {
 }
 
 pub(crate) fn describe_native(count: usize) -> String {
-    format!("{count} approval{}{NATIVE_SUFFIX}", if count == 1 { "" } else { "s" })
+    format!(
+        "{count} approval{} in Confman, by minNativeApprovals",
+        if count == 1 { "" } else { "s" }
+    )
 }
 
 #[cfg(test)]
@@ -134,9 +113,8 @@ mod tests {
             json!({"type": type_, "status": "Unknown", "reason": reason, "message": message,
                 "lastTransitionTime": "2026-01-02T03:04:05Z"})
         };
-        let waiting = format!("1 of 1 approvals; still needs {RULE}; still needs 1{NATIVE_SUFFIX}; more");
-        let status = json!({"state": state, "pullRequests": pulls, "unmetRules": [RULE], "conditions": [
-            condition("Approved", "WaitingForReviews", &waiting), condition(PULL_REQUEST_VERIFIED, reason, message)]});
+        let status = json!({"state": state, "pullRequests": pulls, "unmetRules": [RULE], "nativeApprovalsMissing": 1,
+            "conditions": [condition(PULL_REQUEST_VERIFIED, reason, message)]});
         let response = json!({"id": "pr-7", "namespace": "/payments", "operation": "Put", "baseVersion": 0, "state": state,
             "digest": format!("sha256:{}", "a".repeat(64)), "requestedBy": "user:ada", "contributors": [], "steps": [],
             "requiredApprovals": 1, "approvers": [], "pullRequests": {"state": reason, "message": message, "items": pulls},
@@ -158,7 +136,6 @@ mod tests {
             pull(&format!("{URL}0"), &[], &["eve\u{1b}[2K\nis a bot", "dan; a pusher"]),
             pull(URL, &["user:bob"], &[]),
         ];
-        let message = format!("{URL}0 has none; eve\u{1b}[2K\nis a bot; dan; a pusher; {URL} was approved by user:bob");
         let expected = [
             format!("{URL}0 has no approval that counts"),
             r"  eve\u{1b}[2K\nis a bot; dan; a pusher".to_owned(),
@@ -166,8 +143,8 @@ mod tests {
             format!("still needs {RULE}"),
             "still needs 1 approval in Confman, by minNativeApprovals".to_owned(),
         ];
-        assert_eq!(lines("PendingReview", "Verified", &message, &pulls), expected);
-        assert_eq!(lines("Published", "Verified", &message, &pulls), expected[..3]);
+        assert_eq!(lines("PendingReview", "Verified", "", &pulls), expected);
+        assert_eq!(lines("Published", "Verified", "", &pulls), expected[..3]);
     }
 
     #[test]

@@ -5,6 +5,7 @@
 //! 3. `execute` has admission sign the stamps, and sends the commands to the nodes, which accept or reject them.
 //! 4. `status` and `events` report the result.
 
+mod approvals;
 mod events;
 mod execute;
 mod model;

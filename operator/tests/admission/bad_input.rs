@@ -50,7 +50,14 @@ fn collect_cases(schema: &Value, field: &str, embed: Embed<'_>, cases: &mut Vec<
     }
     if schema["additionalProperties"].is_object() {
         let below = &schema["additionalProperties"];
-        collect_cases(below, field, &|value| embed(json!({"a": value})), cases);
+        // The path of a list's item includes the key of the map.
+        let key = if below["type"] == "array" { ".a" } else { "" };
+        collect_cases(
+            below,
+            &format!("{field}{key}"),
+            &|value| embed(json!({"a": value})),
+            cases,
+        );
     }
 }
 
@@ -94,7 +101,7 @@ fn minimal_value(schema: &Value, name: &str) -> Value {
         }
         Some("array") => {
             let fewest = 0..schema["minItems"].as_u64().unwrap_or(0);
-            fewest.map(|_| minimal_value(&schema["items"], "")).collect()
+            fewest.map(|_| minimal_value(&schema["items"], name)).collect()
         }
         Some("integer") => json!(schema["minimum"].as_i64().unwrap_or(1)),
         Some("boolean") => json!(false),
@@ -102,6 +109,8 @@ fn minimal_value(schema: &Value, name: &str) -> Value {
             (Some(first), _) => first.clone(),
             (None, "digest") => json!(DIGEST),
             (None, "url") => json!("https://hooks.example.org/"),
+            (None, "repository") => json!("acme/config"),
+            (None, "subjects") => json!("group:dba"),
             (None, _) => json!("a"),
         },
     }
@@ -153,7 +162,9 @@ async fn assert_invalid_fields_denied<K: CustomResourceExt>(world: &World, user:
             Err(kube::Error::Api(status)) => status.message.clone(),
             other => format!("{other:?}"),
         };
-        if !message.contains(&field) || message.starts_with("Ok(") {
+        // The state machine states one limit for a list and its items.
+        let list_limit = format!("{}: it must be", field.trim_end_matches("[0]"));
+        if !(message.contains(&field) || message.contains(&list_limit)) || message.starts_with("Ok(") {
             let spec: String = spec.to_string().chars().take(400).collect();
             wrong.push(format!("{field}: {message:.400}\n  {spec}"));
         }
@@ -324,6 +335,10 @@ async fn changes_to_immutable_fields_are_denied_with_advice() {
     for (change, expected) in [
         (json!({"path": "/teams/other"}), "path is immutable"),
         (json!({"clusterRef": {"name": "other"}}), "clusterRef"),
+        (
+            json!({"workflow": {"approvers": [{"keys": ["db.*"], "subjects": ["user:bob"], "count": 2}]}}),
+            "spec.workflow.approvers[0].count: it must be at most the number of users",
+        ),
     ] {
         let message = expect_denial(namespaces.merge("payments", &json!({"spec": change})).await);
         assert!(message.contains(expected), "{change}: {message}");

@@ -75,6 +75,14 @@ async fn cluster_governance_requires_govern_verb_and_valid_fields() {
     }
     for (spec, named) in [
         (json!({"rootAdmins": []}), "spec.rootAdmins"),
+        (
+            json!({"identity": {"forges": [{"name": "git", "type": "gitea", "url": "http://git.example"}]}}),
+            "spec.identity.forges[0].url",
+        ),
+        (
+            json!({"defaults": {"workflow": {"approvers": [{"keys": ["*"], "subjects": ["group:dba"]}]}}}),
+            "set them in spec.workflow of a ConfigNamespace",
+        ),
         (json!({"rootAdmins": ["dan"]}), "spec.rootAdmins[0]"),
         (delegated("teams"), "spec.delegations[0].paths[0]"),
         (

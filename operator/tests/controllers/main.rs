@@ -21,6 +21,7 @@ mod relay;
 mod renewal;
 mod requests;
 mod restart;
+mod review_rules;
 mod rollouts;
 mod schemas;
 mod stamper;

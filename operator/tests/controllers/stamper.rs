@@ -132,6 +132,17 @@ impl Stamper {
     }
 
     pub(crate) fn review(&self, object: &PublishRequest, username: &str, decision: Decision) -> ReviewStamp {
+        self.review_in(&[], object, username, decision)
+    }
+
+    /// Like `review`, for a user who is in `groups`.
+    pub(crate) fn review_in(
+        &self,
+        groups: &[&str],
+        object: &PublishRequest,
+        username: &str,
+        decision: Decision,
+    ) -> ReviewStamp {
         let requested_by = object.spec.requested_by.as_ref().expect("it is stamped");
         let status = object.status.as_ref().expect("a status");
         let digest = status.digest.clone().expect("it has a digest");
@@ -140,7 +151,10 @@ impl Stamper {
             object_uid: object.uid().expect("it is stored"),
             requester: requested_by.username.clone(),
             digest: digest.try_into().expect("a digest"),
-            user: stamped_user(username),
+            user: StampedUser {
+                groups: groups.iter().map(ToString::to_string).collect(),
+                ..stamped_user(username)
+            },
             decision,
             comment: None,
             time: now(),

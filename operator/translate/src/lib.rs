@@ -15,6 +15,7 @@ pub mod mac;
 mod namespace;
 pub mod pending;
 pub mod projection;
+pub mod pull_requests;
 mod request;
 mod review_rules;
 pub mod rollout;

@@ -62,7 +62,7 @@ fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldErr
         roles.entry(Role::Viewer).or_default().insert(Principal::operator());
     }
     let workflow = |given| convert_workflow("spec.workflow", given);
-    let rules = |given| convert_review_rules("spec.workflow", given);
+    let review_rules = |given| convert_review_rules("spec.workflow", given);
     let retention = |given| convert_retention("spec.historyRetention", given);
     Ok(Governance {
         owner: spec.owner.clone(),
@@ -73,7 +73,12 @@ fn convert_governance(spec: &ConfigNamespaceSpec) -> Result<Governance, FieldErr
         history_retention: spec.history_retention.as_ref().map(retention).transpose()?,
         goes_with_object: spec.deletion_policy == Some(DeletionPolicy::Delete),
         freeze: spec.freeze.as_ref().map(convert_freeze).transpose()?,
-        review_rules: spec.workflow.as_ref().map(rules).transpose()?.unwrap_or_default(),
+        review_rules: spec
+            .workflow
+            .as_ref()
+            .map(review_rules)
+            .transpose()?
+            .unwrap_or_default(),
     })
 }
 

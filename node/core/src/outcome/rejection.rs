@@ -218,7 +218,7 @@ pub enum Rejection {
     #[error("there is no revision {revision} of schema {path}")]
     SchemaNotFound { path: NamespacePath, revision: u64 },
     /// The request has too few approvals under the current policy.
-    #[error("{counted} approvals count, {required} are needed{}", if *needs_admin { ADMIN_NEEDED_SUFFIX } else { "" })]
+    #[error("{counted} approvals count, {required} are needed{}", missing_approval_suffix(*needs_admin, missing))]
     NotEnoughApprovals {
         /// The approvals that currently count.
         counted: u8,
@@ -226,6 +226,9 @@ pub enum Rejection {
         /// True if the approval of an admin is missing.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         needs_admin: bool,
+        /// What an approver rule or `minNativeApprovals` still requires, although the count is enough. Empty otherwise.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        missing: String,
     },
     /// The API key has expired or was revoked, or its scope does not allow the write.
     #[error("{principal} cannot be used for this: {detail}")]
@@ -260,6 +263,14 @@ const NO_SEALING_KEY_MESSAGE: &str = "the nodes have no sealing key; set spec.en
                               --sealing-keys, or give a reference";
 const STORED_IN_PLAIN_TEXT_MESSAGE: &str = "this value was stored in plain text before a schema said so; submit a new value, \
                                     which will be protected";
+
+fn missing_approval_suffix(needs_admin: bool, missing: &str) -> String {
+    match missing {
+        "" if needs_admin => ADMIN_NEEDED_SUFFIX.to_owned(),
+        "" => String::new(),
+        _ => format!(", but it needs {missing}"),
+    }
+}
 
 fn approval_required_message(namespace: &NamespacePath, cause: &str) -> String {
     if cause.is_empty() {

@@ -36,7 +36,8 @@ impl ReviewContext<'_> {
         let number = pull.number;
         let pushers = pull.pushers.as_ref().ok_or_else(|| {
             format!(
-                "the forge does not say who pushed to pull request {number}; use a branch of the repository, not a fork"
+                "the forge does not say who pushed to pull request {number}; that needs a branch of the repository, not a fork, \
+                 with its whole activity visible"
             )
         })?;
         let is_commit = |id: &String| matches!(id.len(), 40 | 64) && id.bytes().all(|byte| byte.is_ascii_hexdigit());
@@ -105,7 +106,11 @@ impl ReviewContext<'_> {
         if Some(review.submitted_at) <= pull.retargeted_at {
             Err("approved before the base branch changed")?;
         }
-        if review.change != Some(pull.change.digest()) {
+        if review
+            .change
+            .ok_or("approved content that the forge can no longer show")?
+            != pull.change.digest()
+        {
             Err("approved other content than was merged")?;
         }
         let login = self.forge.login(review.user.id);

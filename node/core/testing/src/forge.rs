@@ -93,7 +93,7 @@ impl Files {
     pub fn to_request(&self, world: &World, who: &str, at: &str) -> OpenRequest {
         let live = world.state.list_keys(&path(at), usize::MAX);
         let live = live.expect("memory is always readable");
-        let pruned = live.iter().map(|key| key.as_str());
+        let pruned = live.iter().map(confman_core::ids::ConfigKey::as_str);
         let pruned = pruned.filter(|name| self.terms.prune && !self.values.contains_key(*name));
         let puts = self.values.iter().map(|(name, number)| (name.as_str(), Some(*number)));
         let changes = puts.chain(pruned.map(|name| (name, None)));

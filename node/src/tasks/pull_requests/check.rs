@@ -12,18 +12,20 @@ use confman_core::proposal::{Command, ReportPullRequestCheck, VerifyPullRequests
 use confman_core::publish_request::{PullRequestCheck, RequestState};
 use confman_core::pull_request::Baseline;
 use confman_core::review_rules::PullRequestSource;
+use confman_core::reviewers::rests_on_pull_requests;
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 
 use super::error::{CheckError, Result};
 use super::forge::Forges;
 use super::search::find_pull_requests;
+use crate::auth::access::lineage;
 use crate::raft::propose::Proposer;
 use crate::telemetry::metrics::Metrics;
 use crate::validate::{ValidationError, Validator};
 
 /// What a check has read stays cached, so the next one gets further.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
+const CHECK_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(crate) struct Checker {
     pub(crate) validator: Validator,
@@ -38,6 +40,8 @@ struct Inputs {
     source: PullRequestSource,
     forge: Option<Forge>,
     baseline: Result<Baseline>,
+    /// An approved request only has to stay equal to the branch until it is published.
+    is_approved: bool,
 }
 
 impl Checker {
@@ -90,7 +94,11 @@ impl Checker {
             ))
         })?;
         let repository = self.forges.open(forge, source).await?;
-        let (manifest, pull_requests) = find_pull_requests(&repository, baseline).await?;
+        let (manifest, pull_requests) = if inputs.is_approved {
+            (repository.manifest_at_tip().await?, Vec::new())
+        } else {
+            find_pull_requests(&repository, baseline).await?
+        };
         Ok(Command::VerifyPullRequests(VerifyPullRequests {
             request_id: id.clone(),
             digest: inputs.digest,
@@ -122,10 +130,15 @@ impl Checker {
 }
 
 fn load_inputs(view: &SnapshotView<'_>, id: &RequestId) -> std::result::Result<Option<Inputs>, ReadError> {
-    let request = view.request(id)?.filter(|it| it.state == RequestState::PendingReview);
+    let request = view.request(id)?.filter(|it| !it.state.is_final());
     let Some((request, cluster)) = request.zip(view.cluster()?) else {
         return Ok(None);
     };
+    let is_approved = request.state == RequestState::Approved;
+    let lineage = lineage(view.namespaces(), &request.namespace);
+    if is_approved && !rests_on_pull_requests(&request, &lineage, &cluster.identity) {
+        return Ok(None);
+    }
     let Some(namespace) = view.namespace(&request.namespace)? else {
         return Ok(None);
     };
@@ -135,6 +148,7 @@ fn load_inputs(view: &SnapshotView<'_>, id: &RequestId) -> std::result::Result<O
     let forge = namespace.pull_request_source(&cluster.identity);
     Ok(Some(Inputs {
         digest: request.digest,
+        is_approved,
         source,
         forge: forge.map(|(_, forge)| forge.clone()),
         baseline: Baseline::load(view, &request, &namespace)?.map_err(CheckError::NotCovered),

@@ -182,12 +182,12 @@ impl Repository<'_> {
         let (mut history, committers) = tokio::try_join!(history, self.committers(pull, &change.commit))?;
         let (api, last, approved_at) = (&self.api, &change.commit, history.first_approval());
         let is_from_fork = !pull.head.is_in(self.source.repository_id);
-        let pushes = match api.kind() {
+        let activity = match api.kind() {
             kind if is_from_fork => Pushes::new(kind),
             ForgeKind::Github => github::read_pushes(api, pull, last, approved_at).await?,
             ForgeKind::Gitea => gitea::read_pushes(api, pull, last, approved_at).await?,
         };
-        let pushers = pushes.pushers(pull, last);
+        let pushers = activity.pushers(pull, last);
         let mut is_established = pushers.is_some();
         history.reviews.sort_by_key(|(review, _)| review.submitted_at);
         let mut reviews = Vec::<ForgeReview>::new();
@@ -195,7 +195,7 @@ impl Repository<'_> {
             let is_latest = reviews.iter().all(|later| later.user.id != review.user.id);
             if let Some(commit) = commit.filter(|_| is_latest && review.decision == ReviewDecision::Approved) {
                 review.change = match self
-                    .reviewed_change(pull, last, &pushes, review.submitted_at, &commit)
+                    .reviewed_change(pull, last, &activity, review.submitted_at, &commit)
                     .await
                 {
                     Err(CheckError::NotFound | CheckError::NotCovered(_)) => None,
@@ -207,7 +207,7 @@ impl Repository<'_> {
         }
         reviews.reverse();
         let (merge_commit, merged_at) = (pull.merge_commit()?, history.merged_at.unwrap_or_default());
-        let is_recorded = pushes
+        let is_recorded = activity
             .base
             .iter()
             .any(|push| push.after.as_ref() == Some(&merge_commit));

@@ -1,4 +1,4 @@
-//! Decides when each pending request is checked, and how many checks run at once.
+//! Decides when each open request is checked, and how many checks run at once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::auth::access::lineage;
 
 /// A forge's lists can lag a merge by seconds, so the first rechecks come quickly.
 const FIRST_DELAY: Duration = Duration::from_secs(1);
-const MAX_DELAY: Duration = Duration::from_secs(60);
+const MAX_DELAY: Duration = Duration::from_mins(1);
 /// Each limit is below the next, so that a slow repository or forge leaves room for the others.
 const MAX_CHECKS_PER_REPOSITORY: usize = 4;
 const MAX_CHECKS_PER_FORGE: usize = 12;
@@ -38,7 +38,7 @@ pub(super) struct Queue {
     namespaces: Arc<NamespaceMap>,
     /// The lineage of each namespace that sets `workflow.pullRequests`.
     lineages: BTreeMap<NamespacePath, Vec<Arc<ConfigNamespace>>>,
-    /// The namespace of every pending request, so that each is read once. `None` for a governance request.
+    /// The namespace of every open request, so that each is read once. `None` for a governance request.
     known: BTreeMap<RequestId, Option<NamespacePath>>,
     pending: BTreeMap<RequestId, Pending>,
     running: BTreeMap<RequestId, RepositoryKey>,
@@ -64,7 +64,11 @@ impl Queue {
         let ids = if lineages.is_empty() {
             Vec::new()
         } else {
-            view.list_request_ids(RequestState::PendingReview)?
+            [
+                view.list_request_ids(RequestState::PendingReview)?,
+                view.list_request_ids(RequestState::Approved)?,
+            ]
+            .concat()
         };
         let mut known = BTreeMap::new();
         for id in ids {

@@ -5,9 +5,9 @@ use confman_api::audit::{AuditEnd, AuditEventView, AuditLine, VerifiedChain};
 use confman_api::client::{AuditOrder, AuditQuery};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::listing::Paging;
+use confman_translate::pull_requests;
 use serde_json::json;
 
-use crate::approvals::describe_pull_request;
 use crate::candidates;
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
@@ -145,7 +145,7 @@ fn format_table(events: &[AuditEventView], wide: bool) -> String {
         let version = event.change.as_ref().and_then(|change| change.new_version);
         let action = serde_json::to_value(event.action).unwrap_or_default();
         let comment = match event.workflow.as_ref().and_then(|it| it.pull_request.as_ref()) {
-            Some(pull) => describe_pull_request(&pull.url, pull.approvals.iter().map(|it| &it.principal)),
+            Some(pull) => pull_requests::describe(&pull.url, pull.approvals.iter().map(|it| &it.principal)),
             None => excerpt(event.comment.as_deref().unwrap_or_default(), 50),
         };
         let mut row: Vec<Cell> = vec![

@@ -112,7 +112,9 @@ pub(crate) fn awaits_user(request: &PublishRequest, user: &KubernetesUser) -> bo
     };
     let is_contributor =
         user.is_same_user(requester(request)) || request.spec.on_behalf_of.iter().any(|name| user.is_same_user(name));
-    let has_reviewed = status.reviews.iter().any(|review| user.is_same_user(&review.reviewer));
+    // A rule that was added after an approval may need that approval again.
+    let has_reviewed =
+        status.unmet_rules.is_empty() && status.reviews.iter().any(|review| user.is_same_user(&review.reviewer));
     // An empty list of eligible approvers excludes nobody.
     let is_eligible = status.eligible_approvers.is_empty() || user.is_among(&status.eligible_approvers);
     match state(request) {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_api::ids::ConfigKey;
 use confman_api::internal::RequestState;
-use confman_crds::{ConfigSetStatus, PublishRequest};
+use confman_crds::{ConfigSetStatus, PULL_REQUEST_VERIFIED, PublishRequest};
 use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt as _;
@@ -30,6 +30,7 @@ pub(super) fn compute_status(
     let (set, edit_state) = (&observed.set, &plan.edit_state);
     let old = set.status.clone().unwrap_or_default();
     let mut next = old.clone();
+    let mut verification = None;
     if !matches!(edit_state, EditState::Wait(..) | EditState::Stall(..)) {
         let name = observed.desired_request.as_ref().map(PublishRequest::name_any);
         let has_request =
@@ -46,6 +47,12 @@ pub(super) fn compute_status(
         next.effective = request_status
             .map(|status| status.effective.clone())
             .unwrap_or_default();
+        // The evidence for the last edit outlives that edit's request.
+        let kept = (old.request == next.request).then_some((&old.pull_requests, &old.conditions));
+        let evidence = request_status.map(|it| (&it.pull_requests, &it.conditions)).or(kept);
+        next.pull_requests = evidence.map(|(pulls, _)| pulls.clone()).unwrap_or_default();
+        verification =
+            evidence.and_then(|(_, conditions)| pull_request_condition(conditions, request_status.is_some()));
         next.published_keys = published_keys(observed, &old, published_before_withdrawal);
         // Keep a drifted key listed until it matches again, even after a new edit, so that the next request's
         // `reason` can list the drifted keys that it overwrites.
@@ -64,6 +71,7 @@ pub(super) fn compute_status(
     }
     let mut desired = state_conditions(observed, edit_state, &next);
     desired.extend(conflict_condition(observed));
+    desired.extend(verification);
     next.observed_generation = set.metadata.generation;
     next.conditions = conditions::merge(&old.conditions, &desired, set.metadata.generation, now);
     next
@@ -184,6 +192,17 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
     ])
 }
 
+/// Copies the `PullRequestVerified` condition. An unfinished check is dropped once the request is gone.
+fn pull_request_condition(conditions: &[Condition], has_request: bool) -> Option<ConditionSpec> {
+    let found = conditions.iter().find(|found| found.type_ == PULL_REQUEST_VERIFIED)?;
+    let status = match found.status.as_str() {
+        "True" => "True",
+        "False" => "False",
+        _ => has_request.then_some("Unknown")?,
+    };
+    Some(Cause::from_code(&found.reason, &found.message).condition(PULL_REQUEST_VERIFIED, status))
+}
+
 fn conflict_condition(observed: &Observed) -> Option<ConditionSpec> {
     let keys = observed.keys.iter().flatten();
     let shared_keys =
@@ -216,4 +235,51 @@ pub(super) fn status_event(old: Option<&ConfigSetStatus>, new: &ConfigSetStatus)
         action: format!("Reconcile generation {}", new.observed_generation.unwrap_or_default()),
         note: reported.message.clone(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Returns the status of a live set whose last edit has the request `name`, which exists if it has a `status`.
+    fn status_after(old: &ConfigSetStatus, name: &str, status: Option<Value>) -> ConfigSetStatus {
+        let object = |status: Value| json!({"metadata": {"name": name}, "spec": {"namespaceRef": {"name": "payments"}}, "status": status});
+        let request = |status| serde_json::from_value(object(status)).expect("a request");
+        let observed = Observed {
+            set: serde_json::from_value(object(json!(old))).expect("a set"),
+            keys: Ok(BTreeSet::new()),
+            desired_request: Some(request(Value::Null)),
+            current_request: status.map(request),
+            previous_request: None,
+            earlier_requests: Vec::new(),
+            comparison: Err(Reason::ClusterUnavailable.with("")),
+            keys_of_other_sets: BTreeMap::new(),
+            now: jiff::Timestamp::UNIX_EPOCH,
+        };
+        let plan = Plan {
+            edit_state: EditState::Live,
+            withdraw: BTreeSet::new(),
+            delete: Vec::new(),
+        };
+        compute_status(&observed, &plan, Vec::new(), &Time(observed.now))
+    }
+
+    #[test]
+    fn pull_requests_outlive_their_request_but_not_their_edit() {
+        let pulls =
+            json!([{"url": "https://git.example/a/b/pull/7", "repository": "a/b", "number": 7, "commit": "c0ffee"}]);
+        let verified = json!({"type": PULL_REQUEST_VERIFIED, "status": "True", "reason": "Verified", "message": "",
+            "lastTransitionTime": "1970-01-01T00:00:00Z"});
+        let published = json!({"state": "Published", "pullRequests": pulls, "conditions": [verified]});
+        let first = status_after(&ConfigSetStatus::default(), "edit-1", Some(published));
+        assert_eq!(json!(first.pull_requests), pulls);
+        assert!(conditions::is_true(&first.conditions, PULL_REQUEST_VERIFIED));
+        assert_eq!(status_after(&first, "edit-1", None), first);
+        let next = status_after(&first, "edit-2", None);
+        assert!(next.pull_requests.is_empty() && !conditions::is_true(&next.conditions, PULL_REQUEST_VERIFIED));
+    }
 }

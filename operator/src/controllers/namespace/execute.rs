@@ -64,7 +64,11 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     let protects_inherited = workflow_has(|it| it.protect_inherited.is_some());
     let has_default_window = workflow_has(|it| it.default_undo_window.is_some());
     let has_key_limit = workflow_has(|it| it.max_keys_per_request.is_some());
+    let has_approvers = workflow_has(|it| !it.approvers.is_empty());
+    let has_pull_requests = workflow_has(|it| it.pull_requests.is_some());
     let newest_first = [
+        (3, "spec.workflow.approvers", has_approvers),
+        (3, "spec.workflow.pullRequests", has_pull_requests),
         (3, "spec.watch", spec.watch.is_some()),
         (3, "spec.projections[].rollout.stages[].checks", has_checks),
         (3, "spec.workflow.protectInherited", protects_inherited),
@@ -93,7 +97,17 @@ mod tests {
     fn required_version_matches_what_nodes_require() {
         let hook =
             json!({"name": "chat", "url": "https://example.com/", "secretRef": {"name": "chat"}, "values": false});
+        let rule = json!({"keys": ["db.*"], "subjects": ["group:dba"]});
+        let source = json!({"forge": "git", "repository": "a/b", "repositoryId": 1, "branch": "main", "files": ["a"]});
         for (mut spec, field) in [
+            (
+                json!({"workflow": {"approvers": [rule]}}),
+                Some("spec.workflow.approvers"),
+            ),
+            (
+                json!({"workflow": {"pullRequests": source}}),
+                Some("spec.workflow.pullRequests"),
+            ),
             (json!({"workflow": {}}), None),
             (
                 json!({"workflow": {"warnings": "deny"}}),

@@ -1,22 +1,27 @@
-//! Builds a request's Events, which name the actor: one for each new step, undo and rejected review.
+//! Builds a request's Events, which name the actor: one for each new step, pull request, undo and rejected review.
 
 use confman_api::internal::StepKind;
 use confman_api::principal::Principal;
-use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone};
+use confman_crds::{
+    PULL_REQUEST_VERIFIED, PublishRequestStatus, PullRequestStatus, RecordedStep, RefusedReview, Undone,
+};
+use confman_translate::pull_requests;
 use confman_translate::terms::UNDONE;
 
 use super::status::NOT_LIVE_MESSAGE;
 use crate::runtime::conditions;
 use crate::runtime::context::EventSpec;
 
-/// Returns an Event for each step, undo and rejected review that is in `new` but not in `old`.
+/// Returns an Event for each step, pull request, undo and rejected review that is in `new` but not in `old`.
 pub(super) fn new_events(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Vec<EventSpec> {
     let steps = new.recorded.iter().filter(|step| !old.recorded.contains(step));
+    let pulls = new.pull_requests.iter().filter(|it| !old.pull_requests.contains(it));
     let rejected = new.refused_reviews.iter();
     let rejected = rejected.filter(|review| !old.refused_reviews.contains(review));
     let undo = new.undone.as_ref().filter(|_| old.undone.is_none());
-    steps
-        .map(|step| step_event(step, new))
+    pulls
+        .map(pull_request_event)
+        .chain(steps.map(|step| step_event(step, new)))
         .chain(undo.map(undo_event))
         .chain(rejected.map(rejected_review_event))
         .collect()
@@ -28,7 +33,7 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
     let required = status.required_approvals.unwrap_or(0);
     let version = status.published_version.unwrap_or(0);
     let is_approval = |step: &RecordedStep| step.step.parse() == Ok(StepKind::Approved);
-    let is_approved = status.recorded.iter().any(is_approval);
+    let is_approved = status.recorded.iter().any(is_approval) || !status.pull_requests.is_empty();
     let is_ready = conditions::is_true(&status.conditions, "Ready");
     let (reason, note) = match kind.parse().ok() {
         Some(StepKind::Approved) => (
@@ -77,6 +82,15 @@ fn step_event(step: &RecordedStep, status: &PublishRequestStatus) -> EventSpec {
         action: format!("{kind} by {actor}"),
         note: format!("{note}, term {term}, index {index}"),
     }
+}
+
+fn pull_request_event(pull: &PullRequestStatus) -> EventSpec {
+    let action = format!("Verify pull request {}", pull.number);
+    EventSpec::normal(
+        PULL_REQUEST_VERIFIED,
+        action,
+        pull_requests::describe(&pull.url, &pull.approvers),
+    )
 }
 
 fn undo_event(Undone { by, time: _, comment }: &Undone) -> EventSpec {

@@ -108,20 +108,32 @@ fn is_recorded(view: &PublishRequestView, review: &Review) -> bool {
     let mut steps = view.steps.iter().rev();
     let last = steps.find(|step| step.kind == kind && step.actor == reviewer);
     last.is_some_and(|last| {
-        view.state.is_final() || approval_still_counts(view, &reviewer) || !is_stamped_after(review, last.at)
+        view.state.is_final() || approval_still_counts(view, &reviewer, review) || !is_stamped_after(review, last.at)
     })
 }
 
 /// Whether the reviewer's recorded approval still counts, so that a newer one need not be relayed. False if it stopped
-/// counting, as after a lost role. Also false if the request has enough approvals but is still pending, because only a
-/// new approval makes the cluster complete it.
-fn approval_still_counts(view: &PublishRequestView, reviewer: &Principal) -> bool {
+/// counting, as after a lost role, or does not count towards an unmet rule: an approval records only the groups that
+/// rules named at the time. Also false if the request has enough approvals but is still pending, because only a new
+/// approval makes the cluster complete it.
+fn approval_still_counts(view: &PublishRequestView, reviewer: &Principal, latest: &Review) -> bool {
     let Some(review) = &view.review else {
         return false;
     };
     let has_enough_approvals = review.approvals_counted.len() >= usize::from(review.approvals_needed);
     let is_stuck_pending = view.state == RequestState::PendingReview && has_enough_approvals;
-    review.approvals_counted.contains(reviewer) && !is_stuck_pending
+    let groups = || {
+        latest
+            .stamp
+            .iter()
+            .flat_map(|stamp| &stamp.groups)
+            .map(|group| Principal::group(group))
+    };
+    let may_help_rule = review
+        .unmet_rules
+        .iter()
+        .any(|rule| !rule.approvers.contains(reviewer) && groups().any(|group| rule.subjects.contains(&group)));
+    review.approvals_counted.contains(reviewer) && !is_stuck_pending && !may_help_rule
 }
 
 fn review_action(observed: &Observed, review: &Review) -> ReviewAction {

@@ -1,9 +1,11 @@
-//! Computes when to requeue a request whose state can change with time alone, such as by a schedule or an undo window.
+//! Computes when to requeue a request whose state can change without an event in the change stream, such as by a
+//! schedule, an undo window or a check of its pull requests.
 
 use std::time::Duration;
 
+use confman_api::approval_status::PullRequestState;
 use confman_api::ids::Timestamp;
-use confman_api::internal::PublishRequestView;
+use confman_api::internal::{PublishRequestView, RequestState};
 
 use crate::runtime::backoff::delay_until;
 
@@ -12,6 +14,8 @@ pub(crate) const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 /// Poll interval for a request that is held by a freeze with no known end, such as a descendant's. No event or log
 /// entry marks the end of such a freeze.
 const FROZEN_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
+/// Poll interval for a request without verified pull requests. The change stream omits checks that verify none.
+const UNVERIFIED_REQUEUE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Returns the delay until the request should be reconciled again, or `None` once it can no longer change.
 pub(super) fn next_delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
@@ -25,5 +29,20 @@ pub(super) fn next_delay(view: &PublishRequestView, now: jiff::Timestamp) -> Opt
     let publish_hold = view.review.as_ref().and_then(|review| review.waiting.as_ref());
     let delay =
         publish_hold.and_then(|publish_hold| publish_hold.until.map_or(Some(FROZEN_REQUEUE_INTERVAL), delay_before));
-    Some(delay.unwrap_or(RESYNC_INTERVAL))
+    let delay = delay.unwrap_or(RESYNC_INTERVAL);
+    Some(pull_request_delay(view, now).map_or(delay, |poll| poll.min(delay)))
+}
+
+fn pull_request_delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
+    let is_pending = view.state == RequestState::PendingReview;
+    match view.pull_requests.as_ref().filter(|_| is_pending)?.state {
+        PullRequestState::Verified => None,
+        PullRequestState::NotCovered | PullRequestState::ForgeUnavailable => Some(UNVERIFIED_REQUEUE_INTERVAL),
+        // The first result usually takes a moment. Waiting for as long as the request has existed backs off if not.
+        PullRequestState::Checking => {
+            let submitted = view.steps.first().map_or(0, |step| step.at.as_millis());
+            let age = u64::try_from(now.as_millisecond().saturating_sub(submitted)).unwrap_or(0);
+            Some(Duration::from_millis(age).clamp(Duration::from_secs(1), UNVERIFIED_REQUEUE_INTERVAL))
+        }
+    }
 }

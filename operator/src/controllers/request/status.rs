@@ -1,6 +1,6 @@
 //! The status step: copies the cluster's view of a request into its status. It never changes `status.reviews`.
 
-use confman_api::internal::{Operation, PublishRequestView, RequestState, StepKind};
+use confman_api::internal::{Operation, PublishRequestView, RequestState};
 use confman_api::principal::Principal;
 use confman_api::publish_request::StepView;
 use confman_api::warning::Warning;
@@ -9,6 +9,7 @@ use confman_translate::{changes, inheritance, terms};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Resource as _, ResourceExt as _};
 
+use super::approvals;
 use super::model::{Observed, Plan, RelayResult};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
@@ -54,7 +55,9 @@ pub(super) fn compute_status(
         (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
             copy_from_view(request, &mut next);
             next.refused_reviews.clone_from(&result.refused_reviews);
-            state_conditions(request)
+            let mut desired = state_conditions(request);
+            desired.extend(approvals::pull_request_condition(request));
+            desired
         }
     };
     if result.request.is_none() {
@@ -122,11 +125,14 @@ fn to_status_warnings(warnings: &[Warning]) -> Vec<confman_crds::Warning> {
 }
 
 fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatus) {
-    let (counted, required) = approval_counts(request);
+    let (counted, required) = approvals::counts(request);
     status.state = Some(request.state.to_string());
     status.digest = Some(request.digest.to_string());
     status.required_approvals = Some(i32::from(required));
     status.counted_approvals = i32::try_from(counted).ok();
+    status.unmet_rules = approvals::unmet_rules(request);
+    status.native_approvals_missing = approvals::native_missing(request);
+    status.pull_requests = approvals::pull_requests(request);
     status.published_version = request.published_version.map(saturating_i64);
     status.undo_window = request.undo_window.map(|window| window.to_string());
     status.undo_until = request.undo_until.map(|until| until.to_string());
@@ -159,15 +165,6 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
         index: saturating_i64(step.position.index),
     };
     status.recorded = request.steps.iter().take(MAX_STEPS).map(step).collect();
-}
-
-/// Returns the counted and the required approvals. An open request is counted under the current rules; a decided one
-/// shows the numbers at the time of the decision.
-fn approval_counts(request: &PublishRequestView) -> (usize, u8) {
-    match &request.review {
-        Some(review) if !request.state.is_final() => (review.approvals_counted.len(), review.approvals_needed),
-        Some(_) | None => (request.approvers.len(), request.required_approvals),
-    }
 }
 
 /// Maps the request's state to conditions. Waiting for approval is not `Reconciling`, because tools that wait on that
@@ -252,8 +249,13 @@ fn outdated_message(request: &PublishRequestView) -> Option<String> {
 fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
     let is_approved = request.state == RequestState::Approved;
     let publish_hold = request.review.as_ref().and_then(|review| review.waiting.as_ref());
+    let unmet = approvals::describe_unmet(request);
     let cause = match outdated_message(request) {
         Some(why) => Reason::Outdated.with(format!("{why}. Withdraw it and submit it again")),
+        None if is_approved && !unmet.is_empty() => {
+            let message = format!("the rules have changed since the approval; {}", unmet.join("; "));
+            return Reason::WaitingForReviews.with(message).condition("Approved", "Unknown");
+        }
         None if is_approved && let Some(publish_hold) = publish_hold => {
             Cause::from_code(&publish_hold.reason, format!("approved; {}", publish_hold.message))
         }
@@ -262,10 +264,7 @@ fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
             Reason::WaitingForPublisher.with(message)
         }
         None => {
-            let (counted, required) = approval_counts(request);
-            let mut parts = vec![format!(
-                "{counted} of {required} approvals; status.eligibleApprovers says who can give them"
-            )];
+            let mut parts = approvals::describe_missing(request);
             parts.extend(needs_admin(request).then(|| inheritance::NEEDS_ADMIN.to_owned()));
             parts.extend(terms::describe(request.terms()));
             let freeze = publish_hold.filter(|publish_hold| publish_hold.reason == terms::FROZEN);
@@ -277,11 +276,11 @@ fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
 }
 
 fn published_reason(request: &PublishRequestView) -> Reason {
-    let approved = request.steps.iter().any(|step| step.kind == StepKind::Approved);
-    if approved {
-        Reason::Published
-    } else {
+    // An approval of a pull request leaves no step, but its approver is listed.
+    if request.approvers.is_empty() {
         Reason::AlreadyPublished
+    } else {
+        Reason::Published
     }
 }
 

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use confman_api::client::{ClientError, Watch, WatchEvent};
 use confman_api::ids::RequestId;
+use confman_api::principal::Principal;
 use confman_api::watch::{AuditAction, ChangeView};
-use confman_crds::ConfigNamespace;
+use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED};
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 use tokio::time::{Instant, timeout_at};
@@ -197,7 +198,10 @@ impl ChangeStream<'_> {
 /// neither a step of a publish request nor a write of a value.
 fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
     let actor = change.actor.as_ref()?;
+    let is_verification = change.action == AuditAction::RequestApproved && *actor == Principal::nodes();
     let (reason, verb) = match change.action {
+        // The nodes approve nothing themselves, and the pull request may have no approval at all.
+        AuditAction::RequestApproved if is_verification => (PULL_REQUEST_VERIFIED, "verified a pull request behind"),
         AuditAction::RequestSubmitted => ("RequestSubmitted", "asked for"),
         AuditAction::RequestApproved => ("RequestApproved", "approved"),
         AuditAction::RequestRejected => ("RequestRejected", "rejected"),
@@ -230,6 +234,7 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
     };
     let subject = match &change.key {
         Some(key) => format!("a change of {key}"),
+        None if is_verification => "a change set".to_owned(),
         None => "a change of governance".to_owned(),
     };
     Some(EventSpec {
@@ -269,5 +274,17 @@ mod tests {
         let wrote = "user:ada wrote without review a change of colour";
         assert_eq!(note("config.unreviewed", None).as_deref(), Some(wrote));
         assert_eq!(note("draft.updated", None), None);
+    }
+
+    #[test]
+    fn verified_pull_request_is_not_reported_as_approval_by_nodes() {
+        let change = json!({"action": "request.approved", "namespace": "/apps", "actor": Principal::nodes(),
+            "request": {"id": "pr-7", "state": "PendingReview"}, "time": "2026-01-01T00:00:00.000Z"});
+        let event = event_for_change(&serde_json::from_value(change).expect("a change")).expect("an Event");
+        let note = "user:system:confman-node verified a pull request behind a change set (publish request pr-7)";
+        assert_eq!(
+            (event.reason.as_str(), event.note.as_str()),
+            (PULL_REQUEST_VERIFIED, note)
+        );
     }
 }

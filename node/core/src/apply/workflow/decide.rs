@@ -59,26 +59,22 @@ pub(crate) fn require_approvals<V: StateView>(
     effect: Option<&Effect>,
 ) -> ApplyResult<Vec<Principal>, V> {
     let approvals = tally_approvals(context, request, lineage, effect)?.approvals;
-    if !approvals.has_all_sides || approvals.approvers.len() < usize::from(approvals.required) {
-        Err(Rejection::NotEnoughApprovals {
-            counted: u8::try_from(approvals.approvers.len()).unwrap_or(u8::MAX),
-            required: approvals.required,
-            needs_admin: !approvals.has_all_sides,
-        })?;
+    if approvals.are_enough() {
+        return Ok(approvals.approvers);
     }
-    if !approvals.are_enough() {
+    let counted = u8::try_from(approvals.approvers.len()).unwrap_or(u8::MAX);
+    let missing = match approvals.unmet_rules.first() {
+        _ if !approvals.has_all_sides || counted < approvals.required => String::new(),
         // The rule's namespace is left out, since it may be a descendant that the caller cannot read.
-        let rule = approvals
-            .unmet_rules
-            .first()
-            .map(|unmet| unmet.required.rule.to_string());
-        let missing = rule.unwrap_or_else(|| format!("{} more of its approvals in Confman", approvals.missing_native));
-        Err(Rejection::ApprovalRequired {
-            namespace: request.namespace.clone(),
-            cause: format!("it needs {missing}"),
-        })?;
-    }
-    Ok(approvals.approvers)
+        Some(unmet) => unmet.required.rule.to_string(),
+        None => format!("{} more of its approvals in Confman", approvals.missing_native),
+    };
+    Err(Rejection::NotEnoughApprovals {
+        counted,
+        required: approvals.required,
+        needs_admin: !approvals.has_all_sides,
+        missing,
+    })?
 }
 
 pub(crate) fn check_rule_count(request: &PublishRequest) -> Result<(), Rejection> {

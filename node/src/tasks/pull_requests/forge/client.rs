@@ -22,7 +22,7 @@ use crate::time::now;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_BODY_BYTES: usize = 4 << 20;
 /// GitHub asks for this pause after a rate limit that names none.
-const DEFAULT_PAUSE: Duration = Duration::from_secs(60);
+const DEFAULT_PAUSE: Duration = Duration::from_mins(1);
 /// GitHub's limits are hourly, so a longer pause comes from a wrong clock or header.
 const MAX_PAUSE_SECONDS: i64 = 3600;
 /// How long before its expiry an installation token is replaced.
@@ -133,7 +133,10 @@ impl Client {
             return Err(error.clone());
         }
         request = match self.forge.kind {
-            ForgeKind::Github => request.header(ACCEPT, "application/vnd.github+json"),
+            // Later versions of the API drop `merge_commit_sha`.
+            ForgeKind::Github => request
+                .header(ACCEPT, "application/vnd.github+json")
+                .header("x-github-api-version", "2022-11-28"),
             ForgeKind::Gitea => request.header(ACCEPT, "application/json"),
         };
         let mut response = request.send().await.map_err(|error| self.transport_error(&error))?;
@@ -293,13 +296,13 @@ mod tests {
                 Some(20),
             ),
         ] {
-            let parse = |(name, value)| {
+            let to_header = |(name, value)| {
                 (
                     http::HeaderName::from_static(name),
                     http::HeaderValue::from_static(value),
                 )
             };
-            let headers = headers.into_iter().map(parse).collect();
+            let headers = headers.into_iter().map(to_header).collect();
             let status = StatusCode::from_u16(status).expect("a status");
             let pause = requested_pause(status, &headers, body.as_bytes(), Timestamp::from_millis(100_000));
             assert_eq!(pause, expected.map(Duration::from_secs), "{status} {headers:?}");

@@ -110,7 +110,8 @@ impl Pushes {
     pub(super) fn heads_at(&self, at: Timestamp) -> Option<Vec<&ObjectId>> {
         let earlier = self.head.iter().rfind(|push| push.at < at);
         let pushes = earlier.into_iter().chain(self.head.iter().filter(|push| push.at == at));
-        Some(Vec::from_iter(pushes.filter_map(|push| push.after.as_ref()))).filter(|heads| !heads.is_empty())
+        let heads: Vec<_> = pushes.filter_map(|push| push.after.as_ref()).collect();
+        Some(heads).filter(|heads| !heads.is_empty())
     }
 
     pub(super) fn first_push(&self, commit: &ObjectId) -> Option<&Push> {
@@ -178,8 +179,8 @@ mod tests {
         ] {
             let mut pushes = Pushes::new(forge);
             pushes.head = parse(head);
-            let pushers = pushes.pushers(&PullRequest::example(1, Some(100), 100), &id("f").expect("an ID"));
-            let ids = pushers.map(|users| users.iter().map(|user| user.id).collect());
+            let users = pushes.pushers(&PullRequest::example(1, Some(100), 100), &id("f").expect("an ID"));
+            let ids = users.map(|users| users.iter().map(|user| user.id).collect());
             assert_eq!(ids, expected, "{case}");
         }
     }

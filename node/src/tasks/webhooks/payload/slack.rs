@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use super::{CHANGE_LABEL, EventDetails, Link, PULL_REQUEST_LABEL};
 
 pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
-    let lines = details.labelled_fields();
+    let labelled = details.labelled_fields();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
     // A section holds at most ten fields, so changes and pull requests get separate sections.
-    let (changes, fields): (Vec<_>, Vec<_>) = lines.iter().partition(|(name, _)| *name == CHANGE_LABEL);
+    let (changes, fields): (Vec<_>, Vec<_>) = labelled.iter().partition(|(name, _)| *name == CHANGE_LABEL);
     let (pulls, fields): (Vec<_>, Vec<_>) = fields.into_iter().partition(|(name, _)| *name == PULL_REQUEST_LABEL);
     let pulls: Vec<_> = pulls.iter().map(|(name, text)| format!("{name}: {text}")).collect();
     let fields: Vec<_> = fields
@@ -19,7 +19,7 @@ pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
         .map(|(name, text)| plain(format!("{name}: {text}")))
         .collect();
     let changes: Vec<_> = changes.iter().map(|(_, text)| text.as_str()).collect();
-    let summary = lines
+    let summary = labelled
         .iter()
         .filter(|(name, _)| matches!(*name, "Namespace" | "Key" | "By"));
     let summary: Vec<_> = summary.map(|(_, text)| escape(text)).collect();

@@ -15,7 +15,7 @@ pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
         "weight": "Bolder",
         "wrap": true,
     });
-    let lines = details.labelled_fields().into_iter().map(|(name, text)| {
+    let rows = details.labelled_fields().into_iter().map(|(name, text)| {
         json!({
             "type": "RichTextBlock",
             "spacing": "Small",
@@ -25,7 +25,7 @@ pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
             ],
         })
     });
-    let card: Vec<_> = std::iter::once(title).chain(lines).collect();
+    let card: Vec<_> = std::iter::once(title).chain(rows).collect();
     let mut content = json!({
         "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
         "type": "AdaptiveCard",

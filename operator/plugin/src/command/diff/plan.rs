@@ -213,7 +213,9 @@ async fn dry_run(
         Ok(Some(request)) => {
             // Pull requests are compared with a `ConfigSet` manifest, so they never account for another kind.
             if request.pull_requests.is_some() && planned.kind == "ConfigSet" {
-                planned.pull_request = plan_pull_request(nodes, &request).await?;
+                let plan = plan_pull_request(nodes, &request).await?;
+                planned.pull_request =
+                    plan.filter(|it| it.source.config_set.as_ref().is_none_or(|name| *name == planned.name));
             }
             fill_plan(request, spec, planned);
         }

@@ -88,8 +88,6 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         inheritance: None,
         pull_request_check: None,
         requirements: confman_api::publish_request::Requirements::default(),
-        pull_request_check: None,
-        requirements: confman_api::publish_request::Requirements::default(),
     });
     let request = request.expect("a view");
     let review = ReviewView {
@@ -142,11 +140,60 @@ fn undoable_view(undone_by: Option<&str>) -> RequestLookup {
             at: Timestamp::from_millis(0),
             position: LogPosition { term: 1, index: 20 },
             comment: Some("too high".to_owned()),
-            native_approvals_missing: None,
-            unmet_rules: Vec::new(),
         });
     }
     view
+}
+
+/// Returns the view of a request whose check of pull requests came to `check`, a `PullRequestState`.
+fn checked_view(state: RequestState, check: &str) -> RequestLookup {
+    let published: &[_] = &[(StepKind::Submitted, "ada"), (StepKind::Published, "bob")];
+    let mut view = submitted_view(state, &published[..=usize::from(state == RequestState::Published)]);
+    let pull = json!({"repository": "acme/config", "number": 7, "url": "https://git.example/acme/config/pulls/7", "commit": "c0ffee",
+        "mergedAt": "1970-01-01T00:00:00Z", "approvers": ["user:bob"], "notes": ["user:git/9 has no alias"]});
+    if let RequestLookup::Found(request) = &mut view {
+        let mut result = json!({"state": check, "message": "the reason"});
+        if check == "Verified" {
+            result = json!({"state": check, "items": [pull]});
+            request.approvers = vec![Principal::user("bob")];
+        }
+        request.pull_requests = serde_json::from_value(result).expect("a check");
+    }
+    view
+}
+
+#[test]
+fn status_matches_snapshot_for_each_pull_request_check() {
+    use RequestState::{PendingReview, Published, Withdrawn};
+    let mut lacking = checked_view(PendingReview, "Verified");
+    let review = review_of(&mut lacking);
+    let rule = json!({"keys": ["api-*"], "subjects": ["group:dba"], "count": 1, "approvers": [],
+        "message": "1 approval from group:dba for api-*"});
+    review.unmet_rules = vec![serde_json::from_value(rule).expect("a rule")];
+    (review.approvals_counted, review.approvals_needed) = (vec![Principal::user("bob")], 1);
+    review.native_approvals_missing = Some(1);
+    let views = [
+        checked_view(PendingReview, "Checking"),
+        checked_view(PendingReview, "NotCovered"),
+        checked_view(PendingReview, "ForgeUnavailable"),
+        checked_view(Withdrawn, "ForgeUnavailable"),
+        lacking,
+        checked_view(Published, "Verified"),
+    ];
+    let lines = views.map(|view| describe_status(&observed(&[], view)));
+    insta::assert_snapshot!(lines.join("\n"));
+}
+
+#[test]
+fn published_pull_request_shows_no_missing_approval() {
+    let status = status_of(&observed(&[], checked_view(RequestState::Published, "Verified")));
+    assert_eq!(
+        (status.counted_approvals, status.required_approvals),
+        (Some(1), Some(1))
+    );
+    let pull = json!({"url": "https://git.example/acme/config/pulls/7", "repository": "acme/config", "number": 7,
+        "commit": "c0ffee", "approvers": ["user:bob"], "notes": ["user:git/9 has no alias"]});
+    assert_eq!(json!(status.pull_requests), json!([pull]));
 }
 
 #[test]
@@ -170,7 +217,7 @@ fn rejected_undo_or_publish_is_resent_only_if_rewritten() {
 }
 
 #[test]
-fn request_is_requeued_when_hold_or_undo_window_ends() {
+fn request_is_requeued_for_hold_undo_window_or_pull_request_check() {
     let seconds = |view: RequestLookup, now: i64| {
         let RequestLookup::Found(request) = view else {
             unreachable!("the request was submitted")
@@ -182,6 +229,17 @@ fn request_is_requeued_when_hold_or_undo_window_ends() {
     assert_eq!(seconds(undoable_view(None), 50), Some(11));
     assert_eq!(seconds(undoable_view(None), 70), None);
     assert_eq!(seconds(undoable_view(Some("bob")), 50), None);
+    for (check, now, expected) in [
+        ("Checking", 0, 1),
+        ("Checking", 4, 4),
+        ("Checking", 900, 30),
+        ("NotCovered", 0, 30),
+        ("ForgeUnavailable", 0, 30),
+        ("Verified", 0, 300),
+    ] {
+        let view = checked_view(RequestState::PendingReview, check);
+        assert_eq!(seconds(view, now), Some(expected), "{check} at {now}");
+    }
 }
 
 fn describe_plan(observed: &Observed) -> String {
@@ -318,6 +376,10 @@ fn committed_gitops_statuses_snapshot_is_current() {
             held_view("Frozen", "/teams is frozen until 1970-01-01T00:01:00.000Z"),
         ),
         ("undone", undoable_view(Some("bob"))),
+        ("checking", checked_view(PendingReview, "Checking")),
+        ("not covered", checked_view(PendingReview, "NotCovered")),
+        ("forge down", checked_view(PendingReview, "ForgeUnavailable")),
+        ("verified", checked_view(Published, "Verified")),
     ];
     let statuses = states.map(|(state, view)| (state, status_of(&observed(&[], view))));
     let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/gitops/recorded");

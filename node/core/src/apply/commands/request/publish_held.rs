@@ -99,10 +99,10 @@ fn describe_rejection(rejection: &Rejection) -> String {
             format!("workflow.warnings is deny: {}", join(descriptions.collect()))
         }
         Rejection::NotEnoughApprovals { needs_admin: true, .. } => "it needs the approval of an admin".to_owned(),
+        Rejection::NotEnoughApprovals { missing, .. } if !missing.is_empty() => format!("it needs {missing}"),
         Rejection::NotEnoughApprovals { counted, required, .. } => {
             format!("{counted} approvals count, {required} are needed")
         }
-        Rejection::ApprovalRequired { cause, .. } => cause.clone(),
         Rejection::FinalKey { key, ancestor } => format!("{key} is final in {ancestor}"),
         Rejection::NotSealed { key, .. } => format!("{key} has become a secret, and its value is not encrypted"),
         Rejection::NameTaken { path } => format!("{path} has become a namespace"),

@@ -68,7 +68,7 @@ pub(crate) fn apply<V: StateView>(
     advance_request(context, journal, approved)
 }
 
-/// Supersedes a request that is waiting to be published if the branch has moved on, as after a revert. A GitOps tool
+/// Supersedes a request that is waiting to be published if the branch has moved on, as after a revert. A sync tool
 /// replaces its own request then, but it may be suspended, and it knows nothing of copies that others submitted.
 fn recheck_approved<V: StateView>(
     context: &Context<'_, V>,
