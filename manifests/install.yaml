@@ -2219,6 +2219,11 @@ spec:
                     commit:
                       description: The pull request's last commit.
                       type: string
+                    notes:
+                      description: 'Why a review does not count, or why the author is not established: at most 16 sentences.'
+                      items:
+                        type: string
+                      type: array
                     number:
                       description: The pull request's number.
                       format: int64
@@ -2762,7 +2767,8 @@ spec:
                           description: |-
                             Secret with read-only credentials: the entry `token`, or for a GitHub App `appId`, `installationId` and
                             `privateKey`. Nodes pick up new contents without a restart. Naming another Secret needs no approval, and
-                            restarts the nodes one at a time. Default: no credentials.
+                            restarts the nodes one at a time, as does changing `url`. The credentials are sent only to the `url` beside
+                            them, once that is approved. Without credentials, every check fails, even for a public repository.
                           nullable: true
                           properties:
                             name:
@@ -5227,6 +5233,11 @@ spec:
                   type: string
                 maxItems: 64
                 type: array
+              nativeApprovalsMissing:
+                description: How many more approvals `minNativeApprovals` needs in Confman, besides those of the pull requests.
+                format: int32
+                nullable: true
+                type: integer
               needsAdmin:
                 description: |-
                   True while the request is open and a `final` value in it would override a descendant's own value. The approvers
@@ -5255,6 +5266,11 @@ spec:
                     commit:
                       description: The pull request's last commit.
                       type: string
+                    notes:
+                      description: 'Why a review does not count, or why the author is not established: at most 16 sentences.'
+                      items:
+                        type: string
+                      type: array
                     number:
                       description: The pull request's number.
                       format: int64

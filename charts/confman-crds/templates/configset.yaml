@@ -348,6 +348,11 @@ spec:
                     commit:
                       description: The pull request's last commit.
                       type: string
+                    notes:
+                      description: 'Why a review does not count, or why the author is not established: at most 16 sentences.'
+                      items:
+                        type: string
+                      type: array
                     number:
                       description: The pull request's number.
                       format: int64

@@ -476,7 +476,8 @@ spec:
                           description: |-
                             Secret with read-only credentials: the entry `token`, or for a GitHub App `appId`, `installationId` and
                             `privateKey`. Nodes pick up new contents without a restart. Naming another Secret needs no approval, and
-                            restarts the nodes one at a time. Default: no credentials.
+                            restarts the nodes one at a time, as does changing `url`. The credentials are sent only to the `url` beside
+                            them, once that is approved. Without credentials, every check fails, even for a public repository.
                           nullable: true
                           properties:
                             name:

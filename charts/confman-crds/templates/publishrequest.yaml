@@ -470,6 +470,11 @@ spec:
                   type: string
                 maxItems: 64
                 type: array
+              nativeApprovalsMissing:
+                description: How many more approvals `minNativeApprovals` needs in Confman, besides those of the pull requests.
+                format: int32
+                nullable: true
+                type: integer
               needsAdmin:
                 description: |-
                   True while the request is open and a `final` value in it would override a descendant's own value. The approvers
@@ -498,6 +503,11 @@ spec:
                     commit:
                       description: The pull request's last commit.
                       type: string
+                    notes:
+                      description: 'Why a review does not count, or why the author is not established: at most 16 sentences.'
+                      items:
+                        type: string
+                      type: array
                     number:
                       description: The pull request's number.
                       format: int64
