@@ -146,7 +146,7 @@ async fn many_requests_at_once_are_published_within_limits() {
     let both = tokio::time::timeout(TEST_TIMEOUT, async {
         tokio::join!(storm, max_unrelated_latencies(&world, done.clone()))
     });
-    let (took, [namespace, request]) = Box::pin(Box::pin(both)).await.expect("all are decided in time");
+    let (took, [namespace, request]) = Box::pin(both).await.expect("all are decided in time");
     let mut calls = proxy.counts();
     for (what, earlier) in before {
         *calls.entry(what).or_default() -= earlier;
