@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use confman_api::ids::NamespacePath;
-use confman_api::namespace::Workflow;
+use confman_api::namespace::{Workflow, WorkflowSettings};
 use confman_api::namespaces::{EffectiveSettingsView, NamespaceView};
 use serde_json::json;
 
@@ -129,7 +129,10 @@ fn fix_command(view: &NamespaceView, effective: &EffectiveSettingsView) -> Strin
     let mut workflow = match (own, &view.managed_by) {
         (None, _) => inherited,
         (Some(_), Some(_)) => json!({}),
-        (Some(own), None) => json!(own),
+        (Some(_), None) => json!(WorkflowSettings::join(
+            own,
+            view.settings.governance.review_rules.clone()
+        )),
     };
     workflow["protectInherited"] = json!(true);
     let body = json!({"workflow": workflow});
