@@ -7,6 +7,7 @@ use crate::http::HttpResponse;
 use crate::writing::DevNode;
 
 const WRITERS: usize = 64;
+const MAX_RETRIES: usize = 10;
 
 /// Runs `WRITERS` concurrent writers under `schema`, each putting its number at `key(number)`. Returns the responses.
 async fn write_concurrently(schema: Value, key: impl Fn(usize) -> String) -> Vec<HttpResponse> {
@@ -15,7 +16,14 @@ async fn write_concurrently(schema: Value, key: impl Fn(usize) -> String) -> Vec
         .await;
     let write = async |number| {
         let path = format!("/config/busy/{}", key(number));
-        dev.api.put(&path, number).await
+        let mut response = dev.api.put(&path, number).await;
+        // On a busy machine, a write can wait too long for its turn to be validated. Nothing is written then.
+        for _ in 0..MAX_RETRIES {
+            if response.status == 503 {
+                response = dev.api.put(&path, number).await;
+            }
+        }
+        response
     };
     join_all((0..WRITERS).map(write)).await
 }

@@ -159,7 +159,11 @@ fn is_bounded(label: &str, value: &str) -> bool {
         "status" => one_of(&["1xx", "2xx", "3xx", "4xx", "5xx"]),
         "problem" => ProblemType::ALL.iter().any(|kind| kind.name() == value),
         "port" => one_of(&["public", "internal", "peer", "http"]),
-        "result" => one_of(&["accepted", "refused", "fault", "delivered"]),
+        "result" => {
+            one_of(&["accepted", "refused", "fault", "delivered"])
+                || one_of(&["verified", "not-covered", "forge-unavailable", "error"])
+        }
+        "outcome" => value == "ok",
         "cause" => one_of(&[
             "no-leader",
             "overloaded",

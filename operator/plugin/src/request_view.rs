@@ -302,14 +302,7 @@ fn response_undo_summary(request: &PublishRequestView) -> Option<String> {
 /// Formats approvals as `0 of 1; user:bob can approve`, with `unit` after the count.
 fn response_approvals(request: &PublishRequestView, unit: &str) -> String {
     let Some(review) = &request.review else {
-        // The recorded number includes a machine's extra approval, which a person's pull request makes unnecessary.
-        let is_verified = request.pull_requests.as_ref().is_some_and(|it| !it.items.is_empty());
-        let required = request
-            .review
-            .as_ref()
-            .filter(|_| is_verified)
-            .map_or(request.required_approvals, |review| review.approvals_needed);
-        return format!("{} of {required}{unit}", request.approvers.len());
+        return format!("{} of {}{unit}", request.approvers.len(), request.required_approvals);
     };
     let needs_admin = review.needs_admin && !request.state.is_final();
     let (counted, needed) = (review.approvals_counted.len(), review.approvals_needed);

@@ -40,8 +40,9 @@ async fn cluster_with(values: &[&str]) -> Cluster {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn values_are_compared_and_promoted_between_contexts() {
-    let staging = Box::pin(cluster_with(&["limit 2000", "host db-1", "token hunter2 --draft"])).await;
-    let prod = Box::pin(cluster_with(&["limit 1000", "token hunter2 --draft"])).await;
+    let token = "token vault://payments/db#token --secret-ref";
+    let staging = Box::pin(cluster_with(&["limit 2000", "host db-1", token])).await;
+    let prod = Box::pin(cluster_with(&["limit 1000", token])).await;
     let (server, _proxy) = start_proxy(&[&staging, &prod]).await;
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
     let silent_server = format!("http://{}", silent.local_addr().expect("it is bound"));
