@@ -158,8 +158,8 @@ async fn pull_request_without_a_valid_approval_publishes_nothing() {
     let harness = Harness::start(1).await;
     // Each follows Pat's approval of pull request 1.
     let cases: [(&str, Act); 8] = [
-        ("pat approved other content", |it| it.force_push(1, &[("a", 2)])),
-        ("pat approved other content", |it| it.push(1, "eve", &[("a", 2)])),
+        ("pat approved content that", |it| it.force_push(1, &[("a", 2)])),
+        ("not counted: pat approved", |it| it.push(1, "eve", &[("a", 2)])),
         ("before the base branch changed", |it| it.retarget_to_main(1)),
         ("pat had their review dismissed", |it| it.dismiss_last_review(1)),
         ("pat requested changes", |it| it.review(1, "pat", "CHANGES_REQUESTED")),
