@@ -12,6 +12,9 @@ use confman_node::cli::{audit, dev, healthcheck, keys, recover, run};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    // Partly used huge pages add half to resident memory. If the kernel refuses, the node only uses more memory.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
     let result = match Args::parse().command {
         Command::Run(args) => run::run(args),
         Command::Dev(args) => dev::run(args),

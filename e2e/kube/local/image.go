@@ -50,8 +50,7 @@ func image(_ options, words []string) error {
 
 // The allocator of the programs gives free memory back after a second, instead of after ten milliseconds: a busy node needs it again
 // by then, and each page that it gets anew costs time. It reads this before any line of the program runs.
-// Transparent huge pages are off, because partly used ones add half to a node's resident memory.
-var environment = []string{"PATH=/", "MIMALLOC_PURGE_DELAY=1000", "MIMALLOC_ALLOW_THP=0"}
+var environment = []string{"PATH=/", "MIMALLOC_PURGE_DELAY=1000"}
 
 // writeImage writes an archive that `docker load`, `ctr images import` and kind read. The same program gives the same bytes.
 func writeImage(reference, program, archive string) error {

@@ -76,9 +76,8 @@ impl ClusterFixture {
         command.arg("run").args(config.into_flags());
         let issuer_dir = self.dir.join(SERVICE_ACCOUNTS_DIR);
         command.env("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", issuer_dir);
-        // Same settings as in the images; e2e/kube/local/image.go explains them.
+        // Same setting as in the images; e2e/kube/local/image.go explains it.
         command.env("MIMALLOC_PURGE_DELAY", "1000");
-        command.env("MIMALLOC_ALLOW_THP", "0");
         Ok(command)
     }
 
