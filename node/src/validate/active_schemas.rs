@@ -58,7 +58,11 @@ impl Validator {
         }
     }
 
-    fn cached_schemas(&self, as_of: &Arc<NamespaceMap>, namespace: &NamespacePath) -> Option<Arc<ActiveSchemas>> {
+    pub(super) fn cached_schemas(
+        &self,
+        as_of: &Arc<NamespaceMap>,
+        namespace: &NamespacePath,
+    ) -> Option<Arc<ActiveSchemas>> {
         let cache = self.active_schemas.read();
         let is_current = Arc::ptr_eq(&cache.as_of, as_of);
         is_current.then(|| cache.by_namespace.get(namespace).cloned()).flatten()

@@ -2,6 +2,7 @@
 //! `workflow.warnings` is `deny`.
 
 mod advisory;
+mod cost;
 mod lists;
 mod rendering;
 

@@ -197,27 +197,25 @@ pub(super) async fn view_after_write(
     if (request.state == RequestState::Published && request.undone.is_none()) || request.spec().is_none() {
         return request_view(request);
     }
-    let validator = app.validator().clone();
-    let masked = app.read_blocking(move |view| {
-        let mut request = request;
-        mask_new_secrets(view, &validator, &mut request);
-        Ok(request)
-    });
-    let request = masked.await?;
-    if request.state.is_final() {
-        return request_view(request);
-    }
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
-    let is_caught_up = app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok();
+    let is_caught_up = !request.state.is_final() && app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok();
     if is_caught_up && (!request.requirements.is_empty() || uses_pull_requests(app, &request.namespace)) {
         return view_with_review(app, request, Some(ctx.authenticated()?)).await;
     }
     let (caller, validator) = (ctx.authenticated()?.clone(), app.validator().clone());
-    let found = app.read_blocking(move |view| {
+    let is_cheap = validator.has_cheap_warnings(&request);
+    let annotate = move |view: &SnapshotView<'_>| {
+        let mut request = request;
+        mask_new_secrets(view, &validator, &mut request);
         let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
         Ok((validator.request_warnings(view, &request, &may_read)?, request))
-    });
-    let (warnings, request) = found.await?;
+    };
+    let (warnings, request) = if is_cheap {
+        let found = app.reader.state().read(annotate);
+        found.map_err(|error| storage_problem(&error))?
+    } else {
+        app.read_blocking(annotate).await?
+    };
     Ok(PublishRequestView {
         warnings,
         ..request_view(request)?

@@ -171,6 +171,11 @@ impl SnapshotView<'_> {
         })
     }
 
+    /// Returns true if [`Self::final_keys`] reads fewer than `limit` rows.
+    pub fn has_fewer_entry_rows(&self, namespace: &NamespacePath, limit: usize) -> Result<bool, ReadError> {
+        Ok(self.filter_entry_keys(namespace, limit, |_| true)?.len() < limit)
+    }
+
     fn filter_entry_keys(
         &self,
         namespace: &NamespacePath,
