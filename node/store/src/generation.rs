@@ -252,7 +252,7 @@ impl Generation {
         let mut cache = self.row_cache.lock();
         for (key, row) in rows {
             if is_cached_family(Family::for_key(&key)) {
-                cache.set(key, row);
+                cache.record_write(key, row);
             }
         }
         Ok(())

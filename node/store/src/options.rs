@@ -31,7 +31,7 @@
 //!
 //! **Zstandard level 1** takes half the time of the default level, for a tenth more bytes.
 
-/// The store's memory limits and batch sizes. The defaults keep an idle node under 100 MiB.
+/// The store's memory limits and batch sizes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
     /// Size limit of the in-memory cache of the newest log entries, in bytes. Entries that are not yet on disk may
@@ -39,7 +39,7 @@ pub struct Options {
     pub tail_cache_bytes: usize,
     /// Size of the RocksDB block cache that both databases share, in bytes. Default 32 MiB.
     pub block_cache_bytes: usize,
-    /// Size of one of the log's two write buffers, in bytes. Default 16 MiB.
+    /// Size of one of the log's two write buffers, in bytes. Default 8 MiB.
     pub log_write_buffer_bytes: usize,
     /// Total size of the state's write buffers, in bytes. A restart after a crash replays at most about this much.
     /// Default 32 MiB.
@@ -57,7 +57,7 @@ impl Default for Options {
         Self {
             tail_cache_bytes: 32 << 20,
             block_cache_bytes: 32 << 20,
-            log_write_buffer_bytes: 16 << 20,
+            log_write_buffer_bytes: 8 << 20,
             state_write_buffer_bytes: 32 << 20,
             flush_batch_bytes: 4 << 20,
             read_batch_bytes: 1 << 20,

@@ -23,15 +23,27 @@ impl RowCache {
         self.rows.get(key).map(Option::as_deref)
     }
 
+    /// Records a write. Deleted rows and index rows, which have no value, are rarely read back and so are not cached.
+    pub(super) fn record_write(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
+        if row.as_ref().is_none_or(Vec::is_empty) {
+            self.remove(&key);
+        } else {
+            self.set(key, row);
+        }
+    }
+
+    fn remove(&mut self, key: &[u8]) {
+        if let Some(before) = self.rows.remove(key) {
+            self.bytes -= ROW_OVERHEAD_BYTES + key.len() + before.map_or(0, |row| row.len());
+        }
+    }
+
     /// Caches `row` under `key`. If the row is too large to cache, only removes the previous entry for `key`.
     pub(super) fn set(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
         let size = |row: &Option<Vec<u8>>| row.as_ref().map_or(0, Vec::len);
         let key_bytes = ROW_OVERHEAD_BYTES + key.len();
         if size(&row) > MAX_ROW_BYTES {
-            if let Some(before) = self.rows.remove(&key) {
-                self.bytes -= key_bytes + size(&before);
-            }
-            return;
+            return self.remove(&key);
         }
         if self.bytes > MAX_CACHE_BYTES {
             *self = Self::default();
@@ -64,6 +76,16 @@ mod tests {
         assert_eq!(cache.bytes, ROW_OVERHEAD_BYTES + 4 + 2);
         cache.set(key(1), Some(vec![0; MAX_ROW_BYTES + 1]));
         assert_eq!((cache.get(&key(1)), cache.bytes), (None, 0));
+    }
+
+    #[test]
+    fn deletion_and_index_row_drop_the_cached_row() {
+        for (before, written) in [(Some(vec![1]), None), (None, Some(Vec::new()))] {
+            let mut cache = RowCache::default();
+            cache.set(key(1), before);
+            cache.record_write(key(1), written);
+            assert_eq!((cache.get(&key(1)), cache.bytes), (None, 0));
+        }
     }
 
     #[test]

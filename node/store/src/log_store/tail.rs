@@ -12,6 +12,8 @@ use crate::model::{Entry, LogId};
 
 /// Approximate memory of an entry, excluding its payload.
 const ENTRY_OVERHEAD_BYTES: usize = 128;
+/// Twice the writes that may be in flight. Only a follower that lags further needs older entries, and gets them from disk.
+const MAX_ENTRIES: usize = 8_192;
 
 struct CachedEntry {
     entry: Entry,
@@ -164,7 +166,8 @@ impl TailCache {
 
     fn evict(&mut self) {
         let flushed = self.flushed_sequence;
-        while self.bytes > self.limit_bytes && self.entries.front().is_some_and(|cached| cached.sequence <= flushed) {
+        let is_over_limit = |tail: &Self| tail.bytes > tail.limit_bytes || tail.entries.len() > MAX_ENTRIES;
+        while is_over_limit(self) && self.entries.front().is_some_and(|cached| cached.sequence <= flushed) {
             self.pop_front();
         }
         self.update_size_counter();
@@ -216,6 +219,15 @@ mod tests {
         tail.mark_flushed(1);
         assert_eq!(cached(&tail, 3), Some(vec![3, 4]));
         assert!(matches!(tail.look_up(1, 9, 0), TailLookup::OnDiskUntil(3)));
+    }
+
+    #[test]
+    fn small_entries_are_limited_by_count() {
+        let mut tail = tail(10 * MAX_ENTRIES);
+        tail.append(&(0..=MAX_ENTRIES as u64).map(blank).collect::<Vec<_>>(), 1);
+        assert!(cached(&tail, 0).is_some(), "not on disk yet");
+        tail.mark_flushed(1);
+        assert!(matches!(tail.look_up(0, 9, 0), TailLookup::OnDiskUntil(1)));
     }
 
     #[test]
