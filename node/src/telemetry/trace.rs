@@ -13,6 +13,7 @@ pub use crate::compat::telemetry_trace::*;
 
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 const CORRELATION_ID: HeaderName = HeaderName::from_static("x-correlation-id");
+const TRACEPARENT_BYTES: usize = 55;
 
 tokio::task_local! {
     static CURRENT: Trace;
@@ -21,8 +22,9 @@ tokio::task_local! {
 /// The trace context of one HTTP request.
 #[derive(Clone)]
 pub struct Trace {
-    /// The `traceparent` header value, `00-TRACE-SPAN-FLAGS`, with this node's span ID.
-    traceparent: String,
+    /// The `traceparent` header value, `00-TRACE-SPAN-FLAGS`, with this node's span ID. Inline, because the context is
+    /// cloned for every request.
+    traceparent: [u8; TRACEPARENT_BYTES],
     correlation_id: Option<HeaderValue>,
     span: Span,
 }
@@ -50,9 +52,8 @@ impl Trace {
             span: next_random_id(),
             flags: caller_ids.map_or(0, |ids| ids.flags),
         });
-        let traceparent = format_traceparent(ids);
         Self {
-            traceparent,
+            traceparent: encode_traceparent(ids),
             correlation_id,
             span,
         }
@@ -74,7 +75,7 @@ impl Trace {
 
     /// The trace ID, as 32 hex digits.
     pub fn id(&self) -> &str {
-        &self.traceparent[3..35]
+        std::str::from_utf8(&self.traceparent[3..35]).unwrap_or_default()
     }
 
     /// The caller's `X-Correlation-Id`, or the trace ID if the caller sent none.
@@ -91,14 +92,31 @@ impl Trace {
         if let Ok(value) = HeaderValue::from_str(self.correlation_id()) {
             headers.insert(CORRELATION_ID, value);
         }
-        if let Ok(value) = HeaderValue::from_str(&self.traceparent) {
+        if let Ok(value) = HeaderValue::from_bytes(&self.traceparent) {
             headers.insert(TRACEPARENT, value);
         }
     }
 }
 
 pub fn format_traceparent(ids: TraceIds) -> String {
-    format!("00-{:032x}-{:016x}-{:02x}", ids.trace, ids.span, ids.flags)
+    String::from_utf8_lossy(&encode_traceparent(ids)).into_owned()
+}
+
+fn encode_traceparent(ids: TraceIds) -> [u8; TRACEPARENT_BYTES] {
+    let mut text = [b'-'; TRACEPARENT_BYTES];
+    let mut start = 0;
+    for field in [
+        &[0][..],
+        &ids.trace.to_be_bytes(),
+        &ids.span.to_be_bytes(),
+        &[ids.flags],
+    ] {
+        let end = start + 2 * field.len();
+        // This fails only if the lengths do not match.
+        let _ = hex::encode_to_slice(field, &mut text[start..end]);
+        start = end + 1;
+    }
+    text
 }
 
 /// Parses a `traceparent` header. Returns `None` if it is malformed, in which case W3C Trace Context says to ignore it.
