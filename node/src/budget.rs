@@ -1,5 +1,7 @@
 //! One memory budget for request bodies, the Raft pipeline, storage and caches, derived from the container's limit.
 
+pub(crate) mod large_work;
+
 use std::path::Path;
 
 use confman_api::limits;
@@ -56,6 +58,26 @@ impl MemoryBudget {
     /// Capacity of the rendered view cache, in bytes.
     pub const fn view_cache_bytes(self) -> usize {
         self.limit / 16
+    }
+
+    /// Capacity of the cache of compiled schemas, in bytes.
+    pub(crate) const fn schema_cache_bytes(self) -> usize {
+        self.limit / 8
+    }
+
+    /// Bytes of compiled schemas that the validation of one change may keep from being evicted.
+    pub(crate) const fn pinned_schema_bytes(self) -> usize {
+        self.limit / 4
+    }
+
+    /// Capacity of the cache of responses from Git forges, in bytes.
+    pub(crate) const fn forge_cache_bytes(self) -> usize {
+        self.limit / 64
+    }
+
+    /// How many large documents may be processed at once; see [`large_work`].
+    pub(crate) fn large_work_concurrency(self) -> usize {
+        (self.limit / (512 * MIB)).max(1)
     }
 
     /// Capacity of the list of recent readers, in bytes.

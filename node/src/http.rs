@@ -217,15 +217,18 @@ impl App {
     }
 
     /// Returns the namespace's schemas if they deprecate any key. Errors are only logged, and never block a read.
-    pub(crate) fn deprecation_schemas(&self, namespace: &NamespacePath) -> SchemaSet {
-        self.validator().deprecation_schemas(namespace).unwrap_or_else(|error| {
+    pub(crate) async fn deprecation_schemas(&self, namespace: &NamespacePath) -> SchemaSet {
+        let active = self.validator().active_schemas_async(namespace).await;
+        let schemas = active.map(|active| active.deprecation_schemas());
+        schemas.unwrap_or_else(|error| {
             tracing::error!(%error, "it is not known which keys are deprecated");
             SchemaSet::default()
         })
     }
 
-    pub(crate) fn load_schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
-        self.validator().schema_set(namespace).map_err(|error| {
+    pub(crate) async fn load_schemas(&self, namespace: &NamespacePath) -> Result<SchemaSet, Problem> {
+        let active = self.validator().active_schemas_async(namespace).await;
+        active.map(|active| active.schema_set.clone()).map_err(|error| {
             tracing::error!(error = with_causes(&error), "the schemas of a namespace cannot be read");
             let detail = "the schemas cannot be read; the log of the node says why";
             Problem::new(ProblemType::Internal, detail)

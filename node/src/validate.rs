@@ -12,6 +12,8 @@ mod plain_secrets;
 mod schemas;
 mod spec;
 mod spring_overrides;
+#[cfg(test)]
+mod tests;
 mod verdict;
 mod view_object;
 mod view_schemas;
@@ -32,7 +34,7 @@ use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
-use confman_schema::{NamespaceDocument, SchemaCache, SchemaSet, SchemaValue};
+use confman_schema::{NamespaceDocument, ParsedValue, PinnedValidators, SchemaCache, SchemaSet};
 use confman_store::{ReadError, SnapshotView, StateReader};
 use parking_lot::RwLock;
 
@@ -44,11 +46,12 @@ use self::verdict::validates_effective_views;
 use self::violations::ValidationPurpose;
 pub use self::warnings::projection_layout;
 use crate::auth::access::lineage;
+use crate::budget::MemoryBudget;
+use crate::budget::large_work::{InputMeter, json_bytes};
 pub use crate::compat::validate::*;
 use crate::secrets::{KeyPath, SecretError, Secrets};
 use crate::time::now;
 
-const SCHEMA_CACHE_SIZE: usize = 1_024;
 /// Maximum keys per namespace that a cross-key schema can validate.
 const MAX_KEYS: usize = 10_000;
 /// Maximum keys that inline validation reads.
@@ -80,19 +83,28 @@ pub struct Validator {
     pub(crate) state: StateReader,
     pub(crate) schemas: Arc<SchemaCache>,
     secrets: Secrets,
-    /// Set when running on an async worker thread, which must not block: expensive work then fails with `TakesLong`.
+    /// Whether expensive validation fails with `TakesLong`.
     is_inline: bool,
+    /// False on an async worker thread: compiling a schema or waiting for memory then fails with `TakesLong` too.
+    may_block: bool,
+    memory: MemoryBudget,
     active_schemas: Arc<RwLock<ActiveSchemaCache>>,
 }
 
 impl Validator {
     pub fn new(state: StateReader, secrets: Secrets) -> Self {
+        Self::with_budget(state, secrets, MemoryBudget::default())
+    }
+
+    pub(crate) fn with_budget(state: StateReader, secrets: Secrets, memory: MemoryBudget) -> Self {
         Self {
             state,
-            schemas: Arc::new(SchemaCache::new(SCHEMA_CACHE_SIZE)),
+            schemas: Arc::new(SchemaCache::with_memory_limit(memory.schema_cache_bytes())),
             secrets,
             is_inline: false,
-            active_schemas: Arc::default(),
+            may_block: true,
+            memory,
+            active_schemas: Arc::new(RwLock::new(ActiveSchemaCache::new(memory.schema_cache_bytes() / 4))),
         }
     }
 
@@ -100,6 +112,14 @@ impl Validator {
     /// than take more than a few milliseconds.
     #[must_use]
     pub fn inline(&self) -> Self {
+        Self {
+            may_block: false,
+            ..self.quick()
+        }
+    }
+
+    /// Like [`Self::inline`], for a blocking thread: the copy compiles schemas and waits for memory.
+    pub(crate) fn quick(&self) -> Self {
         Self {
             is_inline: true,
             ..self.clone()
@@ -307,6 +327,11 @@ impl Validator {
         self.defer_if(self.is_inline && !schema_set.fits_quick_budget(object))
     }
 
+    /// Keeps the validators of `schema_set` from being evicted. In inline mode, fails with `TakesLong` if it cannot.
+    fn pin_validators(&self, pinned: &mut PinnedValidators, schema_set: &SchemaSet) -> Result<(), ValidationError> {
+        self.defer_if(!pinned.pin(schema_set, self.may_block))
+    }
+
     /// Compiles the schemas that apply to the first namespace of `lineage` into one set.
     fn compile_schema_set(
         &self,
@@ -322,8 +347,19 @@ impl Validator {
     }
 
     /// Converts a value to the form that schemas validate, decrypting it if possible.
-    fn schema_value(&self, namespace: &NamespacePath, key: &ConfigKey, value: &ConfigValue) -> SchemaValue {
-        SchemaValue::from_value(&self.secrets.decrypt_or_original(namespace, key, value))
+    /// `meter` must outlive the result.
+    fn schema_value(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        value: &ConfigValue,
+        meter: &mut InputMeter,
+    ) -> Result<ParsedValue, ValidationError> {
+        let value: &ConfigValue = &self.secrets.decrypt_or_original(namespace, key, value);
+        let bytes = json_bytes([value]);
+        self.defer_if(!self.may_block && meter.is_large_with(bytes))?;
+        meter.add(bytes);
+        Ok(ParsedValue::from_value(value))
     }
 
     /// Encrypts `value`, or gives it a keyed digest, if the verdict marks its key as a secret.

@@ -67,6 +67,11 @@ pub(super) fn charge(steps: u64) {
     }
 }
 
+/// The steps that the current run may still spend.
+pub(super) fn steps_left() -> u64 {
+    STEPS_LEFT.get()
+}
+
 /// Marks the rest of this run as collecting validation errors, so that the errors' memory is charged to the budget too.
 pub(super) fn start_collecting_errors() {
     COLLECTING_ERRORS.set(true);

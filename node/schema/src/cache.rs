@@ -5,34 +5,31 @@ use std::sync::Arc;
 
 use confman_core::digest::Digest;
 use confman_core::schema_text::StoredSchemaTexts;
-use quick_cache::sync::{Cache, DefaultLifecycle};
-use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
+use quick_cache::Weighter;
+use quick_cache::sync::Cache;
 
-use super::compile::CompiledSchema;
+use super::compiled::CompiledSchema;
 use super::error::SchemaError;
+use super::source::SchemaSource;
+use super::validator_cache::{MIN_ENTRY_BYTES, SizeWeighter, ValidatorCache, sized_cache};
 
-/// Bytes of schema text per unit of cache weight. The text size stands in for the compiled size, which grows with it.
-const BYTES_PER_WEIGHT_UNIT: usize = 8 * 1024;
+/// The memory that [`SchemaCache::new`] allows for each small schema's validator.
+const SMALL_VALIDATOR_BYTES: u64 = 256 << 10;
+
+type CacheEntry = Result<Arc<CompiledSchema>, SchemaError>;
 
 /// Cache of compiled schemas, shared by all requests on a node.
-pub struct SchemaCache(Cache<Digest, CacheEntry, SizeWeighter>);
-
-#[derive(Clone)]
-struct CacheEntry {
-    compiled: Result<Arc<CompiledSchema>, SchemaError>,
-    /// Size of the schema's text plus that of the stored schemas that it references.
-    text_bytes: usize,
-}
-
-/// Weighs entries by size, capped at `max_weight`: a schema too heavy for the cache would be recompiled on every use.
-#[derive(Clone)]
-struct SizeWeighter {
-    max_weight: usize,
+pub struct SchemaCache {
+    schemas: Cache<Digest, CacheEntry, SizeWeighter>,
+    validators: Arc<ValidatorCache>,
 }
 
 impl Weighter<Digest, CacheEntry> for SizeWeighter {
     fn weight(&self, _: &Digest, entry: &CacheEntry) -> u64 {
-        (1 + entry.text_bytes / BYTES_PER_WEIGHT_UNIT).min(self.max_weight) as u64
+        let bytes = entry
+            .as_ref()
+            .map_or_else(|error| error.pointer.len(), |schema| schema.memory_bytes());
+        (bytes as u64).max(MIN_ENTRY_BYTES).min(self.max_weight)
     }
 }
 
@@ -42,25 +39,22 @@ impl SchemaCache {
     /// Creates a cache for up to `capacity` small schemas, or fewer large ones. Eviction favours keeping the schemas
     /// that are in use.
     pub fn new(capacity: usize) -> Self {
-        let capacity = capacity.max(1);
-        let weighter = SizeWeighter {
-            max_weight: capacity.div_ceil(4),
-        };
-        // Use one shard, so that a large schema is weighed against the whole capacity rather than one shard's part.
-        let mut options = OptionsBuilder::new();
-        options
-            .shards(1)
-            .estimated_items_capacity(capacity)
-            .weight_capacity(capacity as u64);
-        Self(match options.build() {
-            Ok(options) => Cache::with_options(
-                options,
-                weighter,
-                DefaultHashBuilder::default(),
-                DefaultLifecycle::default(),
-            ),
-            Err(_) => Cache::with_weighter(capacity, capacity as u64, weighter),
-        })
+        let bytes = |each| (capacity as u64).saturating_mul(each);
+        Self::with_sizes(bytes(MIN_ENTRY_BYTES), bytes(SMALL_VALIDATOR_BYTES))
+    }
+
+    /// Creates a cache of about `bytes`: a quarter for schemas, and the rest for their validators. One entry of each
+    /// kind may be larger.
+    pub fn with_memory_limit(bytes: usize) -> Self {
+        let quarter = bytes as u64 / 4;
+        Self::with_sizes(quarter, 3 * quarter)
+    }
+
+    fn with_sizes(schema_bytes: u64, validator_bytes: u64) -> Self {
+        Self {
+            schemas: sized_cache(schema_bytes),
+            validators: Arc::new(ValidatorCache::new(validator_bytes)),
+        }
     }
 
     /// Returns the compiled schema for `text`, compiling it on a cache miss. Concurrent callers wait for the first.
@@ -82,26 +76,24 @@ impl SchemaCache {
     ) -> Result<Arc<CompiledSchema>, SchemaError> {
         debug_assert_eq!(digest, Digest::of(text.as_bytes()), "the digest is of the text");
         let compile = || {
-            Ok::<_, Infallible>(CacheEntry {
-                compiled: CompiledSchema::compile_with_stored(text, stored).map(Arc::new),
-                text_bytes: text.len() + stored.values().map(String::len).sum::<usize>(),
-            })
+            let compiled = CompiledSchema::compile_into(&self.validators, digest, SchemaSource::new(text, stored));
+            Ok::<_, Infallible>(compiled.map(Arc::new))
         };
-        let Ok(entry) = self.0.get_or_insert_with(&digest, compile);
-        entry.compiled
+        let Ok(entry) = self.schemas.get_or_insert_with(&digest, compile);
+        entry
     }
 
     /// Like [`Self::get`], but returns `None` on a cache miss instead of compiling.
     pub fn get_cached(&self, digest: Digest) -> Option<Result<Arc<CompiledSchema>, SchemaError>> {
-        self.0.get(&digest).map(|entry| entry.compiled)
+        self.schemas.get(&digest)
     }
 
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.schemas.len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.schemas.is_empty()
     }
 }
 

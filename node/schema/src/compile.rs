@@ -6,16 +6,18 @@ use std::sync::Arc;
 
 use confman_core::digest::Digest;
 use confman_core::schema::{KeyRules, MAX_COMPILED_PATTERN_BYTES, MAX_PATTERNS, MAX_SUBSCHEMAS};
-use confman_core::schema_text::StoredSchemaTexts;
 use jsonschema::error::ValidationErrorKind;
 use jsonschema::{PatternOptions, Retrieve, ValidationError, ValidationOptions, Validator};
 use serde_json::{Value, json};
 
 use super::budget::{self, Budget, BudgetExhausted, charge};
+use super::compact::CompactJson;
 use super::documents::{self, OfflineRetriever, ROOT_URI, SchemaDocument};
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::instrument::{COMPILE_COST_KEYWORD, CompileCounter, NoOpKeyword, SubschemaCosts};
+use super::measure::regex_bytes;
 use super::metered::{MeteredJson, MeteredNode};
+use super::source::SchemaSource;
 use super::subschemas::{SchemaGraph, keyword_type_error};
 use super::vocabulary::{self, AppliesTo};
 use super::{analysis, confman, version_one};
@@ -40,105 +42,53 @@ enum CompileMode {
     Lenient,
 }
 
-/// A schema that passed all checks and is ready to validate values.
-pub struct CompiledSchema {
-    digest: Digest,
-    document: Value,
-    parts: CompiledParts,
+impl CompileMode {
+    fn pattern_size_limit(self) -> usize {
+        match self {
+            Self::Strict => MAX_COMPILED_PATTERN_BYTES,
+            Self::Lenient => MAX_LARGE_PATTERN_BYTES,
+        }
+    }
 }
 
-/// The result of compiling a schema: the validator, the per-key rules, and the properties found by analysis.
-struct CompiledParts {
-    validator: Validator<MeteredJson>,
-    rule_tables: Vec<KeyRuleTable>,
-    is_property_only: bool,
-    cluster_version: u16,
+/// A schema's per-key rules, and the properties found by analysis.
+pub(super) struct SchemaSummary {
+    /// Digest of the canonical text.
+    pub(super) digest: Digest,
+    pub(super) rule_tables: Vec<KeyRuleTable>,
+    pub(super) is_property_only: bool,
+    pub(super) cluster_version: u16,
 }
+
+/// A validator with an estimate of its memory.
+pub(super) struct SizedValidator {
+    pub(super) inner: Validator<MeteredJson>,
+    pub(super) memory_bytes: u64,
+}
+
+pub(super) type Compilation = Result<(SchemaSummary, Arc<SizedValidator>), SchemaError>;
+
+/// Each distinct regular expression, with the pointer of one of its occurrences.
+type Patterns = BTreeMap<String, String>;
 
 /// The per-key rules from one subschema's `properties`, `patternProperties` and `additionalProperties`.
 #[derive(Default)]
-struct KeyRuleTable {
+pub(super) struct KeyRuleTable {
     by_name: BTreeMap<String, KeyRules>,
     by_pattern: Vec<(Validator<MeteredJson>, KeyRules)>,
     additional: KeyRules,
-}
-
-impl CompiledSchema {
-    /// Checks and compiles `text`, which must not reference a stored schema.
-    ///
-    /// # Errors
-    /// If the schema is invalid, would loop or exceed a resource limit, or has a keyword that would be silently
-    /// ignored; see [`SchemaErrorKind`].
-    pub fn compile(text: &str) -> Result<Self, SchemaError> {
-        Self::compile_with_stored(text, &StoredSchemaTexts::new())
-    }
-
-    /// Like [`Self::compile`], with the `stored` schemas that `text` references.
-    pub fn compile_with_stored(text: &str, stored: &StoredSchemaTexts) -> Result<Self, SchemaError> {
-        let (root, canonical) = SchemaDocument::parse(ROOT_URI.to_owned(), text)?;
-        let mut with_ids = vec![root];
-        for (reference, text) in stored {
-            with_ids.push(SchemaDocument::parse(reference.uri(), text)?.0);
-        }
-        // A top-level `$id` is often an invalid URI, or the same in several revisions. So compile without the top-level
-        // `$id`s first, and with them only if a reference fails to resolve.
-        let without_ids: Vec<_> = with_ids.iter().map(SchemaDocument::without_id).collect();
-        let parts = budget::with_large_stack(|| match CompiledParts::new(text, &without_ids) {
-            Err(error) if matches!(error.defect, SchemaErrorKind::Reference { .. }) => {
-                CompiledParts::new(text, &with_ids)
-            }
-            compiled => compiled,
-        });
-        let document = with_ids.swap_remove(0).json;
-        Ok(Self {
-            parts: parts.map_err(|error| clamp_error_pointer(error, &document))?,
-            digest: Digest::of(canonical.as_bytes()),
-            document,
-        })
-    }
-
-    /// The lowest cluster version at which every member can compile this schema.
-    pub fn cluster_version(&self) -> u16 {
-        self.parts.cluster_version
-    }
-
-    /// Digest of the canonical text.
-    pub fn digest(&self) -> Digest {
-        self.digest
-    }
-
-    pub fn document(&self) -> &Value {
-        &self.document
-    }
-
-    /// Returns the combined `x-confman-*` rules of all subschemas that apply to `key` unconditionally.
-    pub fn key_rules(&self, key: &str) -> KeyRules {
-        let rules = self.parts.rule_tables.iter().map(|table| table.rules_for(key));
-        rules.fold(KeyRules::default(), KeyRules::merge)
-    }
-
-    /// Returns true if each key can be validated on its own, because no keyword relates several keys.
-    pub fn is_property_only(&self) -> bool {
-        self.parts.is_property_only
-    }
-
-    pub(super) fn validator(&self) -> &Validator<MeteredJson> {
-        &self.parts.validator
-    }
-
-    pub(super) fn any_rule_matches(&self, predicate: fn(&KeyRules) -> bool) -> bool {
-        self.parts.rule_tables.iter().any(|table| {
-            let matching = table.by_pattern.iter().map(|(_, rules)| rules);
-            let mut rules = table.by_name.values().chain(matching).chain([&table.additional]);
-            rules.any(predicate)
-        })
-    }
+    pub(super) memory_bytes: usize,
 }
 
 impl KeyRuleTable {
-    fn rules_for(&self, key: &str) -> KeyRules {
+    pub(super) fn rules(&self) -> impl Iterator<Item = &KeyRules> {
+        let matching = self.by_pattern.iter().map(|(_, rules)| rules);
+        self.by_name.values().chain(matching).chain([&self.additional])
+    }
+
+    pub(super) fn rules_for(&self, key: &str) -> KeyRules {
         let named = self.by_name.get(key);
-        let text = Value::from(key);
+        let text = CompactJson::String(key.into());
         let matching = self
             .by_pattern
             .iter()
@@ -151,10 +101,78 @@ impl KeyRuleTable {
     }
 }
 
-impl CompiledParts {
-    /// Compiles the first of `documents`; the others are the stored schemas that it references. `text` is the first
-    /// document's source.
-    fn new(text: &str, documents: &[SchemaDocument]) -> Result<Self, SchemaError> {
+pub(super) fn compile(source: &SchemaSource) -> Compilation {
+    // A top-level `$id` is often an invalid URI, or the same in several revisions. So compile without the top-level
+    // `$id`s first, and with them only if a reference fails to resolve.
+    let compiled = budget::with_large_stack(|| match compile_in_mode(source, false, CompileMode::Strict) {
+        Err(error) if matches!(error.defect, SchemaErrorKind::Reference { .. }) => {
+            compile_in_mode(source, true, CompileMode::Strict)
+        }
+        compiled => compiled,
+    });
+    compiled.map_err(|error| match parse_root(source) {
+        Ok(document) => clamp_error_pointer(error, &document),
+        Err(_) => error,
+    })
+}
+
+pub(super) fn parse_root(source: &SchemaSource) -> Result<Value, SchemaError> {
+    Ok(SchemaDocument::parse(ROOT_URI.to_owned(), &source.texts()?[0].1)?
+        .0
+        .json)
+}
+
+/// Compiles `source`, and retries in lenient mode if the strict one fails. Parsed documents are large, so each attempt
+/// parses its own and rewrites them in place.
+fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) -> Compilation {
+    let texts = source.texts()?;
+    let (mut documents, mut digests) = (Vec::new(), Vec::new());
+    for (uri, text) in &texts {
+        let (mut document, canonical) = SchemaDocument::parse((*uri).to_owned(), text)?;
+        if !keeps_ids {
+            document.remove_id();
+        }
+        documents.push(document);
+        digests.push(Digest::of(canonical.as_bytes()));
+    }
+    let Analysis {
+        summary,
+        costs,
+        patterns,
+        upfront_steps,
+    } = Analysis::new(&texts[0].1, digests[0], &documents, mode)?;
+    drop(texts);
+    let error = match build_validator(documents, &costs, upfront_steps, mode)? {
+        Ok(mut validator) => {
+            let sizes = patterns
+                .keys()
+                .map(|pattern| regex_bytes(pattern, mode.pattern_size_limit()));
+            validator.memory_bytes = sizes.fold(validator.memory_bytes, u64::saturating_add);
+            return Ok((summary?, Arc::new(validator)));
+        }
+        Err(error) => error,
+    };
+    let is_large = |pattern: &&String| compile_pattern(pattern, "", CompileMode::Strict).is_err();
+    if mode == CompileMode::Lenient || patterns.keys().filter(is_large).nth(MAX_LARGE_PATTERNS).is_some() {
+        return Err(to_schema_error(&error, &patterns, mode));
+    }
+    drop((summary, costs, error));
+    compile_in_mode(source, keeps_ids, CompileMode::Lenient)
+}
+
+/// Everything that is derived from the schema's graph, which is freed before the validator is built.
+struct Analysis {
+    /// An error here is reported only if the validator has none.
+    summary: Result<SchemaSummary, SchemaError>,
+    costs: SubschemaCosts,
+    patterns: Patterns,
+    upfront_steps: u64,
+}
+
+impl Analysis {
+    /// Analyses the first of `documents`; the others are the stored schemas that it references. `text` and `digest`
+    /// belong to the first.
+    fn new(text: &str, digest: Digest, documents: &[SchemaDocument], mode: CompileMode) -> Result<Self, SchemaError> {
         let registry = documents::build_registry(documents)?;
         let graph = SchemaGraph::build(documents, &registry, text.len())?;
         let order = analysis::topological_order(&graph)?;
@@ -167,23 +185,15 @@ impl CompiledParts {
         for (pattern, pointer) in &patterns {
             check_pattern_size(pattern, pointer)?;
         }
-        let is_version_one = version_one::is_v1_compatible(text, &graph, &order);
+        let is_version_one = mode == CompileMode::Strict && version_one::is_v1_compatible(text, &graph, &order);
         let costs = SubschemaCosts::new(&graph, &order.leaves_first);
         // A schema that 0.1.0 compiled may already be bound to a namespace and must keep compiling, so it is not
         // charged the estimated compile cost.
         let upfront_steps = if is_version_one { 0 } else { costs.total_compile_steps() };
-        let (validator, mode) = match build_validator(documents, &costs, upfront_steps, CompileMode::Strict)? {
-            Ok(validator) => (validator, CompileMode::Strict),
-            Err(strict_error) => {
-                let is_large = |pattern: &&&str| compile_pattern(pattern, "", CompileMode::Strict).is_err();
-                if patterns.keys().filter(is_large).nth(MAX_LARGE_PATTERNS).is_some() {
-                    return Err(to_schema_error(&strict_error, &patterns, CompileMode::Strict));
-                }
-                let built = build_validator(documents, &costs, costs.total_compile_steps(), CompileMode::Lenient)?;
-                let validator = built.map_err(|error| to_schema_error(&error, &patterns, CompileMode::Lenient))?;
-                (validator, CompileMode::Lenient)
-            }
-        };
+        // The steps also bound the memory of the rules below.
+        Budget::Full
+            .run(|| charge(upfront_steps))
+            .map_err(|BudgetExhausted| too_complex_error())?;
         let root_subschemas = analysis::root_subschemas(&graph);
         let relates_keys = |index: &usize| {
             let subschema = &graph.subschemas[*index];
@@ -195,12 +205,17 @@ impl CompiledParts {
                     .any(|edge| edge.applies == AppliesTo::SameValueConditionally)
         };
         let rules = analysis::effective_rules(&graph, &order.leaves_first);
-        let is_version_one = is_version_one && mode == CompileMode::Strict;
-        Ok(Self {
-            validator,
-            rule_tables: build_rule_tables(&graph, &root_subschemas, &rules, mode)?,
+        let summary = build_rule_tables(&graph, &root_subschemas, &rules, mode).map(|rule_tables| SchemaSummary {
+            digest,
+            rule_tables,
             is_property_only: !root_subschemas.iter().any(relates_keys),
             cluster_version: if is_version_one { 1 } else { 2 },
+        });
+        Ok(Self {
+            summary,
+            costs,
+            patterns,
+            upfront_steps,
         })
     }
 }
@@ -208,14 +223,15 @@ impl CompiledParts {
 /// Builds the validator for the first of `documents`, after charging `steps`. The inner error comes from `jsonschema`;
 /// the outer one reports an exceeded limit.
 fn build_validator(
-    documents: &[SchemaDocument],
+    mut documents: Vec<SchemaDocument>,
     costs: &SubschemaCosts,
     steps: u64,
     mode: CompileMode,
-) -> Result<Result<Validator<MeteredJson>, ValidationError<'static>>, SchemaError> {
-    let instrument = |document| costs.instrument(document, mode == CompileMode::Lenient);
-    let instrumented: Vec<_> = documents.iter().map(instrument).collect();
-    let (root, stored) = (&instrumented[0], documents::build_registry(&instrumented[1..])?);
+) -> Result<Result<SizedValidator, ValidationError<'static>>, SchemaError> {
+    for document in &mut documents {
+        costs.instrument(&mut document.json, mode == CompileMode::Lenient);
+    }
+    let (root, stored) = (&documents[0], documents::build_registry(&documents[1..])?);
     let compilations = CompileCounter::default();
     let options = validator_options(mode).with_keyword(COMPILE_COST_KEYWORD, move |subschema, steps, _| {
         compilations.charge(subschema, steps);
@@ -227,21 +243,28 @@ fn build_validator(
         .with_registry(&stored);
     let built = Budget::Full.run(|| {
         charge(steps);
-        options.build(&root.json)
+        let steps_before = budget::steps_left();
+        options.build(&root.json).map(|inner| {
+            // The compiler spends steps on each copy of a subschema, and a copy takes a few bytes per step.
+            let copies = 4 * (steps_before - budget::steps_left());
+            SizedValidator {
+                inner,
+                memory_bytes: costs.validator_bytes.saturating_add(copies),
+            }
+        })
     });
-    built.map_err(|BudgetExhausted| {
-        let why = "too complex to compile: its references multiply into too many subschemas";
-        SchemaError::new("", SchemaErrorKind::Invalid(why.to_owned()))
-    })
+    built.map_err(|BudgetExhausted| too_complex_error())
+}
+
+fn too_complex_error() -> SchemaError {
+    let why = "too complex to compile: its references multiply into too many subschemas";
+    SchemaError::new("", SchemaErrorKind::Invalid(why.to_owned()))
 }
 
 /// Validator options: enforce known formats, use the linear-time regex engine, and never fetch remote schemas.
 fn validator_options<'a>(mode: CompileMode) -> ValidationOptions<'a, Arc<dyn Retrieve>, MeteredJson> {
     let patterns = PatternOptions::regex()
-        .size_limit(match mode {
-            CompileMode::Strict => MAX_COMPILED_PATTERN_BYTES,
-            CompileMode::Lenient => MAX_LARGE_PATTERN_BYTES,
-        })
+        .size_limit(mode.pattern_size_limit())
         .dfa_size_limit(MAX_COMPILED_PATTERN_BYTES);
     jsonschema::options_for::<MeteredJson>()
         .with_retriever(OfflineRetriever)
@@ -263,7 +286,7 @@ fn clamp_error_pointer(mut error: SchemaError, document: &Value) -> SchemaError 
 }
 
 /// Converts a `jsonschema` compile error. The message quotes at most a short part of the schema.
-fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String>, mode: CompileMode) -> SchemaError {
+fn to_schema_error(error: &ValidationError<'_>, patterns: &Patterns, mode: CompileMode) -> SchemaError {
     let pointer = error.instance_path().as_str();
     // For an invalid `type`, the meta-schema reports only that no alternative matches, so give a clearer message.
     if matches!(error.kind(), ValidationErrorKind::AnyOf { .. }) && pointer.ends_with("/type") {
@@ -285,15 +308,16 @@ fn to_schema_error(error: &ValidationError<'_>, patterns: &BTreeMap<&str, String
     })
 }
 
-/// Returns each distinct regular expression with the pointer of one of its occurrences.
-fn collect_patterns<'a>(graph: &SchemaGraph<'a>) -> BTreeMap<&'a str, String> {
+fn collect_patterns(graph: &SchemaGraph<'_>) -> Patterns {
     let mut found = BTreeMap::new();
     for subschema in &graph.subschemas {
         if let Some(pattern) = subschema.pattern() {
-            found.insert(pattern, format!("{}/pattern", subschema.pointer));
+            found.insert(pattern.to_owned(), format!("{}/pattern", subschema.pointer));
         }
         let name_patterns = subschema.property_name_patterns();
-        found.extend(name_patterns.map(|(pattern, target)| (pattern, graph.subschemas[target].pointer.clone())));
+        found.extend(
+            name_patterns.map(|(pattern, target)| (pattern.to_owned(), graph.subschemas[target].pointer.clone())),
+        );
     }
     found
 }
@@ -348,11 +372,21 @@ fn build_rule_tables(
                 table.by_name.insert(name.to_owned(), rules);
             } else if let AppliesTo::MatchingProperties(pattern) = edge.applies {
                 let pointer = &graph.subschemas[edge.target].pointer;
+                table.memory_bytes +=
+                    usize::try_from(regex_bytes(pattern, mode.pattern_size_limit())).unwrap_or_default();
                 table.by_pattern.push((compile_pattern(pattern, pointer, mode)?, rules));
             } else if edge.applies == AppliesTo::AdditionalProperties {
                 table.additional = rules;
             }
         }
+        // A name without rules only serves to exempt its key from `additionalProperties`.
+        if table.additional == KeyRules::default() {
+            table.by_name.retain(|_, rules| *rules != KeyRules::default());
+        }
+        let entry_bytes =
+            |rules: &KeyRules| 2 * size_of::<(String, KeyRules)>() + rules.deprecated.as_ref().map_or(0, String::len);
+        let names = table.by_name.keys().map(String::len);
+        table.memory_bytes += table.rules().map(entry_bytes).chain(names).sum::<usize>();
         tables.push(table);
     }
     Ok(tables)

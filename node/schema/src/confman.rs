@@ -9,6 +9,7 @@ use jsonschema::{Keyword, ValidationError};
 use serde_json::{Map, Value};
 
 use super::budget::charge;
+use super::compact::CompactJson;
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::metered::{MeteredJson, MeteredNode};
 use super::pointer::join;
@@ -109,12 +110,12 @@ impl<'i> Keyword<'i, MeteredJson> for AllowedValues {
 
     fn is_valid(&self, instance: MeteredNode<'i>) -> bool {
         match instance.read() {
-            Value::String(text) => self.choices.contains_key(text),
+            CompactJson::String(text) => self.choices.contains_key(&**text),
             // Compare the canonical form, which users see: `0.000001`, not `1e-6`.
-            value @ (Value::Null | Value::Bool(_) | Value::Number(_)) => {
+            value @ (CompactJson::Null | CompactJson::Bool(_) | CompactJson::Number(_)) => {
                 self.choices.contains_key(&canonical_json(value))
             }
-            Value::Array(_) | Value::Object(_) => false,
+            CompactJson::Array(_) | CompactJson::Object(_) | CompactJson::Shared(_) => false,
         }
     }
 }

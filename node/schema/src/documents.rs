@@ -16,7 +16,6 @@ pub(super) const ROOT_URI: &str = "json-schema:///";
 /// Limit on [`base_uri_bytes`] over all documents. The registry stores a full URI for each `$id` and each reference.
 const MAX_BASE_URI_BYTES: usize = 16 * 1024 * 1024;
 
-#[derive(Clone)]
 pub(super) struct SchemaDocument {
     pub(super) uri: String,
     pub(super) json: Value,
@@ -50,12 +49,11 @@ impl SchemaDocument {
         Draft::Draft202012.detect(&self.json)
     }
 
-    pub(super) fn without_id(&self) -> Self {
-        let mut document = self.clone();
-        if let Value::Object(members) = &mut document.json {
-            members.remove(self.draft().id_keyword());
+    pub(super) fn remove_id(&mut self) {
+        let draft = self.draft();
+        if let Value::Object(members) = &mut self.json {
+            members.remove(draft.id_keyword());
         }
-        document
     }
 }
 

@@ -8,10 +8,11 @@ use confman_core::digest::Digest;
 use confman_core::schema::{KeyRules, MAX_VIOLATION_TEXT_BYTES, Violation};
 use jsonschema::ValidationError;
 use jsonschema::error::{TypeKind, ValidationErrorKind};
-use serde_json::Value;
 
 use super::budget::{self, Budget, BudgetExhausted, charge};
-use super::compile::CompiledSchema;
+use super::compact::CompactJson;
+use super::compile::SizedValidator;
+use super::compiled::CompiledSchema;
 use super::metered::{ERROR_BYTES, MeteredNode};
 use super::object::NamespaceDocument;
 use super::pointer::join;
@@ -36,34 +37,39 @@ pub(super) enum Findings {
     BudgetExceeded(Violation),
 }
 
-type RuleLookup<'r> = &'r dyn Fn(&str) -> KeyRules;
+type RuleLookup<'r> = &'r (dyn Fn(&str) -> KeyRules + Sync);
 
 /// Validates `object` with the quick budget, and again with the full one if that is exceeded.
 pub(super) fn validate(schema: &CompiledSchema, object: &NamespaceDocument, rules: RuleLookup<'_>) -> Findings {
-    validate_within(Budget::Quick, schema, object, rules)
-        .or_else(|_| validate_within(Budget::Full, schema, object, rules))
+    let Ok(validator) = schema.validator() else {
+        return Findings::BudgetExceeded(too_large_violation("the schema cannot be compiled again"));
+    };
+    validate_within(Budget::Quick, schema, &validator, object, rules)
+        .or_else(|_| validate_within(Budget::Full, schema, &validator, object, rules))
         .unwrap_or_else(|why| Findings::BudgetExceeded(too_large_violation(why)))
 }
 
 /// Returns true if [`validate`] finishes within the quick budget.
 pub(super) fn fits_quick_budget(schema: &CompiledSchema, object: &NamespaceDocument, rules: RuleLookup<'_>) -> bool {
-    validate_within(Budget::Quick, schema, object, rules).is_ok()
+    let validator = schema.cached_validator();
+    validator.is_some_and(|validator| validate_within(Budget::Quick, schema, &validator, object, rules).is_ok())
 }
 
 fn validate_within(
     budget: Budget,
     schema: &CompiledSchema,
+    validator: &SizedValidator,
     object: &NamespaceDocument,
     rules: RuleLookup<'_>,
 ) -> Result<Findings, &'static str> {
-    let (validator, root) = (schema.validator(), MeteredNode::root(object.json()));
+    let (validator, root) = (&validator.inner, MeteredNode::root(object.json()));
     let is_valid = budget.run(|| validator.is_valid(root)).map_err(|BudgetExhausted| {
         "the values are too large to validate against this schema; long strings under repetitions like {900} cost most"
     })?;
     if is_valid {
         return Ok(Findings::None);
     }
-    let found = budget.run(|| {
+    let list_findings = || {
         budget::start_collecting_errors();
         let (mut rules_by_key, mut found) = (BTreeMap::new(), Vec::new());
         for error in validator.iter_errors(root) {
@@ -73,7 +79,12 @@ fn validate_within(
             found.extend(to_findings(object, key.as_deref(), rules, &error));
         }
         found
-    });
+    };
+    let found = match budget {
+        Budget::Quick => budget.run(list_findings),
+        // The validator holds all errors at once, and a small value can have hundreds of thousands.
+        Budget::Full => schema.run_exclusive(|| budget.run(list_findings)),
+    };
     let found =
         found.map_err(|BudgetExhausted| "the values violate the schema, and are too large to list the violations")?;
     Ok(if found.is_empty() {
@@ -132,9 +143,9 @@ fn to_findings(
 }
 
 /// Returns the value that `error` is about. If the schema allows no properties, returns the first property's value.
-fn offending_value<'o>(object: &'o NamespaceDocument, error: &ValidationError<'_>) -> Option<&'o Value> {
+fn offending_value<'o>(object: &'o NamespaceDocument, error: &ValidationError<'_>) -> Option<&'o CompactJson> {
     let value = object.json().pointer(error.instance_path().as_str())?;
-    let first = value.as_object().and_then(|members| members.values().next());
+    let first = value.as_object().and_then(|members| Some(members.first()?.1.resolve()));
     first.filter(|_| is_no_properties_error(error)).or(Some(value))
 }
 
@@ -150,7 +161,7 @@ fn unexpected_properties(object: &NamespaceDocument, error: &ValidationError<'_>
         return None;
     }
     let members = object.json().pointer(error.instance_path().as_str())?.as_object()?;
-    Some(members.keys().cloned().collect())
+    Some(members.iter().map(|(name, _)| name.to_string()).collect())
 }
 
 /// Returns true if `error` comes from `additionalProperties: false` with no other property keyword next to it.

@@ -1,4 +1,4 @@
-//! Makes a copy of a schema that charges its own cost to the validation budget. The copy has a [`SubschemaSurcharge`]
+//! Rewrites a schema so that it charges its own cost to the validation budget. It gets a [`SubschemaSurcharge`]
 //! on each subschema whose work is not covered by the charges for reading the value, and a keyword that bounds the
 //! compiler's work.
 
@@ -9,11 +9,11 @@ use jsonschema::{Keyword, ValidationError};
 use serde_json::{Map, Value, json};
 
 use super::budget::charge;
-use super::documents::SchemaDocument;
-use super::measure::{memory_footprint, regex_steps_per_char};
+use super::measure::{MAP_NODE_BYTES, memory_footprint, regex_steps_per_char};
 use super::metered::{MeteredJson, MeteredNode, SubschemaSurcharge};
 use super::pointer::encode_fragment;
 use super::subschemas::{SchemaGraph, Subschema};
+use super::vocabulary;
 
 /// An internal keyword whose value is a number of steps, charged to the budget each time its subschema is compiled.
 pub(super) const COMPILE_COST_KEYWORD: &str = "\0x-confman-compile";
@@ -32,10 +32,26 @@ const QUOTED_KEYWORDS: [&str; 6] = [
 /// A leaf subschema gets a surcharge if each of its errors can copy more than this many bytes of the schema.
 const MAX_UNCHARGED_QUOTED_BYTES: u64 = 512;
 
+/// Annotations that the validator would keep a copy of. They are removed if they are strings, which are always valid
+/// and never the target of a reference.
+const TEXT_ANNOTATIONS: [&str; 4] = ["$comment", "default", "description", "title"];
+/// Approximate memory of one compiled subschema or keyword, excluding its path and its value.
+const NODE_BYTES: u64 = 160;
+
+/// The changes to make to one subschema.
+struct Instrumentation {
+    surcharge: Option<SubschemaSurcharge>,
+    compile_steps: u64,
+    /// False if only a reference makes it a subschema. It may then also be data, such as the value of a `const`.
+    is_nested: bool,
+}
+
 /// The validation and compilation costs of each subschema.
 pub(super) struct SubschemaCosts {
-    /// Keyed by subschema address: its surcharge, if it needs one, and the steps to compile it.
-    subschemas: BTreeMap<*const Value, (Option<SubschemaSurcharge>, u64)>,
+    /// Keyed by subschema address.
+    subschemas: BTreeMap<*const Value, Instrumentation>,
+    /// Estimated memory of the validator, excluding regular expressions and subschemas that are compiled repeatedly.
+    pub(super) validator_bytes: u64,
     /// True if the schema has several resources (documents or `$id`s). A subschema is then compiled once per sequence
     /// of resources that leads to it.
     compiles_repeatedly: bool,
@@ -49,7 +65,7 @@ impl SubschemaCosts {
         // Per subschema, summed over it and the subschemas that it applies to the same value (references expanded): the
         // number of edges, and the steps of `patternProperties`.
         let mut expanded = vec![(0_u64, 0_u64); graph.subschemas.len()];
-        let mut subschemas = BTreeMap::new();
+        let (mut subschemas, mut validator_bytes) = (BTreeMap::new(), 0_u64);
         for &index in leaves_first {
             let subschema = &graph.subschemas[index];
             let mut surcharge = own_surcharge(subschema);
@@ -77,7 +93,13 @@ impl SubschemaCosts {
             let is_free = subschema.edges.is_empty()
                 && surcharge.per_text_byte == 0
                 && surcharge.quoted_bytes <= MAX_UNCHARGED_QUOTED_BYTES;
-            let costs = ((!is_free).then_some(surcharge), compile_steps);
+            let own_bytes = keyword_bytes(subschema) + if is_free { 0 } else { 4 * NODE_BYTES };
+            validator_bytes = validator_bytes.saturating_add(compile_steps).saturating_add(own_bytes);
+            let costs = Instrumentation {
+                surcharge: (!is_free).then_some(surcharge),
+                compile_steps,
+                is_nested: index < graph.nested_count,
+            };
             subschemas.insert(std::ptr::from_ref(subschema.json), costs);
         }
         // In the worst case, every subschema inherits every `x-confman-deprecated` message.
@@ -87,51 +109,67 @@ impl SubschemaCosts {
             deprecation_message_bytes: (messages.map(String::len).sum::<usize>() as u64)
                 * graph.subschemas.len() as u64,
             subschemas,
+            validator_bytes,
             compiles_repeatedly: graph.has_several_resources(),
         }
     }
 
     pub(super) fn total_compile_steps(&self) -> u64 {
-        let steps = self.subschemas.values().map(|(_, steps)| *steps);
+        let steps = self.subschemas.values().map(|costs| costs.compile_steps);
         steps.fold(self.deprecation_message_bytes, u64::saturating_add)
     }
 
-    /// Returns a copy of `document` with the surcharges added. `document` must be one that the graph was built from.
-    /// JSON pointers to subschemas stay valid.
-    pub(super) fn instrument(&self, document: &SchemaDocument, encodes_references: bool) -> SchemaDocument {
-        SchemaDocument {
-            uri: document.uri.clone(),
-            json: self.instrument_value(&document.json, encodes_references),
+    /// Adds the surcharges to `value`, a document that the graph was built from and that has not moved since. JSON
+    /// pointers to subschemas stay valid.
+    pub(super) fn instrument(&self, value: &mut Value, encodes_references: bool) {
+        let costs = self.subschemas.get(&std::ptr::from_ref(value));
+        for item in value.as_array_mut().into_iter().flatten() {
+            self.instrument(item, encodes_references);
+        }
+        let Value::Object(members) = value else { return };
+        // Members come first, because changing the map changes their addresses.
+        for member in members.values_mut() {
+            self.instrument(member, encodes_references);
+        }
+        let Some(costs) = costs else { return };
+        if costs.is_nested {
+            members.retain(|keyword, value| !is_text_annotation(keyword, value));
+        }
+        if let Some(surcharge) = costs.surcharge {
+            add_surcharge(members, surcharge);
+        }
+        if let (Some(Value::String(reference)), true) = (members.get_mut("$ref"), encodes_references) {
+            *reference = encode_fragment(reference);
+        }
+        if self.compiles_repeatedly {
+            members.insert(COMPILE_COST_KEYWORD.to_owned(), Value::from(costs.compile_steps));
         }
     }
+}
 
-    fn instrument_value(&self, value: &Value, encodes_references: bool) -> Value {
-        match value {
-            Value::Object(members) => {
-                let members = members
-                    .iter()
-                    .map(|(name, member)| (name.clone(), self.instrument_value(member, encodes_references)));
-                let mut members: Map<_, _> = members.collect();
-                if let Some((surcharge, compile_steps)) = self.subschemas.get(&std::ptr::from_ref(value)) {
-                    if let Some(surcharge) = surcharge {
-                        add_surcharge(&mut members, *surcharge);
-                    }
-                    if let (Some(Value::String(reference)), true) = (members.get_mut("$ref"), encodes_references) {
-                        *reference = encode_fragment(reference);
-                    }
-                    if self.compiles_repeatedly {
-                        members.insert(COMPILE_COST_KEYWORD.to_owned(), Value::from(*compile_steps));
-                    }
-                }
-                Value::Object(members)
-            }
-            Value::Array(items) => items
-                .iter()
-                .map(|item| self.instrument_value(item, encodes_references))
-                .collect(),
-            Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.clone(),
+fn is_text_annotation(keyword: &str, value: &Value) -> bool {
+    value.is_string() && TEXT_ANNOTATIONS.contains(&keyword)
+}
+
+/// Estimates the memory of a subschema's compiled keywords, excluding the subschemas that they apply.
+fn keyword_bytes(subschema: &Subschema<'_>) -> u64 {
+    let (mut bytes, mut has_annotations) = (subschema.pointer.len() as u64, false);
+    for (keyword, value) in subschema
+        .keywords()
+        .filter(|(keyword, value)| !is_text_annotation(keyword, value))
+    {
+        has_annotations |= !subschema.draft.is_known_keyword(keyword);
+        let copies = match keyword.as_str() {
+            "enum" => 2,
+            "not" => 1,
+            _ => u64::from(vocabulary::lookup_applicator(keyword, value.is_array()).is_none()),
+        };
+        bytes += NODE_BYTES + subschema.pointer.len() as u64;
+        if copies > 0 {
+            bytes += copies * memory_footprint(value);
         }
     }
+    bytes + if has_annotations { MAP_NODE_BYTES } else { 0 }
 }
 
 fn own_surcharge(subschema: &Subschema<'_>) -> SubschemaSurcharge {

@@ -2,10 +2,13 @@
 
 use serde_json::Value;
 
+use super::compact::CompactJson;
+
+const VALUE_BYTES: u64 = 32;
+pub(super) const MAP_NODE_BYTES: u64 = 640;
+
 /// Returns the approximate memory of a copy of `value`, in bytes.
 pub(super) fn memory_footprint(value: &Value) -> u64 {
-    const VALUE_BYTES: u64 = 32;
-    const MAP_NODE_BYTES: u64 = 640;
     VALUE_BYTES
         + match value {
             Value::Null | Value::Bool(_) | Value::Number(_) => 0,
@@ -18,6 +21,38 @@ pub(super) fn memory_footprint(value: &Value) -> u64 {
                 MAP_NODE_BYTES + members.sum::<u64>()
             }
         }
+}
+
+/// Returns the [`memory_footprint`] that `json` would have as a `Value`, which the validation budget is based on.
+pub(super) fn expanded_footprint(json: &CompactJson) -> u64 {
+    VALUE_BYTES
+        + match json {
+            CompactJson::Null | CompactJson::Bool(_) | CompactJson::Number(_) => 0,
+            CompactJson::String(text) => text.len() as u64,
+            CompactJson::Array(items) => items.iter().map(expanded_footprint).sum(),
+            CompactJson::Object(members) => {
+                let members = members
+                    .iter()
+                    .map(|(name, member)| name.len() as u64 + expanded_footprint(member));
+                MAP_NODE_BYTES + members.sum::<u64>()
+            }
+            CompactJson::Shared(shared) => expanded_footprint(shared),
+        }
+}
+
+/// Estimates the memory of a compiled regular expression with its search cache. It has a forward and a reverse
+/// automaton, each of at most `size_limit` bytes.
+pub(super) fn regex_bytes(pattern: &str, size_limit: usize) -> u64 {
+    let has_any = |parts: &[&str]| parts.iter().any(|part| pattern.contains(part));
+    let bytes_per_state = if has_any(&[r"\p", r"\P"]) {
+        48 << 10
+    } else if !pattern.is_ascii() || has_any(&[".", "[^", r"\s", r"\S", r"\D", r"\W"]) {
+        1 << 10
+    } else {
+        256
+    };
+    let automata = regex_steps_per_char(pattern).saturating_mul(bytes_per_state);
+    (12 << 10) + automata.min(2 * size_limit as u64)
 }
 
 /// Returns the worst-case steps per input character: one for each state that the regex can be in. A counted repetition

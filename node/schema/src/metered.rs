@@ -3,11 +3,12 @@
 use std::borrow::Cow;
 
 use jsonschema::JsonType;
-use jsonschema::json::{Array, Json, Node, NodeIdentity, Object, SerdeJson, cmp, unique};
-use serde_json::{Map, Number, Value, json};
+use jsonschema::json::{Array, Json, Node, NodeIdentity, Object, SerdeJson};
+use serde_json::{Number, Value, json};
 
 use super::budget::{charge, charge_if_collecting, check_stack};
-use super::measure::memory_footprint;
+use super::compact::{CompactJson, Member, are_unique, find_member};
+use super::measure::{expanded_footprint, memory_footprint};
 
 /// How many bytes can be compared, hashed or scanned for one step of the budget.
 const BYTES_PER_STEP: u64 = 32;
@@ -56,14 +57,14 @@ impl SubschemaSurcharge {
         })
     }
 
-    fn charge_for(self, value: &Value) {
+    fn charge_for(self, value: &CompactJson) {
         check_stack();
         charge(self.steps);
         charge_if_collecting(self.quoted_bytes);
-        if let Value::String(text) = value {
+        if let CompactJson::String(text) = value {
             charge(self.per_text_byte.saturating_mul(text.len() as u64));
-        } else if let (Value::Object(members), 1..) = (value, self.per_name_byte) {
-            let bytes: usize = members.keys().map(String::len).sum();
+        } else if let (CompactJson::Object(members), 1..) = (value, self.per_name_byte) {
+            let bytes: usize = members.iter().map(|(name, _)| name.len()).sum();
             charge(self.per_name_byte.saturating_mul(bytes as u64));
         }
     }
@@ -73,7 +74,7 @@ impl SubschemaSurcharge {
 pub(super) struct MeteredJson;
 
 /// A part of the value under validation. Each access to it is charged to the budget.
-pub(super) struct MeteredNode<'a, T: ?Sized = Value> {
+pub(super) struct MeteredNode<'a, T: ?Sized = CompactJson> {
     json: &'a T,
     /// Length of the node's JSON pointer in bytes. Every error about the node stores that pointer.
     path_bytes: usize,
@@ -129,20 +130,18 @@ impl Json for MeteredJson {
         key.to_owned()
     }
 
-    fn with_string_node<T>(buffer: &mut (), name: &str, f: impl FnOnce(MeteredNode<'_>) -> T) -> T {
-        SerdeJson::with_string_node(buffer, name, |json| {
-            f(MeteredNode {
-                json,
-                path_bytes: name.len(),
-                is_name: true,
-            })
+    fn with_string_node<T>((): &mut (), name: &str, f: impl FnOnce(MeteredNode<'_>) -> T) -> T {
+        f(MeteredNode {
+            json: &CompactJson::String(name.into()),
+            path_bytes: name.len(),
+            is_name: true,
         })
     }
 }
 
 impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
-    type Object = MeteredNode<'a, Map<String, Value>>;
-    type Array = MeteredNode<'a, [Value]>;
+    type Object = MeteredNode<'a, [Member]>;
+    type Array = MeteredNode<'a, [CompactJson]>;
     type Number = &'a Number;
 
     fn as_object(&self) -> Option<Self::Object> {
@@ -152,7 +151,10 @@ impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
     }
 
     fn as_array(&self) -> Option<Self::Array> {
-        Some(self.child(self.read().as_array()?.as_slice(), 0))
+        let CompactJson::Array(items) = self.read() else {
+            return None;
+        };
+        Some(self.child(&**items, 0))
     }
 
     fn as_string(&self) -> Option<Cow<'a, str>> {
@@ -162,19 +164,33 @@ impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
     }
 
     fn as_number(&self) -> Option<&'a Number> {
-        self.read().as_number()
+        let CompactJson::Number(number) = self.read() else {
+            return None;
+        };
+        Some(number)
     }
 
     fn as_boolean(&self) -> Option<bool> {
-        self.read().as_bool()
+        let CompactJson::Bool(flag) = self.read() else {
+            return None;
+        };
+        Some(*flag)
     }
 
     fn is_null(&self) -> bool {
-        self.read().is_null()
+        matches!(self.read(), CompactJson::Null)
     }
 
     fn json_type(&self) -> JsonType {
-        Node::<SerdeJson>::json_type(&self.read())
+        match self.read() {
+            CompactJson::Null => JsonType::Null,
+            CompactJson::Bool(_) => JsonType::Boolean,
+            CompactJson::Number(_) => JsonType::Number,
+            CompactJson::String(_) => JsonType::String,
+            CompactJson::Array(_) => JsonType::Array,
+            CompactJson::Object(_) => JsonType::Object,
+            CompactJson::Shared(shared) => self.child(&**shared, 0).json_type(),
+        }
     }
 
     fn equals_value(&self, expected: &Value) -> bool {
@@ -183,22 +199,23 @@ impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
             return true;
         }
         charge(memory_footprint(expected) / BYTES_PER_STEP);
-        cmp::equal(self.json, expected)
+        self.json.equals_value(expected)
     }
 
     /// Returns `null`, or the name if the node is a property name. The validator calls this to build an error and
     /// copies the result into every enclosing `anyOf`, and the error's pointer already locates the value.
     fn to_value(&self) -> Cow<'a, Value> {
         charge(ERROR_BYTES + self.path_bytes as u64);
-        Cow::Borrowed(if self.is_name { self.json } else { &Value::Null })
+        let name = self.json.as_str().filter(|_| self.is_name);
+        name.map_or(Cow::Borrowed(&Value::Null), |name| Cow::Owned(name.into()))
     }
 
     fn identity(&self) -> Option<NodeIdentity> {
-        Node::<SerdeJson>::identity(&self.read())
+        Some(NodeIdentity::new(std::ptr::from_ref(self.read()).addr()))
     }
 }
 
-impl<'a> Object<'a, MeteredJson> for MeteredNode<'a, Map<String, Value>> {
+impl<'a> Object<'a, MeteredJson> for MeteredNode<'a, [Member]> {
     type Node = MeteredNode<'a>;
     type MemberName = &'a str;
     type MembersIter = MeteredMembers<'a>;
@@ -209,7 +226,7 @@ impl<'a> Object<'a, MeteredJson> for MeteredNode<'a, Map<String, Value>> {
 
     fn get(&self, name: &String) -> Option<MeteredNode<'a>> {
         charge_bytes_read(name.len());
-        Some(self.child(self.json.get(name)?, 1 + name.len()))
+        Some(self.child(find_member(self.json, name)?, 1 + name.len()))
     }
 
     fn members(&self) -> MeteredMembers<'a> {
@@ -217,7 +234,7 @@ impl<'a> Object<'a, MeteredJson> for MeteredNode<'a, Map<String, Value>> {
     }
 }
 
-pub(super) struct MeteredMembers<'a>(MeteredNode<'a, ()>, serde_json::map::Iter<'a>);
+pub(super) struct MeteredMembers<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, Member>);
 
 impl<'a> Iterator for MeteredMembers<'a> {
     type Item = (&'a str, MeteredNode<'a>);
@@ -227,11 +244,11 @@ impl<'a> Iterator for MeteredMembers<'a> {
         charge_bytes_read(name.len());
         // An error about unexpected properties copies their names.
         charge_if_collecting(BYTES_PER_STEP + name.len() as u64);
-        Some((name, self.0.child(member, name.len())))
+        Some((name, self.0.child(member.resolve(), name.len())))
     }
 }
 
-impl<'a> Array<'a, MeteredJson> for MeteredNode<'a, [Value]> {
+impl<'a> Array<'a, MeteredJson> for MeteredNode<'a, [CompactJson]> {
     type Node = MeteredNode<'a>;
     type ElementsIter = MeteredItems<'a>;
 
@@ -245,12 +262,12 @@ impl<'a> Array<'a, MeteredJson> for MeteredNode<'a, [Value]> {
     }
 
     fn is_unique(&self) -> bool {
-        charge(self.json.iter().map(memory_footprint).sum::<u64>() / BYTES_PER_STEP);
-        unique::is_unique(self.json)
+        charge(self.json.iter().map(expanded_footprint).sum::<u64>() / BYTES_PER_STEP);
+        are_unique(self.json)
     }
 }
 
-pub(super) struct MeteredItems<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, Value>);
+pub(super) struct MeteredItems<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, CompactJson>);
 
 impl<'a> Iterator for MeteredItems<'a> {
     type Item = MeteredNode<'a>;

@@ -1,11 +1,14 @@
 //! Represents a namespace's keys and values as the single JSON object that the namespace's schemas validate.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use confman_core::ids::ConfigKey;
 use confman_core::schema::KeyRules;
 use confman_core::value::{ConfigValue, ValueType};
-use serde_json::{Map, Value};
+use serde_json::Value;
+
+use super::compact::{CompactJson, find_member, search};
 
 /// Whether a key's JSON is its real value or a placeholder for a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,6 +67,37 @@ impl SchemaValue {
     }
 }
 
+/// A [`SchemaValue`] in a fraction of the memory. Cheap to clone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ParsedValue {
+    json: CompactJson,
+    form: ValueForm,
+}
+
+impl ParsedValue {
+    /// Like [`SchemaValue::from_value`].
+    pub fn from_value(value: &ConfigValue) -> Self {
+        if value.value_type() == ValueType::Json
+            && !value.is_encrypted()
+            && let Ok(json) = serde_json::from_slice(value.canonical_bytes())
+        {
+            return Self::new(json, ValueForm::Plain(ValueType::Json));
+        }
+        SchemaValue::from_value(value).into()
+    }
+
+    fn new(json: CompactJson, form: ValueForm) -> Self {
+        let json = CompactJson::Shared(Arc::new(json));
+        Self { json, form }
+    }
+}
+
+impl From<SchemaValue> for ParsedValue {
+    fn from(value: SchemaValue) -> Self {
+        Self::new(value.json.into(), value.form)
+    }
+}
+
 impl ValueForm {
     /// Returns true if the JSON is only a placeholder, so that its shape says nothing about the value. A reference is a
     /// placeholder only at keys that hold secrets; elsewhere its text is the value.
@@ -80,13 +114,13 @@ impl ValueForm {
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamespaceDocument {
     forms: BTreeMap<String, ValueForm>,
-    json: Value,
+    json: CompactJson,
 }
 
 impl Default for NamespaceDocument {
     fn default() -> Self {
         Self {
-            json: Value::Object(Map::new()),
+            json: CompactJson::Object(Vec::new()),
             forms: BTreeMap::new(),
         }
     }
@@ -94,27 +128,32 @@ impl Default for NamespaceDocument {
 
 impl NamespaceDocument {
     pub fn set(&mut self, key: &ConfigKey, value: SchemaValue) {
-        if let Value::Object(members) = &mut self.json {
-            members.insert(key.to_string(), value.json);
-            self.forms.insert(key.to_string(), value.form);
-        }
+        self.replace(key, Some(value.into()));
     }
 
     pub fn remove(&mut self, key: &ConfigKey) {
-        if let Value::Object(members) = &mut self.json {
-            members.remove(key.as_str());
-            self.forms.remove(key.as_str());
-        }
+        self.replace(key, None);
     }
 
     /// Sets `key` to `value`, or removes the key if `value` is `None`. Returns the previous value.
-    pub fn replace(&mut self, key: &ConfigKey, value: Option<SchemaValue>) -> Option<SchemaValue> {
-        let members = self.json.as_object_mut()?;
-        let previous = members.remove(key.as_str()).zip(self.forms.remove(key.as_str()));
-        if let Some(value) = value {
-            self.set(key, value);
-        }
-        previous.map(|(json, form)| SchemaValue { json, form })
+    pub fn replace(&mut self, key: &ConfigKey, value: Option<ParsedValue>) -> Option<ParsedValue> {
+        let CompactJson::Object(members) = &mut self.json else {
+            return None;
+        };
+        let form = match &value {
+            Some(value) => self.forms.insert(key.to_string(), value.form),
+            None => self.forms.remove(key.as_str()),
+        };
+        let json = match (search(members, key.as_str()), value) {
+            (Ok(at), Some(value)) => std::mem::replace(&mut members[at].1, value.json),
+            (Ok(at), None) => members.remove(at).1,
+            (Err(at), Some(value)) => {
+                members.insert(at, (key.as_str().into(), value.json));
+                return None;
+            }
+            (Err(_), None) => return None,
+        };
+        Some(ParsedValue { json, form: form? })
     }
 
     /// Returns a copy in which `key` is set to `value`, or removed if `value` is `None`.
@@ -126,27 +165,29 @@ impl NamespaceDocument {
     /// Returns a copy with all `changes` applied. A value of `None` removes its key.
     #[must_use]
     pub fn with_changes<'k>(&self, changes: impl IntoIterator<Item = (&'k ConfigKey, Option<SchemaValue>)>) -> Self {
+        self.with_parsed(changes.into_iter().map(|(key, value)| (key, value.map(Into::into))))
+    }
+
+    /// Like [`Self::with_changes`].
+    #[must_use]
+    pub fn with_parsed<'k>(&self, changes: impl IntoIterator<Item = (&'k ConfigKey, Option<ParsedValue>)>) -> Self {
         let mut after = self.clone();
         for (key, value) in changes {
-            match value {
-                Some(value) => after.set(key, value),
-                None => after.remove(key),
-            }
+            after.replace(key, value);
         }
         after
     }
 
-    pub(super) fn json(&self) -> &Value {
+    pub(super) fn json(&self) -> &CompactJson {
         &self.json
     }
 
-    pub(super) fn entries(&self) -> impl Iterator<Item = (&str, &Value, ValueForm)> {
-        let forms = self.forms.iter();
-        forms.filter_map(|(key, form)| Some((key.as_str(), self.json.get(key)?, *form)))
+    pub(super) fn forms(&self) -> impl Iterator<Item = (&str, ValueForm)> {
+        self.forms.iter().map(|(key, form)| (key.as_str(), *form))
     }
 
-    pub(super) fn get(&self, key: &str) -> Option<(&Value, ValueForm)> {
-        Some((self.json.get(key)?, *self.forms.get(key)?))
+    pub(super) fn get(&self, key: &str) -> Option<(&CompactJson, ValueForm)> {
+        Some((find_member(self.json.as_object()?, key)?, *self.forms.get(key)?))
     }
 }
 

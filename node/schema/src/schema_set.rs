@@ -8,7 +8,7 @@ use std::sync::Arc;
 use confman_core::ids::{ConfigKey, RequestId};
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD, Violation};
 
-use super::compile::CompiledSchema;
+use super::compiled::CompiledSchema;
 use super::confman;
 use super::findings::{self, Findings};
 use super::object::{NamespaceDocument, SchemaValue, ValueForm};
@@ -53,6 +53,18 @@ impl SchemaSet {
         self.schemas.is_empty()
     }
 
+    /// The approximate memory that this set keeps alive, in bytes, counting only schemas that are not in `counted`.
+    /// Adds them to it.
+    pub fn uncounted_bytes(&self, counted: &mut BTreeSet<usize>) -> usize {
+        let schemas = self.schemas.iter();
+        let new = schemas.filter(|schema| counted.insert(Arc::as_ptr(schema).addr()));
+        new.map(|schema| schema.memory_bytes()).sum()
+    }
+
+    pub(super) fn schemas(&self) -> &[Arc<CompiledSchema>] {
+        &self.schemas
+    }
+
     pub fn key_rules(&self, key: &str) -> KeyRules {
         let rules = self.schemas.iter().map(|schema| schema.key_rules(key));
         rules.fold(KeyRules::default(), KeyRules::merge)
@@ -80,7 +92,8 @@ impl SchemaSet {
         self.schemas.iter().all(|schema| schema.is_property_only())
     }
 
-    /// Returns true if validating `object` fits in the quick budget of about a millisecond per schema.
+    /// Returns true if validating `object` fits in the quick budget of about a millisecond per schema, and no
+    /// validator needs to be compiled again.
     pub fn fits_quick_budget(&self, object: &NamespaceDocument) -> bool {
         let rules = |key: &str| self.key_rules(key);
         self.schemas
@@ -233,11 +246,11 @@ impl SchemaSet {
         if !self.any_rule_matches(|rules| rules.secret_ref) {
             return Vec::new();
         }
-        let non_references = object.entries().filter(|(_, _, form)| *form != ValueForm::Reference);
-        let offending = non_references.filter(|(key, ..)| self.key_rules(key).secret_ref);
+        let non_references = object.forms().filter(|(_, form)| *form != ValueForm::Reference);
+        let offending = non_references.filter(|(key, _)| self.key_rules(key).secret_ref);
         let message = "must be a reference to a secret (vault://…, keyvault://…, k8s://secret/…, env://…), not a value";
         let violation = |key: &str| key_violation(key, confman::SECRET_REF, message.to_owned());
-        offending.map(|(key, ..)| (key.to_owned(), violation(key))).collect()
+        offending.map(|(key, _)| (key.to_owned(), violation(key))).collect()
     }
 }
 

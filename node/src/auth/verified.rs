@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
+use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 
 use super::claims::VerifiedLogin;
@@ -18,11 +19,25 @@ const CACHE_TTL: Duration = Duration::from_mins(5);
 
 /// Maps a token's digest to its login and the time of verification.
 #[derive(Debug)]
-pub(super) struct VerifiedTokens(Cache<Digest, (VerifiedLogin, Instant)>);
+pub(super) struct VerifiedTokens(Cache<Digest, (VerifiedLogin, Instant), GroupWeighter>);
+
+/// Counts a login with many groups as several tokens, so that a full cache stays near 10 MiB.
+#[derive(Clone)]
+struct GroupWeighter;
+
+impl Weighter<Digest, (VerifiedLogin, Instant)> for GroupWeighter {
+    fn weight(&self, _: &Digest, (verified, _): &(VerifiedLogin, Instant)) -> u64 {
+        1 + verified.login.groups.len() as u64 / 5
+    }
+}
 
 impl Default for VerifiedTokens {
     fn default() -> Self {
-        Self(Cache::new(CACHE_CAPACITY))
+        Self(Cache::with_weighter(
+            CACHE_CAPACITY,
+            CACHE_CAPACITY as u64,
+            GroupWeighter,
+        ))
     }
 }
 

@@ -54,7 +54,7 @@ impl Components {
         let checker = pull_requests::Checker {
             validator: self.app.validator().clone(),
             proposer: proposer(),
-            forges: Forges::new(secrets_dir, proxy, self.app.metrics.clone()),
+            forges: Forges::new(secrets_dir, proxy, self.app.metrics.clone(), options.memory),
             metrics: self.app.metrics.clone(),
         };
         tracker.spawn(pull_requests::run(checker, leading(), stop()));

@@ -9,6 +9,7 @@ use confman_store::{LogStore, StateMachine, Store};
 use super::components::{Components, StoreHandles};
 use super::ports::bind;
 use super::{ApiKeySource, Node, NodeOptions, StartError, TaskGroup};
+use crate::budget::large_work;
 use crate::net::tls::{NodeCertificate, TlsDirectory};
 use crate::raft::channel::Connector;
 use crate::raft::log_integrity::PersistedRaftState;
@@ -56,7 +57,8 @@ pub(super) async fn start(options: NodeOptions) -> Result<Node, StartError> {
     if let Some(file) = &options.sealing_keys {
         secrets.load(file);
     }
-    let validator = Validator::new(store_handles.reader.clone(), secrets);
+    large_work::set_concurrency(options.memory.large_work_concurrency());
+    let validator = Validator::with_budget(store_handles.reader.clone(), secrets, options.memory);
     let components = Components::new(&options, store_handles, raft, peers, validator, addresses)?;
     if let ApiKeySource::Folder(dir) = &options.api_keys {
         components.api_keys.load(dir).await;

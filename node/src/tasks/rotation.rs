@@ -30,8 +30,6 @@ use crate::validate::{compile_with_references, own_schema_text};
 /// Rotation periods are measured in days, so noticing an overdue value up to an hour late is acceptable.
 const SCAN_INTERVAL: Duration = Duration::from_hours(1);
 const PAGE_SIZE: usize = 1000;
-/// A small cache suffices: namespaces are scanned in path order, and neighbours share schemas.
-const SCHEMA_CACHE_SIZE: usize = 32;
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +48,7 @@ pub struct RotationTracker {
 
 struct Inner {
     state: StateReader,
-    schemas: SchemaCache,
+    schemas: Arc<SchemaCache>,
     overdue: RwLock<BTreeMap<NamespacePath, OverdueKeys>>,
     metrics: Metrics,
 }
@@ -58,9 +56,13 @@ struct Inner {
 impl RotationTracker {
     /// Creates a tracker that reports nothing as overdue until its first scan.
     pub fn new(state: StateReader, metrics: Metrics) -> Self {
+        Self::with_schema_cache(state, metrics, Arc::default())
+    }
+
+    pub(crate) fn with_schema_cache(state: StateReader, metrics: Metrics, schemas: Arc<SchemaCache>) -> Self {
         let inner = Inner {
             state,
-            schemas: SchemaCache::new(SCHEMA_CACHE_SIZE),
+            schemas,
             overdue: RwLock::default(),
             metrics,
         };

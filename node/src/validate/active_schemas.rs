@@ -1,7 +1,7 @@
 //! Caches the compiled schemas that apply to each namespace. Governance changes far less often than values are read and
 //! written, so the cache is only rebuilt when the namespaces change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_core::ids::NamespacePath;
@@ -16,11 +16,22 @@ use crate::auth::access::lineage;
 const MAX_CACHED_NAMESPACES: usize = 1_024;
 
 /// The compiled schemas that apply to one namespace.
-pub(super) struct ActiveSchemas {
-    pub(super) schema_set: SchemaSet,
+pub(crate) struct ActiveSchemas {
+    pub(crate) schema_set: SchemaSet,
     /// The revision of each namespace that contributes a schema.
     pub(super) revisions: BTreeMap<NamespacePath, u64>,
     has_deprecations: bool,
+}
+
+impl ActiveSchemas {
+    /// Returns the schemas if they deprecate any key; otherwise an empty set.
+    pub(crate) fn deprecation_schemas(&self) -> SchemaSet {
+        if self.has_deprecations {
+            self.schema_set.clone()
+        } else {
+            SchemaSet::default()
+        }
+    }
 }
 
 /// The `ActiveSchemas` of each namespace, valid only for the namespace map `as_of`.
@@ -28,6 +39,19 @@ pub(super) struct ActiveSchemas {
 pub(super) struct ActiveSchemaCache {
     as_of: Arc<NamespaceMap>,
     by_namespace: BTreeMap<NamespacePath, Arc<ActiveSchemas>>,
+    /// The schemas that `by_namespace` keeps alive, even if the schema cache has evicted them, and their size.
+    counted: BTreeSet<usize>,
+    bytes: usize,
+    max_bytes: usize,
+}
+
+impl ActiveSchemaCache {
+    pub(super) fn new(max_bytes: usize) -> Self {
+        Self {
+            max_bytes,
+            ..Self::default()
+        }
+    }
 }
 
 impl Validator {
@@ -40,11 +64,23 @@ impl Validator {
             Some(cached) => cached,
             None => self.state.read(|view| self.load_schemas(view, namespace))?,
         };
-        Ok(if active.has_deprecations {
-            active.schema_set.clone()
-        } else {
-            SchemaSet::default()
-        })
+        Ok(active.deprecation_schemas())
+    }
+
+    /// Like [`Self::active_schemas`], for async workers. Compiling can wait for other schemas, so a cache miss moves to
+    /// a blocking thread.
+    pub(crate) async fn active_schemas_async(
+        &self,
+        namespace: &NamespacePath,
+    ) -> Result<Arc<ActiveSchemas>, ValidationError> {
+        if let Some(cached) = self.cached_schemas(&self.state.namespaces(), namespace) {
+            return Ok(cached);
+        }
+        let (validator, namespace) = (self.clone(), namespace.clone());
+        let load = move || validator.state.read(|view| validator.active_schemas(view, &namespace));
+        // The task fails only if it panics or the node is stopping.
+        let loaded = tokio::task::spawn_blocking(load).await;
+        loaded.map_err(|_| ValidationError::TakesLong)?
     }
 
     pub(super) fn active_schemas(
@@ -81,13 +117,15 @@ impl Validator {
             has_deprecations: schema_set.has_deprecated_keys(),
             schema_set,
         });
-        let mut cache = self.active_schemas.write();
-        if !Arc::ptr_eq(&cache.as_of, view.namespaces()) || cache.by_namespace.len() >= MAX_CACHED_NAMESPACES {
+        let cache = &mut *self.active_schemas.write();
+        let is_full = cache.by_namespace.len() >= MAX_CACHED_NAMESPACES || cache.bytes > cache.max_bytes;
+        if !Arc::ptr_eq(&cache.as_of, view.namespaces()) || is_full {
             *cache = ActiveSchemaCache {
                 as_of: Arc::clone(view.namespaces()),
-                by_namespace: BTreeMap::new(),
+                ..ActiveSchemaCache::new(cache.max_bytes)
             };
         }
+        cache.bytes += found.schema_set.uncounted_bytes(&mut cache.counted);
         cache.by_namespace.insert(namespace.clone(), Arc::clone(&found));
         Ok(found)
     }

@@ -8,6 +8,7 @@ use confman_core::digest::Digest;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, DeclareNamespace, PutNamespace};
+use confman_core::schema::MAX_SCHEMA_BYTES;
 use confman_core::schema_text::{find_references, load_referenced};
 use confman_core::state::StateView as _;
 use confman_schema::{CompiledSchema, SchemaCache};
@@ -16,19 +17,19 @@ use confman_store::{ReadError, SnapshotView};
 use super::{ValidationError, Validator};
 
 impl Validator {
-    /// Compiles `text`, and checks that the cluster version supports it. In inline mode, only uses the cache.
+    /// Compiles `text`, and checks that the cluster version supports it. On an async worker, only uses the cache.
     pub(super) fn compile_supported(
         &self,
         view: &SnapshotView<'_>,
         text: &str,
     ) -> Result<Arc<CompiledSchema>, ValidationError> {
-        let schema = if self.is_inline {
+        let schema = if self.may_block {
+            compile_with_references(&self.schemas, view, text)??
+        } else {
             let ready = self.schemas.get_cached(Digest::of(text.as_bytes()));
             ready
                 .ok_or(ValidationError::TakesLong)?
                 .map_err(|error| invalid_schema_rejection(&error))?
-        } else {
-            compile_with_references(&self.schemas, view, text)??
         };
         // A member on an older release may become leader, and must be able to compile every schema.
         let (needed, version) = (schema.cluster_version(), self.state.cluster_version());
@@ -81,7 +82,8 @@ pub fn compile_with_references(
     }
     // Release 0.1.0 accepts a `$ref` to a stored schema where it is only data, as in `examples`. Such a schema compiles
     // without loading any stored schema.
-    if !find_references(text).is_empty()
+    if text.len() <= MAX_SCHEMA_BYTES
+        && !find_references(text).is_empty()
         && CompiledSchema::compile(text).is_ok_and(|schema| schema.cluster_version() == 1)
     {
         return Ok(cache

@@ -6,16 +6,17 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
 
 use confman_core::effect::{Edit, Effect, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use confman_formats::spring::{ChangedProperties, FinalLocks};
+use confman_schema::Stopwatch;
 use confman_store::{LiveRange, PageBudget, ReadError, SnapshotView};
 
 use super::violations::check_deadline;
 use super::{ValidationError, Validator};
+use crate::budget::large_work;
 
 impl Validator {
     /// Returns the descendants in which a final key of `edit` starts or stops overriding a Spring property. Returns
@@ -25,7 +26,7 @@ impl Validator {
         state: &SnapshotView<'_>,
         effect: &Effect,
         edit: &Edit<'_>,
-        started: Instant,
+        started: Stopwatch,
     ) -> Result<Option<BTreeSet<NamespacePath>>, ValidationError> {
         let namespace = effect.own_view().path();
         let keys: BTreeSet<&ConfigKey> = effect.final_keys().iter().collect();
@@ -38,7 +39,9 @@ impl Validator {
             Edit::Values(_) => {
                 let mut new = FinalLocks::default();
                 for (key, value) in edit.new_values().filter(|(key, _)| keys.contains(key)) {
-                    new.add_key(key, &self.secrets.decrypt_or_original(namespace, key, value));
+                    large_work::run_on([value], || {
+                        new.add_key(key, &self.secrets.decrypt_or_original(namespace, key, value));
+                    });
                 }
                 (new, stored)
             }
@@ -64,7 +67,7 @@ impl Validator {
         state: &SnapshotView<'_>,
         effect: &Effect,
         edit: &Edit<'_>,
-        started: Instant,
+        started: Stopwatch,
     ) -> Result<BTreeSet<NamespacePath>, ValidationError> {
         let mut merged = BTreeSet::new();
         self.defer_if(!effect.merged_keys().is_empty())?;
@@ -76,7 +79,8 @@ impl Validator {
             let old = state.get_live_version(namespace, key)?.and_then(|live| live.value);
             let [old, new] = [old.as_ref(), new_values.get(key).copied()]
                 .map(|it| Some(self.secrets.decrypt_or_original(namespace, key, it?)));
-            let changed = ChangedProperties::between(key, old.as_deref(), new.as_deref());
+            let (old, new) = (old.as_deref(), new.as_deref());
+            let changed = large_work::run_on(old.into_iter().chain(new), || ChangedProperties::between(key, old, new));
             for view in effect.descendants() {
                 let unchanged = view.key(key).filter(|it| !it.changes_origin());
                 let Some(origin) = unchanged
@@ -90,10 +94,9 @@ impl Validator {
                     .version(&origin.namespace, key, origin.version)?
                     .and_then(|it| it.value);
                 if overriding.is_some_and(|it| {
-                    changed.affects(
-                        view.path(),
-                        &self.secrets.decrypt_or_original(&origin.namespace, key, &it),
-                    )
+                    let plain = self.secrets.decrypt_or_original(&origin.namespace, key, &it);
+                    let path = view.path();
+                    large_work::run_on([&it], || changed.affects(path, &plain))
                 }) {
                     merged.insert(view.path().clone());
                 }
@@ -112,7 +115,9 @@ impl Validator {
         let mut locks = FinalLocks::default();
         for key in keys {
             if let Some(value) = state.get_live_version(namespace, key)?.and_then(|live| live.value) {
-                locks.add_key(key, &self.secrets.decrypt_or_original(namespace, key, &value));
+                large_work::run_on([&value], || {
+                    locks.add_key(key, &self.secrets.decrypt_or_original(namespace, key, &value));
+                });
             }
         }
         Ok(locks)
@@ -142,7 +147,7 @@ impl Validator {
                     } else {
                         Cow::Borrowed(value)
                     };
-                    overrides = wider.locks_more_than(narrower, &version.key, &value);
+                    overrides = large_work::run_on([&*value], || wider.locks_more_than(narrower, &version.key, &value));
                 }
             })?;
             if overrides || next.is_none() {

@@ -2,7 +2,6 @@
 //! from.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::effect::{self, Edit, Effect, MAX_DESCENDANTS, inheriting_descendants, spring_may_merge};
@@ -11,13 +10,14 @@ use confman_core::namespace::ConfigNamespace;
 use confman_core::schema::KeyRules;
 use confman_core::state::StateView as _;
 use confman_core::verdict::{OverrideImpact, ReadSet, ValidatedViews, Verdict};
-use confman_schema::{NamespaceDocument, SchemaSet};
+use confman_schema::{NamespaceDocument, PinnedValidators, SchemaSet, Stopwatch};
 use confman_store::SnapshotView;
 
 use super::view_schemas::ViewSchemas;
 use super::violations::{ValidationPurpose, ViolationFinder};
 use super::{MAX_INLINE_KEYS, MayRead, ValidationError, Validator};
 use crate::auth::access::lineage;
+use crate::budget::large_work::InputMeter;
 
 /// Maximum descendants that inline validation handles.
 const MAX_INLINE_DESCENDANTS: usize = 8;
@@ -83,7 +83,7 @@ impl Validator {
             let rules = schemas.key_rules(values.iter().map(|(key, _)| *key));
             set_key_rules(&mut verdict, rules.collect());
         }
-        let started = Instant::now();
+        let started = Stopwatch::start();
         let report = ViolationFinder::new(self, state, edit, purpose).run(&schemas, may_read)?;
         verdict.violations = report.violations;
         if is_effective {
@@ -159,7 +159,14 @@ impl Validator {
         let ([(key, Some(value))], true) = (values.as_slice(), schema_set.is_property_only()) else {
             return Ok(false);
         };
-        let after = NamespaceDocument::default().with_change(key, Some(self.schema_value(namespace, key, value)));
+        let mut meter = InputMeter::default();
+        let mut after = NamespaceDocument::default();
+        after.replace(key, Some(self.schema_value(namespace, key, value, &mut meter)?));
+        let mut pinned = PinnedValidators::new(self.memory.pinned_schema_bytes());
+        if self.is_inline {
+            // Otherwise each validator is used only once, and may be evicted for the next.
+            self.pin_validators(&mut pinned, schema_set)?;
+        }
         self.defer_if_slow(schema_set, &after)?;
         Ok(schema_set.is_valid_for_any_previous(&after, key))
     }

@@ -7,16 +7,17 @@ use std::collections::BTreeSet;
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::outcome::Rejection;
-use confman_schema::{NamespaceDocument, SchemaValue};
+use confman_schema::{NamespaceDocument, ParsedValue};
 use confman_store::{LiveRange, PageBudget, SnapshotView};
 
 use super::{MAX_INLINE_KEYS, MAX_KEYS, ValidationError, Validator};
+use crate::budget::large_work::InputMeter;
 
 /// One namespace's contribution to the object, with the data needed to remove it again.
 struct Layer {
     namespace: NamespacePath,
     /// The value that each key had before this layer was added.
-    replaced: Vec<(ConfigKey, Option<SchemaValue>)>,
+    replaced: Vec<(ConfigKey, Option<ParsedValue>)>,
     /// The namespace's final keys, loaded only when another layer is added on top.
     final_keys: Option<BTreeSet<ConfigKey>>,
 }
@@ -28,6 +29,8 @@ pub(super) struct ViewObject<'a, 'v> {
     object: NamespaceDocument,
     /// The layers currently in `object`, from the root down.
     layers: Vec<Layer>,
+    /// Counts the parsed values. It is the last field, so that they are freed before its permit is released.
+    pub(super) meter: InputMeter,
 }
 
 impl<'a, 'v> ViewObject<'a, 'v> {
@@ -37,6 +40,7 @@ impl<'a, 'v> ViewObject<'a, 'v> {
             state,
             object: NamespaceDocument::default(),
             layers: Vec::new(),
+            meter: InputMeter::default(),
         }
     }
 
@@ -75,17 +79,22 @@ impl<'a, 'v> ViewObject<'a, 'v> {
         } else {
             MAX_KEYS
         });
-        let mut replaced = Vec::new();
-        let more = self.state.visit_live_versions(range, &mut budget, |version| {
+        let (mut versions, mut replaced) = (Vec::new(), Vec::new());
+        let more = self
+            .state
+            .visit_live_versions(range, &mut budget, |version| versions.push(version))?;
+        for version in versions {
             let mut finals = self.layers.iter().filter_map(|layer| layer.final_keys.as_ref());
             if let Some(value) = &version.value
                 && !finals.any(|keys| keys.contains(&version.key))
             {
-                let parsed = self.validator.schema_value(namespace, &version.key, value);
+                let parsed = self
+                    .validator
+                    .schema_value(namespace, &version.key, value, &mut self.meter)?;
                 let previous = self.object.replace(&version.key, Some(parsed));
                 replaced.push((version.key, previous));
             }
-        })?;
+        }
         self.layers.push(Layer {
             namespace: namespace.clone(),
             replaced,

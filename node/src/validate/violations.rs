@@ -1,7 +1,6 @@
 //! Finds the schema violations that a change adds to the effective views of its namespace and descendants.
 
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 use confman_api::limits;
 use confman_core::effect::{Edit, KeyEffect, Origin, ViewEffect};
@@ -10,7 +9,10 @@ use confman_core::outcome::Rejection;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, Violation};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
-use confman_schema::{DEPRECATED, ENCRYPTED, IMMUTABLE, NamespaceDocument, SchemaSet, SchemaValue, limit_violations};
+use confman_schema::{
+    DEPRECATED, ENCRYPTED, IMMUTABLE, NamespaceDocument, ParsedValue, PinnedValidators, SchemaSet, Stopwatch,
+    limit_violations,
+};
 use confman_store::SnapshotView;
 
 use super::plain_secrets;
@@ -42,7 +44,7 @@ pub(super) struct ViolationReport {
 /// A key's effective value before or after the edit.
 #[derive(Clone)]
 struct ViewValue {
-    parsed: SchemaValue,
+    parsed: ParsedValue,
     /// Whether the value is already stored, and is neither encrypted nor a secret reference.
     is_plain: bool,
 }
@@ -55,6 +57,7 @@ pub(super) struct ViolationFinder<'a, 'v> {
     new_values: BTreeMap<&'a ConfigKey, &'a ConfigValue>,
     /// Caches values, so that each is parsed and decrypted once however many views include it.
     value_cache: BTreeMap<(&'a NamespacePath, &'a ConfigKey, u64), Option<ViewValue>>,
+    pinned: PinnedValidators,
     view_object: ViewObject<'a, 'v>,
 }
 
@@ -71,6 +74,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             purpose,
             new_values: edit.new_values().collect(),
             value_cache: BTreeMap::new(),
+            pinned: PinnedValidators::new(validator.memory.pinned_schema_bytes()),
             view_object: ViewObject::new(validator, state),
         }
     }
@@ -82,7 +86,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         schemas: &ViewSchemas<'a>,
         may_read: MayRead<'_>,
     ) -> Result<ViolationReport, ValidationError> {
-        let (started, mut report, mut has_hidden) = (Instant::now(), ViolationReport::default(), false);
+        let (started, mut report, mut has_hidden) = (Stopwatch::start(), ViolationReport::default(), false);
         // Results by schema set, shared by views without overrides. The edited namespace's violations are not repeated
         // for descendants.
         let mut without_overrides = BTreeMap::<usize, Vec<Violation>>::new();
@@ -167,11 +171,12 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             return Ok(violations);
         }
         let keys: Vec<_> = before.iter().map(|(key, _)| *key).collect();
-        let object_with = |values: &[(&ConfigKey, Option<SchemaValue>)]| {
-            NamespaceDocument::default().with_changes(values.iter().cloned())
+        let object_with = |values: &[(&ConfigKey, Option<ParsedValue>)]| {
+            NamespaceDocument::default().with_parsed(values.iter().cloned())
         };
         let (only_before, only_after) = (object_with(&before), object_with(&after));
         if schema_set.is_property_only() {
+            self.validator.pin_validators(&mut self.pinned, schema_set)?;
             violations.extend(
                 self.validator
                     .new_violations(schema_set, &only_before, &only_after, &keys)?,
@@ -183,13 +188,14 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             .into_iter()
             .map(|(key, parsed)| (key, object.replace(key, parsed)));
         let stored: Vec<_> = stored.collect();
+        self.validator.pin_validators(&mut self.pinned, schema_set)?;
         self.validator.defer_if_slow(schema_set, object)?;
         // Most changes leave the view valid, and then the previous view need not be validated.
         violations.extend(if schema_set.violations(object).is_empty() {
             limit_violations(schema_set.transition_violations(&only_before, &only_after, keys))
         } else {
             self.validator
-                .new_violations(schema_set, &object.with_changes(before), object, &keys)?
+                .new_violations(schema_set, &object.with_parsed(before), object, &keys)?
         });
         for (key, parsed) in stored {
             object.replace(key, parsed);
@@ -217,15 +223,22 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         if let Some(cached) = self.value_cache.get(&id) {
             return Ok(cached.clone());
         }
-        let parse = |value: &ConfigValue| ViewValue {
-            parsed: self.validator.schema_value(&origin.namespace, key, value),
-            is_plain: !origin.is_new() && plain_secrets::is_plain_text(value),
+        let parse = |value: &ConfigValue| {
+            let meter = &mut self.view_object.meter;
+            Ok::<_, ValidationError>(ViewValue {
+                parsed: self.validator.schema_value(&origin.namespace, key, value, meter)?,
+                is_plain: !origin.is_new() && plain_secrets::is_plain_text(value),
+            })
         };
         let loaded = if origin.is_new() {
-            self.new_values.get(key).copied().map(parse)
+            self.new_values.get(key).copied().map(parse).transpose()?
         } else {
             let version = self.state.version(&origin.namespace, key, origin.version)?;
-            version.and_then(|version| version.value).as_ref().map(parse)
+            version
+                .and_then(|version| version.value)
+                .as_ref()
+                .map(parse)
+                .transpose()?
         };
         self.value_cache.insert(id, loaded.clone());
         Ok(loaded)
@@ -268,8 +281,9 @@ fn hidden_descendant_violation() -> Violation {
     }
 }
 
-/// Rejects a change whose validation, begun at `started`, has exceeded its time limit.
-pub(super) fn check_deadline(started: Instant) -> Result<(), Rejection> {
+/// Rejects a change whose validation, begun at `started`, has exceeded its time limit. Waiting for memory does not
+/// count.
+pub(super) fn check_deadline(started: Stopwatch) -> Result<(), Rejection> {
     if started.elapsed() <= limits::VALIDATION_TIMEOUT.duration() {
         return Ok(());
     }

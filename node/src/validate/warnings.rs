@@ -25,6 +25,7 @@ pub use self::rendering::projection_layout;
 use super::verdict::validates_effective_views;
 use super::{MayRead, ValidationError, Validator};
 use crate::auth::access::lineage;
+use crate::budget::large_work;
 
 /// Maximum namespaces or outputs that a message names; the rest are counted.
 const MAX_LISTED_NAMES: usize = 3;
@@ -225,8 +226,8 @@ fn invalid_syntax_warning(put: &WrittenValue<'_>) -> Option<Warning> {
     let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
     let text = std::str::from_utf8(put.value.canonical_bytes()).ok();
     let text = text.filter(|_| is_file && !put.value.is_encrypted())?;
-    let error = check_syntax(put.key.as_str(), text).err()?;
     let (_, extension) = put.key.as_str().rsplit_once('.')?;
+    let error = large_work::run(text.len(), || check_syntax(put.key.as_str(), text)).err()?;
     let format = extension.to_ascii_uppercase().replace("YML", "YAML");
     let message = if put.is_hidden {
         format!("the value is not valid {format}")

@@ -40,7 +40,11 @@ fn compile_canonical(text: &str) -> Result<CompiledSchema, SchemaError> {
 
 fn allows(schema: &CompiledSchema, value: &Value) -> Option<bool> {
     Budget::Full
-        .run(|| schema.validator().is_valid(MeteredNode::root(value)))
+        .run(|| {
+            schema
+                .validator()
+                .is_ok_and(|it| it.inner.is_valid(MeteredNode::root(&value.clone().into())))
+        })
         .ok()
 }
 

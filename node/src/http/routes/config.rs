@@ -78,14 +78,14 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             Ok(response)
         }
         Some(ResolvedTarget::Key(key)) if wants_meta => meta::read(app, key),
-        Some(ResolvedTarget::Key(key)) => read_value(app, ctx, key, read_point),
+        Some(ResolvedTarget::Key(key)) => read_value(app, ctx, key, read_point).await,
         None => Err(not_found()),
     }
 }
 
 /// Responds with a key's live value, or with the version in the `version` parameter. The caller must already be
 /// authorized.
-fn read_value(
+async fn read_value(
     app: &App,
     ctx: &RequestContext,
     target: &KeyTarget,
@@ -121,7 +121,7 @@ fn read_value(
     if let Some(since) = app.rotation.due_since(&version) {
         reply::set_rotation_due(&mut response, since);
     }
-    let schemas = app.deprecation_schemas(&target.namespace);
+    let schemas = app.deprecation_schemas(&target.namespace).await;
     if let Some(advice) = schemas.key_rules(target.key.as_str()).deprecated {
         reply::set_deprecated(&mut response, &advice);
     }

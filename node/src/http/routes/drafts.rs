@@ -85,13 +85,9 @@ async fn find_violations(
     value: Option<&ConfigValue>,
 ) -> Result<Option<Vec<Violation>>, Problem> {
     let Some(value) = value else { return Ok(None) };
-    let (validator, value) = (app.validator().clone(), value.clone());
+    let (validator, value) = (app.validator().quick(), value.clone());
     let KeyTarget { namespace, key } = target.clone();
-    let validate = move || {
-        // Compile the schemas first, because inline validation only uses those that are already compiled.
-        validator.schema_set(&namespace)?;
-        validator.inline().preview_violations(&namespace, &key, &value)
-    };
+    let validate = move || validator.preview_violations(&namespace, &key, &value);
     match crate::http::run_blocking(validate).await? {
         Ok(violations) => Ok(Some(violations)),
         Err(ValidationError::Refused(_) | ValidationError::TakesLong) => Ok(None),

@@ -28,11 +28,13 @@ use super::config::value_response;
 use super::view_index::{current_revision, view_revision};
 use crate::auth::access::{self, Namespaces};
 use crate::auth::caller::AuthenticatedCaller;
+use crate::budget::large_work;
 use crate::http::extract::context::{
     RequestContext, bad_parameter, not_found, reject_namespace_parameters, reject_parameters, storage_problem,
 };
 use crate::http::extract::cursor;
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
+use crate::http::response::listing::page_to_yaml;
 use crate::http::response::negotiate;
 use crate::http::response::reply;
 use crate::http::response::view_cache::{RenderedView, ViewKey};
@@ -102,7 +104,7 @@ async fn read_value(
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;
     let is_secret = is_value_hidden(&version);
-    let schemas = app.deprecation_schemas(&key.namespace);
+    let schemas = app.deprecation_schemas(&key.namespace).await;
     let deprecated = schemas.key_rules(key.key.as_str()).deprecated;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()
@@ -267,7 +269,7 @@ async fn load_and_render(
     compress: bool,
 ) -> Result<RenderedView, Problem> {
     let (view_format, limit) = (query.format, query.budget.items);
-    let schemas = app.deprecation_schemas(&query.namespace);
+    let schemas = app.deprecation_schemas(&query.namespace).await;
     let ((mut versions, next), revision) = app
         .read_blocking(move |view| Ok((read_versions(view, &query)?, view_revision(view, &query.namespace)?)))
         .await?;
@@ -288,7 +290,10 @@ async fn load_and_render(
             let decrypted = versions.into_iter().map(|version| decrypt_version(&secrets, version));
             decrypted.collect::<Result<_, _>>()?
         };
-        let body = render_view(&versions, &schemas, limit, next_cursor, view_format)?;
+        let bytes = large_work::json_bytes(versions.iter().filter_map(|version| version.value.as_ref()));
+        let body = large_work::run(bytes, || {
+            render_view(&versions, &schemas, limit, next_cursor, view_format)
+        })?;
         let rendered = RenderedView {
             revision,
             ..RenderedView::new(body, has_secrets)
@@ -368,7 +373,7 @@ fn render_view(
     };
     match view_format.representation {
         ViewRepresentation::Json => document(),
-        ViewRepresentation::Yaml => reply::to_yaml(&document()?),
+        ViewRepresentation::Yaml => page_to_yaml(&document()?),
         ViewRepresentation::Dotenv => {
             let file = dotenv::render(values(), view_format.dialect);
             match file.omitted.first() {

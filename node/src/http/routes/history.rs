@@ -8,7 +8,6 @@ use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
-use confman_core::diff::diff;
 use confman_core::entry::{ConfigEntry, Version};
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
@@ -16,6 +15,7 @@ use http::Response;
 
 use super::audit::values::is_secret_now;
 use crate::auth::access::{Namespaces, is_allowed};
+use crate::budget::large_work::diff;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found, reject_parameters};
 use crate::http::extract::cursor;

@@ -19,6 +19,7 @@ use http::Response;
 use tokio::time::timeout;
 
 use super::write::authorize_read;
+use crate::budget::large_work;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found};
@@ -75,7 +76,8 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             bytes: &bytes,
             key: None,
         };
-        let view = parsed_view(state, namespace.as_ref(), import(&[source], &options))?;
+        let imported = large_work::run(bytes.len(), || import(&[source], &options));
+        let view = parsed_view(state, namespace.as_ref(), imported)?;
         Ok(reply::json(&view))
     });
     let mut response = parsed.await??;

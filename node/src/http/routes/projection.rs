@@ -45,7 +45,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let is_effective = ctx.bool_parameter("effective")?;
     let read_point = app.read_barrier().await?;
     check_operator_may_read(app.reader.state(), &namespace)?;
-    let schemas = app.load_schemas(&namespace)?;
+    let schemas = app.load_schemas(&namespace).await?;
     let budget = PageBudget {
         items: limits::VIEW_KEYS.value,
         bytes: limits::VIEW_BYTES.value,

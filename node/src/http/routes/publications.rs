@@ -46,7 +46,7 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
     if safeguard_watch.is_none() {
         check_operator_may_read(state, &namespace)?;
     }
-    let schemas = app.load_schemas(&namespace)?;
+    let schemas = app.load_schemas(&namespace).await?;
     let items = app.read_blocking(move |view| {
         let layers = if is_effective {
             view_layers(view, &namespace)

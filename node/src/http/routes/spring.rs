@@ -20,6 +20,7 @@ use super::adapter;
 use super::view_index::{current_revision, view_revision};
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
+use crate::budget::large_work;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found};
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
@@ -74,7 +75,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let (sources, secrets) = (sources.clone(), app.validator().secrets().clone());
         let contents = app.read_blocking(move |view| read_sources(view, sources)).await?;
         let contents = contents.ok_or_else(|| SpringError::TooLarge.to_problem())?;
-        run_blocking(move || render(target, format, contents, &secrets)).await?
+        let keys = contents.sources.iter().flat_map(|(_, keys)| keys);
+        let bytes = large_work::value_bytes(keys.filter_map(|key| key.version.value.as_ref()));
+        run_blocking(move || large_work::run(bytes, || render(target, format, contents, &secrets))).await?
     };
     let rendered = adapter::cached(app, ctx, &inputs.join(" "), render).await?;
     for SourceNamespace { namespace, .. } in &sources {

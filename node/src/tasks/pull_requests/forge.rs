@@ -31,6 +31,7 @@ pub(super) use self::model::PullRequest;
 use self::model::{Account, ChangedFile, Commit, Id, ObjectId, Refs};
 use self::pushes::{Pushes, TipRange};
 use super::error::{CheckError, Result, optional};
+use crate::budget::MemoryBudget;
 use crate::egress::EgressProxy;
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
@@ -52,13 +53,18 @@ pub(crate) struct Forges {
 }
 
 impl Forges {
-    pub(crate) fn new(secrets_dir: Option<PathBuf>, proxy: Option<EgressProxy>, metrics: Metrics) -> Self {
+    pub(crate) fn new(
+        secrets_dir: Option<PathBuf>,
+        proxy: Option<EgressProxy>,
+        metrics: Metrics,
+        memory: MemoryBudget,
+    ) -> Self {
         Self {
             secrets_dir,
             proxy,
             metrics,
             clients: Mutex::default(),
-            cache: Cache::default(),
+            cache: Cache::new(memory.forge_cache_bytes()),
         }
     }
 

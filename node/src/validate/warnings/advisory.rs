@@ -1,8 +1,6 @@
 //! Advisory warnings about a change's effect on clients, other namespaces or a later undo. They only inform
 //! reviewers: `workflow.warnings: deny` ignores them.
 
-use std::time::Instant;
-
 use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriting_descendants, is_protected};
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -14,6 +12,7 @@ use confman_core::verdict::OverrideImpact;
 use confman_core::warning::Warning;
 use confman_formats::key_vault::secret_uri;
 use confman_formats::spring::FinalLocks;
+use confman_schema::Stopwatch;
 use confman_store::{ReadError, SnapshotView};
 
 use super::super::view_schemas::ViewSchemas;
@@ -22,6 +21,7 @@ use super::super::{ValidationError, Validator};
 use super::lists::{mixed_list_warnings, written_list};
 use super::{MayRead, display_name, summarise_names};
 use crate::auth::access::{inheritance_layers, lineage};
+use crate::budget::large_work;
 use crate::time::now;
 
 /// Warns if `effect` changes inherited values in descendants without `workflow.protectInherited` that are frozen or
@@ -127,7 +127,7 @@ impl Validator {
             return Ok(Vec::new());
         };
         effect.add_override_impact(&OverrideImpact {
-            merged: self.merged_descendants(state, &effect, edit, Instant::now())?,
+            merged: self.merged_descendants(state, &effect, edit, Stopwatch::start())?,
             ..OverrideImpact::default()
         });
         let schemas = ViewSchemas::new(self, state, &effect)?;
@@ -193,11 +193,8 @@ impl Validator {
         for ancestor in effect.own_view().layers().skip(1).map(|layer| &layer.path) {
             let locks = self.load_final_locks(state, ancestor, state.final_keys(ancestor)?.iter())?;
             for (key, value) in edit.new_values().filter(|_| !locks.is_empty()) {
-                if locks.locks_more_than(
-                    &FinalLocks::default(),
-                    key,
-                    &self.secrets.decrypt_or_original(namespace, key, value),
-                ) {
+                let plain = self.secrets.decrypt_or_original(namespace, key, value);
+                if large_work::run_on([value], || locks.locks_more_than(&FinalLocks::default(), key, &plain)) {
                     warnings.push(overridden_by_final_warning(key, ancestor));
                 }
             }

@@ -10,7 +10,6 @@ use confman_api::publish_request::{ReviewView, WaitingView};
 use confman_api::watch::ChangeKind;
 use confman_core::apply::outdated_reason;
 use confman_core::cluster::{ClusterGovernance, ClusterRecord};
-use confman_core::diff::diff;
 use confman_core::effect::{Effect, FROZEN_DESCENDANT_MESSAGE};
 use confman_core::hold::Hold;
 use confman_core::identity::Identity;
@@ -24,6 +23,7 @@ use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrde
 use serde::Serialize;
 
 use crate::auth::access::lineage;
+use crate::budget::large_work::diff;
 use crate::changes::{self, KeyDiff};
 use crate::time::now;
 use crate::validate::MayRead;

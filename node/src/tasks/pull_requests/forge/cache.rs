@@ -8,7 +8,6 @@ use quick_cache::{Weighter, unsync};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-const CAPACITY_BYTES: u64 = 16 << 20;
 /// The approximate memory of an item besides its key and value.
 const ITEM_OVERHEAD_BYTES: usize = 128;
 
@@ -24,14 +23,12 @@ impl Weighter<String, Arc<[u8]>> for SizeWeighter {
 /// Not sharded, because an item must fit into one shard.
 pub(super) struct Cache(Mutex<unsync::Cache<String, Arc<[u8]>, SizeWeighter>>);
 
-impl Default for Cache {
-    fn default() -> Self {
-        let cache = unsync::Cache::with_weighter(CAPACITY_BYTES, SizeWeighter);
+impl Cache {
+    pub(super) fn new(bytes: usize) -> Self {
+        let cache = unsync::Cache::with_weighter(bytes as u64, SizeWeighter);
         Self(Mutex::new(cache))
     }
-}
 
-impl Cache {
     pub(super) fn get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
         let json = Arc::clone(self.0.lock().get(key)?);
         serde_json::from_slice(&json).ok()

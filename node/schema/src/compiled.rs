@@ -1,0 +1,148 @@
+//! A compiled schema: a small summary that reads need, and a much larger validator that only writes need.
+//!
+//! A schema from a `SchemaCache` does not own its validator, so holding many schemas does not hold many validators.
+
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+
+use confman_core::digest::Digest;
+use confman_core::schema::KeyRules;
+use confman_core::schema_text::StoredSchemaTexts;
+use serde_json::Value;
+
+use super::compile::{self, KeyRuleTable, SchemaSummary, SizedValidator};
+use super::error::SchemaError;
+use super::source::SchemaSource;
+use super::validator_cache::ValidatorCache;
+
+/// A schema that passed all checks and is ready to validate values.
+pub struct CompiledSchema {
+    source: SchemaSource,
+    summary: SchemaSummary,
+    validator: ValidatorHandle,
+    /// Finds a validator that is evicted but still pinned.
+    pinned: Mutex<Weak<SizedValidator>>,
+    document: OnceLock<Value>,
+}
+
+enum ValidatorHandle {
+    Owned(Arc<SizedValidator>),
+    /// The validator is in this cache under this key, unless it was evicted.
+    Cached(Arc<ValidatorCache>, Digest),
+}
+
+impl CompiledSchema {
+    /// Checks and compiles `text`, which must not reference a stored schema.
+    ///
+    /// # Errors
+    /// If the schema is invalid, would loop or exceed a resource limit, or has a keyword that would be silently
+    /// ignored; see [`SchemaErrorKind`].
+    pub fn compile(text: &str) -> Result<Self, SchemaError> {
+        Self::compile_with_stored(text, &StoredSchemaTexts::new())
+    }
+
+    /// Like [`Self::compile`], with the `stored` schemas that `text` references.
+    pub fn compile_with_stored(text: &str, stored: &StoredSchemaTexts) -> Result<Self, SchemaError> {
+        let source = SchemaSource::new(text, stored);
+        let (summary, validator) = compile::compile(&source)?;
+        Ok(Self::new(source, summary, ValidatorHandle::Owned(validator)))
+    }
+
+    /// Compiles `source`, and leaves its validator in `cache` under `key`.
+    pub(super) fn compile_into(
+        cache: &Arc<ValidatorCache>,
+        key: Digest,
+        source: SchemaSource,
+    ) -> Result<Self, SchemaError> {
+        let summary = cache.compile_and_insert(key, &source)?;
+        Ok(Self::new(
+            source,
+            summary,
+            ValidatorHandle::Cached(Arc::clone(cache), key),
+        ))
+    }
+
+    fn new(source: SchemaSource, summary: SchemaSummary, validator: ValidatorHandle) -> Self {
+        Self {
+            source,
+            summary,
+            validator,
+            pinned: Mutex::default(),
+            document: OnceLock::new(),
+        }
+    }
+
+    /// The lowest cluster version at which every member can compile this schema.
+    pub fn cluster_version(&self) -> u16 {
+        self.summary.cluster_version
+    }
+
+    /// Digest of the canonical text.
+    pub fn digest(&self) -> Digest {
+        self.summary.digest
+    }
+
+    /// The schema as JSON. It is parsed on first use, and a cache does not count its memory.
+    pub fn document(&self) -> &Value {
+        self.document
+            .get_or_init(|| compile::parse_root(&self.source).unwrap_or_default())
+    }
+
+    /// Returns the combined `x-confman-*` rules of all subschemas that apply to `key` unconditionally.
+    pub fn key_rules(&self, key: &str) -> KeyRules {
+        let rules = self.summary.rule_tables.iter().map(|table| table.rules_for(key));
+        rules.fold(KeyRules::default(), KeyRules::merge)
+    }
+
+    /// Returns true if each key can be validated on its own, because no keyword relates several keys.
+    pub fn is_property_only(&self) -> bool {
+        self.summary.is_property_only
+    }
+
+    /// Returns the validator, rebuilding it if it was evicted.
+    pub(super) fn validator(&self) -> Result<Arc<SizedValidator>, SchemaError> {
+        match &self.validator {
+            ValidatorHandle::Owned(validator) => Ok(Arc::clone(validator)),
+            ValidatorHandle::Cached(cache, key) => self
+                .cached_validator()
+                .map_or_else(|| cache.get_or_rebuild(*key, &self.source), Ok),
+        }
+    }
+
+    pub(super) fn cached_validator(&self) -> Option<Arc<SizedValidator>> {
+        let pinned = || self.pinned.lock().unwrap_or_else(PoisonError::into_inner).upgrade();
+        match &self.validator {
+            ValidatorHandle::Owned(validator) => Some(Arc::clone(validator)),
+            ValidatorHandle::Cached(cache, key) => cache.get(*key).or_else(pinned),
+        }
+    }
+
+    /// Returns `validator`, or an equal one that is already pinned. It stays usable for as long as someone holds it.
+    pub(super) fn pin(&self, validator: Arc<SizedValidator>) -> Arc<SizedValidator> {
+        let mut pinned = self.pinned.lock().unwrap_or_else(PoisonError::into_inner);
+        let validator = pinned.upgrade().unwrap_or(validator);
+        *pinned = Arc::downgrade(&validator);
+        validator
+    }
+
+    /// Runs `work` through [`ValidatorCache::run_exclusive`], if this schema belongs to a cache.
+    pub(super) fn run_exclusive<T: Send>(&self, work: impl Fn() -> T + Sync) -> T {
+        match &self.validator {
+            ValidatorHandle::Owned(_) => work(),
+            ValidatorHandle::Cached(cache, _) => cache.run_exclusive(work),
+        }
+    }
+
+    /// Approximate memory, excluding the validator.
+    pub(super) fn memory_bytes(&self) -> usize {
+        let tables = self.summary.rule_tables.iter().map(|table| table.memory_bytes);
+        size_of::<Self>() + self.source.memory_bytes() + tables.sum::<usize>()
+    }
+
+    pub(super) fn any_rule_matches(&self, predicate: fn(&KeyRules) -> bool) -> bool {
+        self.summary
+            .rule_tables
+            .iter()
+            .flat_map(KeyRuleTable::rules)
+            .any(predicate)
+    }
+}

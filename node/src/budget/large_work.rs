@@ -1,0 +1,153 @@
+//! Limits how many large documents the process parses, validates, compares or renders at once. Such work takes tens of
+//! times the size of its input.
+//!
+//! Waiting blocks the thread, so this is only for blocking threads. Work must not be nested.
+
+use std::thread;
+
+use confman_core::value::{ConfigValue, ValueType};
+use confman_schema::Stopwatch;
+use parking_lot::{Condvar, Mutex};
+
+/// Work on less input than this needs no permit.
+const MIN_BYTES: usize = 256 << 10;
+
+static PERMITS: Semaphore = Semaphore::new();
+
+struct Semaphore {
+    counts: Mutex<Counts>,
+    released: Condvar,
+}
+
+struct Counts {
+    total: usize,
+    in_use: usize,
+}
+
+impl Semaphore {
+    const fn new() -> Self {
+        Self {
+            counts: Mutex::new(Counts { total: 1, in_use: 0 }),
+            released: Condvar::new(),
+        }
+    }
+
+    /// The wait does not count against the validation deadline: other clients' load must not reject a change.
+    fn acquire(&self) {
+        Stopwatch::pause(|| {
+            let mut counts = self.counts.lock();
+            self.released
+                .wait_while(&mut counts, |counts| counts.in_use >= counts.total);
+            counts.in_use += 1;
+        });
+    }
+
+    fn release(&self) {
+        self.counts.lock().in_use -= 1;
+        self.released.notify_one();
+    }
+}
+
+pub(crate) fn set_concurrency(total: usize) {
+    PERMITS.counts.lock().total = total.max(1);
+    PERMITS.released.notify_all();
+}
+
+/// Counts the input of one piece of work, and holds a permit from when that is large until it is dropped.
+#[derive(Default)]
+pub(crate) struct InputMeter {
+    bytes: usize,
+}
+
+impl InputMeter {
+    pub(crate) fn is_large_with(&self, bytes: usize) -> bool {
+        self.bytes + bytes >= MIN_BYTES
+    }
+
+    pub(crate) fn add(&mut self, bytes: usize) {
+        if self.bytes < MIN_BYTES && self.is_large_with(bytes) {
+            PERMITS.acquire();
+        }
+        self.bytes += bytes;
+    }
+}
+
+impl Drop for InputMeter {
+    fn drop(&mut self) {
+        if self.bytes >= MIN_BYTES {
+            PERMITS.release();
+        }
+    }
+}
+
+/// Runs `work`, which has `input_bytes` of input, after waiting for a permit if that is much.
+pub(crate) fn run<T: Send>(input_bytes: usize, work: impl FnOnce() -> T + Send) -> T {
+    if input_bytes < MIN_BYTES {
+        return work();
+    }
+    let mut meter = InputMeter::default();
+    meter.add(input_bytes);
+    // The allocator keeps a thread's freed memory for that thread until it exits, so use a new one.
+    thread::scope(|scope| scope.spawn(work).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}
+
+/// Like [`run`], for work on `values`.
+pub(crate) fn run_on<'v, T: Send>(
+    values: impl IntoIterator<Item = &'v ConfigValue>,
+    work: impl FnOnce() -> T + Send,
+) -> T {
+    run(value_bytes(values), work)
+}
+
+/// The total size of `values`.
+pub(crate) fn value_bytes<'v>(values: impl IntoIterator<Item = &'v ConfigValue>) -> usize {
+    values.into_iter().map(|value| value.canonical_bytes().len()).sum()
+}
+
+/// The total size of the objects and arrays among `values`.
+pub(crate) fn json_bytes<'v>(values: impl IntoIterator<Item = &'v ConfigValue>) -> usize {
+    value_bytes(values.into_iter().filter(|value| value.value_type() == ValueType::Json))
+}
+
+/// Like [`confman_core::diff::diff`], within the limit.
+pub(crate) fn diff(
+    before: Option<&ConfigValue>,
+    after: Option<&ConfigValue>,
+    masked: bool,
+) -> confman_core::diff::Diff {
+    run(json_bytes(before.into_iter().chain(after)), || {
+        confman_core::diff::diff(before, after, masked)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Instant;
+
+    use super::*;
+
+    #[test]
+    fn waiting_for_a_permit_pauses_the_stopwatch() {
+        let (permits, started) = (Semaphore::new(), Instant::now());
+        permits.acquire();
+        thread::scope(|scope| {
+            let waiter = scope.spawn(|| {
+                let stopwatch = Stopwatch::start();
+                permits.acquire();
+                stopwatch.elapsed()
+            });
+            // A notification finds a thread only while the waiter is blocked.
+            let until_blocked = || {
+                while !permits.released.notify_one() {
+                    thread::yield_now();
+                }
+            };
+            until_blocked();
+            let blocked_since = Instant::now();
+            (0..1_000).for_each(|_| until_blocked());
+            let blocked = blocked_since.elapsed();
+            permits.release();
+            assert!(waiter.join().expect("the waiter finishes") + blocked <= started.elapsed());
+        });
+    }
+}
