@@ -1,15 +1,17 @@
 //! Canonical JSON: RFC 8785 over I-JSON (RFC 7493).
 
 mod one_pass;
-
-use std::borrow::Cow;
+mod rewrite;
 
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::json::{Json, JsonMember, JsonNode, JsonParseError};
+use self::rewrite::rewrite;
+use crate::json::JsonParseError;
 
 pub(crate) const MAX_DEPTH: usize = 64;
+/// Longer malformed text is not parsed into a tree to explain its error; that takes up to 100 times its size.
+const MAX_EXPLAINED_BYTES: usize = 128 << 10;
 
 #[derive(Debug)]
 pub(crate) enum Error {
@@ -29,10 +31,8 @@ pub fn canonical_json(value: &impl Serialize) -> String {
         return written;
     }
     let text = serde_json::to_string(value).expect("our own types serialise");
-    let json = Json::parse(&text).expect("serde_json writes JSON");
-    let mut out = String::with_capacity(text.len());
-    write_canonical(&json, 0, write_internal_number, &mut out).expect("our own types are I-JSON");
-    out
+    let canonical = rewrite(&text, write_internal_number).expect("serde_json writes JSON");
+    canonical.expect("our own types are I-JSON")
 }
 
 /// Canonicalizes externally supplied JSON text. Rejects numbers that a double cannot represent.
@@ -70,10 +70,11 @@ fn nearest_double(raw: &str) -> Result<String, Error> {
 }
 
 fn canonicalize_with(text: &str, number_writer: NumberWriter) -> Result<String, Error> {
-    let json = Json::try_parse(text).map_err(|error| match error {
+    rewrite(text, number_writer).map_err(|error| match error {
         JsonParseError::TooDeep => Error::TooDeep,
         // Reparse with `serde_json` to locate the error. `RawValue` does not decode the escapes in strings.
         JsonParseError::Malformed => Error::Malformed(match serde_json::from_str::<&RawValue>(text) {
+            Err(error) if text.len() > MAX_EXPLAINED_BYTES => error.to_string(),
             // A full parse names more causes, such as a trailing comma.
             Err(error) => serde_json::from_str::<serde_json::Value>(text)
                 .err()
@@ -81,87 +82,10 @@ fn canonicalize_with(text: &str, number_writer: NumberWriter) -> Result<String, 
                 .to_string(),
             Ok(_) => "an escape in a string stands for no character".to_owned(),
         }),
-    })?;
-    let mut out = String::with_capacity(text.len());
-    write_canonical(&json, 0, number_writer, &mut out)?;
-    Ok(out)
+    })?
 }
 
 type NumberWriter = fn(&str, &mut String) -> Result<(), Error>;
-
-fn write_canonical(json: &Json<'_>, depth: usize, number_writer: NumberWriter, out: &mut String) -> Result<(), Error> {
-    if depth > MAX_DEPTH {
-        return Err(Error::TooDeep);
-    }
-    match &json.node {
-        JsonNode::Plain
-            if json
-                .text
-                .starts_with(|first: char| first == '-' || first.is_ascii_digit()) =>
-        {
-            number_writer(json.text, out)
-        }
-        JsonNode::Plain => {
-            out.push_str(json.text);
-            Ok(())
-        }
-        JsonNode::Text(text) => {
-            write_string(text, out);
-            Ok(())
-        }
-        JsonNode::Array(items) => {
-            out.push('[');
-            for (position, item) in items.iter().enumerate() {
-                if position > 0 {
-                    out.push(',');
-                }
-                write_canonical(item, depth + 1, number_writer, out)?;
-            }
-            out.push(']');
-            Ok(())
-        }
-        JsonNode::Object(members) => {
-            out.push('{');
-            for (position, (name, value)) in sorted_members(members)?.into_iter().enumerate() {
-                if position > 0 {
-                    out.push(',');
-                }
-                write_string(name, out);
-                out.push(':');
-                write_canonical(value, depth + 1, number_writer, out)?;
-            }
-            out.push('}');
-            Ok(())
-        }
-    }
-}
-
-/// RFC 8785 section 3.2.3: members are sorted by the UTF-16 code units of their names.
-fn sorted_members<'m, 't>(members: &'m [JsonMember<'t>]) -> Result<Vec<&'m JsonMember<'t>>, Error> {
-    let mut sorted: Vec<_> = members.iter().collect();
-    sorted.sort_by(|(one, _), (other, _)| one.encode_utf16().cmp(other.encode_utf16()));
-    match sorted.array_windows().find(|[(one, _), (next, _)]| one == next) {
-        Some([(name, _), _]) => Err(Error::DuplicateMember(name.chars().take(64).collect())),
-        None => Ok(sorted),
-    }
-}
-
-#[expect(
-    clippy::ptr_arg,
-    reason = "the `Cow` variant tells whether the string needs escaping"
-)]
-fn write_string(text: &Cow<'_, str>, out: &mut String) {
-    match text {
-        // A borrowed string had no escapes in the source, so it needs none.
-        Cow::Borrowed(text) => {
-            out.push('"');
-            out.push_str(text);
-            out.push('"');
-        }
-        // `serde_json` escapes exactly what RFC 8785 section 3.2.2.2 requires.
-        Cow::Owned(text) => out.push_str(&serde_json::Value::from(text.as_str()).to_string()),
-    }
-}
 
 /// Writes a number of one of Confman's own types. An unsigned 64-bit integer keeps all its digits.
 fn write_internal_number(raw: &str, out: &mut String) -> Result<(), Error> {

@@ -43,29 +43,35 @@ impl<'t> Json<'t> {
 
     /// Like `parse`, but the error says whether `text` is malformed or nested too deeply.
     pub fn try_parse(text: &'t str) -> Result<Self, JsonParseError> {
-        let mut parser = Parser {
-            text,
-            offset: 0,
-            is_too_deep: false,
-        };
-        parser.skip_space();
-        let json = parser.parse_node(0);
-        parser.skip_space();
-        match json.filter(|_| parser.offset == text.len()) {
-            Some(json) => Ok(json),
-            None if parser.is_too_deep => Err(JsonParseError::TooDeep),
-            None => Err(JsonParseError::Malformed),
-        }
+        Parser::run(text, |parser| parser.parse_node(0))
     }
 }
 
-struct Parser<'t> {
+/// Reads the parts of a JSON text. Its methods return `None` if the text is invalid.
+pub(crate) struct Parser<'t> {
     text: &'t str,
     offset: usize,
     is_too_deep: bool,
 }
 
 impl<'t> Parser<'t> {
+    /// Runs `parse_value`, which must consume all of `text` but the white space around it.
+    pub(crate) fn run<T>(text: &'t str, parse_value: impl FnOnce(&mut Self) -> Option<T>) -> Result<T, JsonParseError> {
+        let mut parser = Self {
+            text,
+            offset: 0,
+            is_too_deep: false,
+        };
+        parser.skip_space();
+        let value = parse_value(&mut parser);
+        parser.skip_space();
+        match value.filter(|_| parser.offset == text.len()) {
+            Some(value) => Ok(value),
+            None if parser.is_too_deep => Err(JsonParseError::TooDeep),
+            None => Err(JsonParseError::Malformed),
+        }
+    }
+
     fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.offset).copied()
     }
@@ -87,59 +93,63 @@ impl<'t> Parser<'t> {
         true
     }
 
-    fn parse_node(&mut self, depth: usize) -> Option<Json<'t>> {
+    /// Returns the first byte of the next value, which is at `depth`.
+    pub(crate) fn peek_value(&mut self, depth: usize) -> Option<u8> {
         if depth > MAX_DEPTH {
             self.is_too_deep = true;
             return None;
         }
+        self.peek()
+    }
+
+    fn parse_node(&mut self, depth: usize) -> Option<Json<'t>> {
         let start = self.offset;
-        let node = match self.peek()? {
-            b'{' => JsonNode::Object(self.parse_members(depth)?),
-            b'[' => JsonNode::Array(self.parse_items(depth)?),
+        let node = match self.peek_value(depth)? {
+            b'{' => JsonNode::Object(self.collect_list(b'}', |parser| {
+                Some((parser.parse_name()?, parser.parse_node(depth + 1)?))
+            })?),
+            b'[' => JsonNode::Array(self.collect_list(b']', |parser| parser.parse_node(depth + 1))?),
             b'"' => JsonNode::Text(self.parse_string()?),
-            _ => self.parse_literal()?,
+            _ => self.parse_literal().map(|_| JsonNode::Plain)?,
         };
         let text = self.text.get(start..self.offset)?.trim_end();
         Some(Json { text, node })
     }
 
-    fn parse_members(&mut self, depth: usize) -> Option<Vec<JsonMember<'t>>> {
-        let mut members = Vec::new();
-        self.consume(b'{');
-        if self.consume_closing(b'}') {
-            return Some(members);
+    fn collect_list<T>(&mut self, closing: u8, parse_element: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
+        let mut elements = Vec::new();
+        self.parse_list(closing, |parser| {
+            // The default first capacity of four would quadruple the memory of deeply nested values.
+            elements.reserve_exact(usize::from(elements.is_empty()));
+            elements.push(parse_element(parser)?);
+            Some(())
+        })?;
+        Some(elements)
+    }
+
+    /// Parses an array or an object, from its opening bracket, which must be the next byte, to `closing`.
+    pub(crate) fn parse_list(
+        &mut self,
+        closing: u8,
+        mut parse_element: impl FnMut(&mut Self) -> Option<()>,
+    ) -> Option<()> {
+        self.offset += 1;
+        self.skip_space();
+        if self.consume_closing(closing) {
+            return Some(());
         }
-        // The default first capacity of four would quadruple the memory of deeply nested values.
-        members.reserve_exact(1);
         loop {
-            let name = self.parse_string()?;
-            if !self.consume(b':') {
-                return None;
+            parse_element(self)?;
+            if !self.consume(b',') {
+                return self.consume_closing(closing).then_some(());
             }
-            members.push((name, self.parse_node(depth + 1)?));
-            if self.consume(b',') {
-                continue;
-            }
-            self.skip_space();
-            return self.consume_closing(b'}').then_some(members);
         }
     }
 
-    fn parse_items(&mut self, depth: usize) -> Option<Vec<Json<'t>>> {
-        let mut items = Vec::new();
-        self.consume(b'[');
-        if self.consume_closing(b']') {
-            return Some(items);
-        }
-        items.reserve_exact(1);
-        loop {
-            items.push(self.parse_node(depth + 1)?);
-            if self.consume(b',') {
-                continue;
-            }
-            self.skip_space();
-            return self.consume_closing(b']').then_some(items);
-        }
+    /// Parses a member's name and the colon after it.
+    pub(crate) fn parse_name(&mut self) -> Option<Cow<'t, str>> {
+        let name = self.parse_string()?;
+        self.consume(b':').then_some(name)
     }
 
     fn consume_closing(&mut self, byte: u8) -> bool {
@@ -148,7 +158,7 @@ impl<'t> Parser<'t> {
         closes
     }
 
-    fn parse_string(&mut self) -> Option<Cow<'t, str>> {
+    pub(crate) fn parse_string(&mut self) -> Option<Cow<'t, str>> {
         let start = self.offset;
         if self.peek() != Some(b'"') {
             return None;
@@ -175,7 +185,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    fn parse_literal(&mut self) -> Option<JsonNode<'t>> {
+    pub(crate) fn parse_literal(&mut self) -> Option<&'t str> {
         let start = self.offset;
         while self
             .peek()
@@ -185,7 +195,7 @@ impl<'t> Parser<'t> {
         }
         let text = self.text.get(start..self.offset)?;
         let is_valid = matches!(text, "null" | "true" | "false") || is_number(text);
-        is_valid.then_some(JsonNode::Plain)
+        is_valid.then_some(text)
     }
 }
 
