@@ -19,6 +19,7 @@ const STACK_RESERVE_BYTES: usize = 256 * 1024;
 thread_local! {
     static STEPS_LEFT: Cell<u64> = const { Cell::new(u64::MAX) };
     static COLLECTING_ERRORS: Cell<bool> = const { Cell::new(false) };
+    static ERRORS_LEFT: Cell<u64> = const { Cell::new(u64::MAX) };
 }
 
 /// How many steps a validator run may spend.
@@ -47,6 +48,7 @@ impl Budget {
         };
         STEPS_LEFT.set(u64::MAX);
         COLLECTING_ERRORS.set(false);
+        ERRORS_LEFT.set(u64::MAX);
         result.map_err(|cause| match cause.downcast::<BudgetExhausted>() {
             Ok(exhausted) => *exhausted,
             Err(panic) => resume_unwind(panic),
@@ -73,8 +75,18 @@ pub(super) fn steps_left() -> u64 {
 }
 
 /// Marks the rest of this run as collecting validation errors, so that the errors' memory is charged to the budget too.
-pub(super) fn start_collecting_errors() {
+/// The run is aborted after `max_errors`.
+pub(super) fn start_collecting_errors(max_errors: u64) {
     COLLECTING_ERRORS.set(true);
+    ERRORS_LEFT.set(max_errors);
+}
+
+/// Counts one validation error, and aborts the current run if that is too many.
+pub(super) fn count_error() {
+    match ERRORS_LEFT.get().checked_sub(1) {
+        Some(left) => ERRORS_LEFT.set(left),
+        None => abort_run(),
+    }
 }
 
 /// Charges the `bytes` that an error would retain, if this run collects errors.

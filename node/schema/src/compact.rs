@@ -1,221 +1,233 @@
-//! A compact JSON tree for the values under validation. It takes at most 16 times the size of its text, whereas
+//! A compact form of the values under validation. It takes at most 6 times the size of their text, whereas
 //! `serde_json::Value` takes over 100 times for small objects.
 
-use std::fmt;
-use std::hash::{BuildHasher as _, Hash, Hasher, RandomState};
+mod build;
+mod equality;
+
+use std::ops::Range;
 use std::sync::Arc;
 
-use jsonschema::json::cmp;
-use serde::de::{MapAccess, SeqAccess, Visitor};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize as _, Serialize, Serializer};
 use serde_json::{Number, Value};
 
-pub(super) type Member = (Box<str>, CompactJson);
+/// One JSON value in two allocations.
+#[derive(Debug, Default)]
+pub(crate) struct CompactJson {
+    root: Slot,
+    /// The children of all arrays and objects. Those of one parent are adjacent.
+    slots: Vec<Slot>,
+    /// All strings and member names.
+    text: String,
+}
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum CompactJson {
+/// A node of a [`CompactJson`]. Numbers are stored as bytes, because their alignment would make it a third larger.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) enum Slot {
+    #[default]
     Null,
     Bool(bool),
-    Number(Number),
-    String(Box<str>),
-    Array(Box<[Self]>),
-    /// Sorted by name.
-    Object(Vec<Member>),
-    /// A key's whole value, which documents share. Occurs only directly under a document's root.
-    Shared(Arc<Self>),
+    Unsigned([u8; 8]),
+    Signed([u8; 8]),
+    Float([u8; 8]),
+    String(Span),
+    Array(Span),
+    /// Names alternate with their values, and are sorted.
+    Object(Span),
 }
 
-/// Returns the position of `name` in sorted `members`, or the position at which to insert it.
-pub(super) fn search(members: &[Member], name: &str) -> Result<usize, usize> {
-    members.binary_search_by(|(other, _)| (**other).cmp(name))
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Span {
+    start: u32,
+    end: u32,
 }
 
-pub(super) fn find_member<'m>(members: &'m [Member], name: &str) -> Option<&'m CompactJson> {
-    Some(members[search(members, name).ok()?].1.resolve())
+impl Span {
+    fn range(self) -> Range<usize> {
+        self.start as usize..self.end as usize
+    }
+}
+
+/// A key of a document and its value, which documents share.
+pub(crate) type Entry = (Box<str>, Arc<CompactJson>);
+
+/// Returns the position of `key` in sorted `entries`, or the position at which to insert it.
+pub(crate) fn search(entries: &[Entry], key: &str) -> Result<usize, usize> {
+    entries.binary_search_by(|(other, _)| (**other).cmp(key))
 }
 
 impl CompactJson {
-    fn from_members(mut members: Vec<Member>) -> Self {
-        members.shrink_to_fit();
-        members.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
-        Self::Object(members)
+    pub(crate) fn string(text: &str) -> Self {
+        Self::deserialize(serde::de::value::StrDeserializer::<serde_json::Error>::new(text)).unwrap_or_default()
     }
 
-    /// Looks through [`Self::Shared`].
-    pub(super) fn resolve(&self) -> &Self {
-        if let Self::Shared(shared) = self { shared } else { self }
+    pub(crate) fn root(&self) -> JsonRef<'_> {
+        JsonRef::Value(self, &self.root)
     }
 
-    pub(super) fn as_object(&self) -> Option<&[Member]> {
-        let Self::Object(members) = self else { return None };
+    fn name(&self, slot: Slot) -> &str {
+        let Slot::String(span) = slot else { return "" };
+        &self.text[span.range()]
+    }
+}
+
+impl From<&Value> for CompactJson {
+    fn from(value: &Value) -> Self {
+        // Fails only beyond 4 GiB.
+        Self::deserialize(value).unwrap_or_default()
+    }
+}
+
+/// A document or a part of one.
+#[derive(Clone, Copy)]
+pub(crate) enum JsonRef<'a> {
+    /// An object of sorted entries.
+    Document(&'a [Entry]),
+    Value(&'a CompactJson, &'a Slot),
+}
+
+/// The type and content of a [`JsonRef`].
+pub(crate) enum JsonKind<'a> {
+    Null,
+    Bool(bool),
+    Number(Number),
+    String(&'a str),
+    Array(Items<'a>),
+    Object(Members<'a>),
+}
+
+impl<'a> JsonRef<'a> {
+    pub(crate) fn kind(self) -> JsonKind<'a> {
+        let (json, slot) = match self {
+            Self::Document(entries) => return JsonKind::Object(Members::Document(entries)),
+            Self::Value(json, slot) => (json, *slot),
+        };
+        match slot {
+            Slot::Null => JsonKind::Null,
+            Slot::Bool(flag) => JsonKind::Bool(flag),
+            Slot::Unsigned(bytes) => JsonKind::Number(u64::from_ne_bytes(bytes).into()),
+            Slot::Signed(bytes) => JsonKind::Number(i64::from_ne_bytes(bytes).into()),
+            Slot::Float(bytes) => Number::from_f64(f64::from_ne_bytes(bytes)).map_or(JsonKind::Null, JsonKind::Number),
+            Slot::String(span) => JsonKind::String(&json.text[span.range()]),
+            Slot::Array(span) => JsonKind::Array(Items {
+                json,
+                slots: &json.slots[span.range()],
+            }),
+            Slot::Object(span) => JsonKind::Object(Members::Value(json, json.slots[span.range()].as_chunks().0)),
+        }
+    }
+
+    pub(crate) fn as_object(self) -> Option<Members<'a>> {
+        let JsonKind::Object(members) = self.kind() else {
+            return None;
+        };
         Some(members)
     }
 
-    pub(super) fn as_str(&self) -> Option<&str> {
-        let Self::String(text) = self else { return None };
+    pub(crate) fn as_str(self) -> Option<&'a str> {
+        let JsonKind::String(text) = self.kind() else {
+            return None;
+        };
         Some(text)
     }
 
+    /// An address that no other node of the document has.
+    pub(crate) fn address(self) -> usize {
+        match self {
+            Self::Document(entries) => entries.as_ptr().addr(),
+            Self::Value(_, slot) => std::ptr::from_ref(slot).addr(),
+        }
+    }
+
     /// Looks up a JSON pointer (RFC 6901).
-    pub(super) fn pointer(&self, pointer: &str) -> Option<&Self> {
-        pointer.split('/').skip(1).try_fold(self, |json, token| {
-            if let Self::Array(items) = json {
-                return items.get(token.parse::<usize>().ok()?);
+    pub(crate) fn pointer(self, pointer: &str) -> Option<Self> {
+        pointer.split('/').skip(1).try_fold(self, |parent, token| {
+            if let JsonKind::Array(Items { json, slots }) = parent.kind() {
+                return Some(Self::Value(json, slots.get(token.parse::<usize>().ok()?)?));
             }
-            find_member(json.as_object()?, &token.replace("~1", "/").replace("~0", "~"))
+            parent.as_object()?.get(&token.replace("~1", "/").replace("~0", "~"))
         })
     }
-
-    /// Equality as JSON Schema defines it, under which `1` equals `1.0`.
-    pub(super) fn equals_value(&self, expected: &Value) -> bool {
-        match (self.resolve(), expected) {
-            (Self::Null, Value::Null) => true,
-            (Self::Bool(one), Value::Bool(other)) => one == other,
-            (Self::Number(one), Value::Number(other)) => cmp::equal_numbers(&one, other),
-            (Self::String(one), Value::String(other)) => **one == **other,
-            (Self::Array(one), Value::Array(other)) => {
-                one.len() == other.len() && one.iter().zip(other).all(|(one, other)| one.equals_value(other))
-            }
-            (Self::Object(one), Value::Object(other)) => {
-                let is_in_other = |(name, one): &Member| other.get(&**name).is_some_and(|it| one.equals_value(it));
-                one.len() == other.len() && one.iter().all(is_in_other)
-            }
-            _ => false,
-        }
-    }
-
-    /// Like [`Self::equals_value`].
-    fn equals(&self, other: &Self) -> bool {
-        match (self.resolve(), other.resolve()) {
-            (Self::Number(one), Self::Number(other)) => cmp::equal_numbers(&one, other),
-            (Self::Array(one), Self::Array(other)) => {
-                one.len() == other.len() && one.iter().zip(other).all(|(one, other)| one.equals(other))
-            }
-            (Self::Object(one), Self::Object(other)) => {
-                let mut pairs = one.iter().zip(other);
-                one.len() == other.len() && pairs.all(|(one, other)| one.0 == other.0 && one.1.equals(&other.1))
-            }
-            (one, other) => one == other,
-        }
-    }
 }
 
-/// Returns true if no two of `items` are equal as JSON Schema defines it.
-pub(super) fn are_unique(items: &[CompactJson]) -> bool {
-    let state = RandomState::new();
-    let mut hashed: Vec<_> = items.iter().map(|item| (state.hash_one(item), item)).collect();
-    hashed.sort_unstable_by_key(|(hash, _)| *hash);
-    hashed.chunk_by(|one, next| one.0 == next.0).all(|colliding| {
-        let mut items = colliding.iter().enumerate();
-        items.all(|(at, (_, item))| !colliding[..at].iter().any(|(_, earlier)| earlier.equals(item)))
-    })
-}
-
-impl Hash for CompactJson {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        std::mem::discriminant(self).hash(state);
-        match self {
-            Self::Null => {}
-            Self::Bool(flag) => flag.hash(state),
-            // Adding zero turns -0.0 into 0.0.
-            Self::Number(number) => number.as_f64().map(|number| (number + 0.0).to_bits()).hash(state),
-            Self::String(text) => text.hash(state),
-            Self::Array(items) => items.hash(state),
-            Self::Object(members) => members.hash(state),
-            Self::Shared(shared) => shared.hash(state),
-        }
-    }
-}
-
-impl From<Value> for CompactJson {
-    fn from(value: Value) -> Self {
-        match value {
-            Value::Null => Self::Null,
-            Value::Bool(flag) => Self::Bool(flag),
-            Value::Number(number) => Self::Number(number),
-            Value::String(text) => Self::String(text.into()),
-            Value::Array(items) => Self::Array(items.into_iter().map(Self::from).collect()),
-            Value::Object(members) => {
-                let members = members.into_iter().map(|(name, member)| (name.into(), member.into()));
-                Self::from_members(members.collect())
-            }
-        }
-    }
-}
-
-impl Serialize for CompactJson {
+impl Serialize for JsonRef<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.kind() {
+            JsonKind::Null => serializer.serialize_unit(),
+            JsonKind::Bool(flag) => flag.serialize(serializer),
+            JsonKind::Number(number) => number.serialize(serializer),
+            JsonKind::String(text) => text.serialize(serializer),
+            JsonKind::Array(items) => serializer.collect_seq(items),
+            JsonKind::Object(members) => serializer.collect_map(members),
+        }
+    }
+}
+
+/// The items of an array.
+#[derive(Clone)]
+pub(crate) struct Items<'a> {
+    json: &'a CompactJson,
+    slots: &'a [Slot],
+}
+
+impl<'a> Iterator for Items<'a> {
+    type Item = JsonRef<'a>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        Some(JsonRef::Value(self.json, self.slots.split_off_first()?))
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        self.slots.iter().size_hint()
+    }
+}
+
+impl ExactSizeIterator for Items<'_> {}
+
+/// The members of an object, sorted by name.
+#[derive(Clone)]
+pub(crate) enum Members<'a> {
+    Document(&'a [Entry]),
+    Value(&'a CompactJson, &'a [[Slot; 2]]),
+}
+
+impl<'a> Members<'a> {
+    pub(crate) fn get(&self, name: &str) -> Option<JsonRef<'a>> {
+        match *self {
+            Self::Document(entries) => Some(entries[search(entries, name).ok()?].1.root()),
+            Self::Value(json, members) => {
+                let at = members.binary_search_by_key(&name, |[name, _]| json.name(*name)).ok()?;
+                Some(JsonRef::Value(json, &members[at][1]))
+            }
+        }
+    }
+}
+
+impl<'a> Iterator for Members<'a> {
+    type Item = (&'a str, JsonRef<'a>);
+
+    fn next(&mut self) -> Option<Self::Item> {
         match self {
-            Self::Null => serializer.serialize_unit(),
-            Self::Bool(flag) => flag.serialize(serializer),
-            Self::Number(number) => number.serialize(serializer),
-            Self::String(text) => text.serialize(serializer),
-            Self::Array(items) => items.serialize(serializer),
-            Self::Object(members) => serializer.collect_map(members.iter().map(|(name, member)| (name, member))),
-            Self::Shared(shared) => (**shared).serialize(serializer),
+            Self::Document(entries) => entries.split_off_first().map(|(key, value)| (&**key, value.root())),
+            Self::Value(json, members) => {
+                let [name, value] = members.split_off_first()?;
+                Some((json.name(*name), JsonRef::Value(json, value)))
+            }
+        }
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        match self {
+            Self::Document(entries) => entries.iter().size_hint(),
+            Self::Value(_, members) => members.iter().size_hint(),
         }
     }
 }
 
-impl<'de> Deserialize<'de> for CompactJson {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(JsonVisitor)
-    }
-}
-
-struct JsonVisitor;
-
-impl<'de> Visitor<'de> for JsonVisitor {
-    type Value = CompactJson;
-
-    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("a JSON value")
-    }
-
-    fn visit_unit<E>(self) -> Result<CompactJson, E> {
-        Ok(CompactJson::Null)
-    }
-
-    fn visit_bool<E>(self, flag: bool) -> Result<CompactJson, E> {
-        Ok(CompactJson::Bool(flag))
-    }
-
-    fn visit_i64<E>(self, number: i64) -> Result<CompactJson, E> {
-        Ok(CompactJson::Number(number.into()))
-    }
-
-    fn visit_u64<E>(self, number: u64) -> Result<CompactJson, E> {
-        Ok(CompactJson::Number(number.into()))
-    }
-
-    fn visit_f64<E>(self, number: f64) -> Result<CompactJson, E> {
-        Ok(Value::from(number).into())
-    }
-
-    fn visit_str<E>(self, text: &str) -> Result<CompactJson, E> {
-        Ok(CompactJson::String(text.into()))
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<CompactJson, A::Error> {
-        let mut items = Vec::with_capacity(1);
-        while let Some(item) = access.next_element()? {
-            items.push(item);
-        }
-        Ok(CompactJson::Array(items.into()))
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<CompactJson, A::Error> {
-        let mut members = Vec::with_capacity(1);
-        while let Some(member) = access.next_entry()? {
-            members.push(member);
-        }
-        Ok(CompactJson::from_members(members))
-    }
-}
+impl ExactSizeIterator for Members<'_> {}
 
 #[cfg(test)]
 mod tests {
-    use jsonschema::json::unique;
+    use jsonschema::json::{cmp, unique};
     use proptest::prelude::*;
     use serde_json::json;
 
@@ -231,13 +243,22 @@ mod tests {
         })
     }
 
+    #[test]
+    fn members_are_found_whatever_their_order_in_the_text() {
+        let json: CompactJson = serde_json::from_str(r#"{"c":[1],"a":{"z":2,"":3},"b":"x"}"#).expect("JSON");
+        let found = ["/c/0", "/a/z", "/a/", "/b", "/d"].map(|pointer| json.root().pointer(pointer));
+        assert_eq!(json!(found), json!([1, 2, 3, "x", null]));
+    }
+
     proptest! {
         #[test]
         fn behaves_like_serde_json(values in prop::collection::vec(values(), 1..8), pointer in "(/(a|~0|~1|0|1)){0,2}") {
-            let parsed: Vec<CompactJson> = serde_json::from_str(&json!(values).to_string())?;
-            prop_assert_eq!(are_unique(&parsed), unique::is_unique(&values));
-            for (compact, value) in parsed.iter().zip(&values) {
-                prop_assert_eq!(compact, &CompactJson::from(value.clone()));
+            let parsed: CompactJson = serde_json::from_str(&json!(values).to_string())?;
+            prop_assert_eq!(&parsed, &CompactJson::from(&json!(values)));
+            let JsonKind::Array(items) = parsed.root().kind() else { panic!("an array") };
+            prop_assert_eq!(items.are_unique(), unique::is_unique(&values));
+            for (compact, value) in items.zip(&values) {
+                prop_assert_eq!(CompactJson::from(value) == CompactJson::from(&values[0]), *value == values[0]);
                 prop_assert_eq!(compact.equals_value(&values[0]), cmp::equal(value, &values[0]));
                 prop_assert_eq!(compact.pointer(&pointer).map(|it| json!(it)), value.pointer(&pointer).cloned());
             }

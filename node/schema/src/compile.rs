@@ -88,11 +88,11 @@ impl KeyRuleTable {
 
     pub(super) fn rules_for(&self, key: &str) -> KeyRules {
         let named = self.by_name.get(key);
-        let text = CompactJson::String(key.into());
+        let text = CompactJson::string(key);
         let matching = self
             .by_pattern
             .iter()
-            .filter(|(pattern, _)| pattern.is_valid(MeteredNode::root(&text)));
+            .filter(|(pattern, _)| pattern.is_valid(MeteredNode::root(text.root())));
         let mut found: Vec<&KeyRules> = named.into_iter().chain(matching.map(|(_, rules)| rules)).collect();
         if found.is_empty() {
             found.push(&self.additional);

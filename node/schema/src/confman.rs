@@ -9,7 +9,7 @@ use jsonschema::{Keyword, ValidationError};
 use serde_json::{Map, Value};
 
 use super::budget::charge;
-use super::compact::CompactJson;
+use super::compact::JsonKind;
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
 use super::metered::{MeteredJson, MeteredNode};
 use super::pointer::join;
@@ -109,13 +109,14 @@ impl<'i> Keyword<'i, MeteredJson> for AllowedValues {
     }
 
     fn is_valid(&self, instance: MeteredNode<'i>) -> bool {
-        match instance.read() {
-            CompactJson::String(text) => self.choices.contains_key(&**text),
+        let value = instance.read();
+        match value.kind() {
+            JsonKind::String(text) => self.choices.contains_key(text),
             // Compare the canonical form, which users see: `0.000001`, not `1e-6`.
-            value @ (CompactJson::Null | CompactJson::Bool(_) | CompactJson::Number(_)) => {
-                self.choices.contains_key(&canonical_json(value))
+            JsonKind::Null | JsonKind::Bool(_) | JsonKind::Number(_) => {
+                self.choices.contains_key(&canonical_json(&value))
             }
-            CompactJson::Array(_) | CompactJson::Object(_) | CompactJson::Shared(_) => false,
+            JsonKind::Array(_) | JsonKind::Object(_) => false,
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Runs the validator and converts its errors into violations. Violations are bounded in size, never contain the
 //! offending value, and can be compared before and after a change.
 
-use std::collections::BTreeMap;
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::canonical_json::canonical_json;
 use confman_core::digest::Digest;
@@ -10,88 +11,150 @@ use jsonschema::ValidationError;
 use jsonschema::error::{TypeKind, ValidationErrorKind};
 
 use super::budget::{self, Budget, BudgetExhausted, charge};
-use super::compact::CompactJson;
+use super::compact::JsonRef;
 use super::compile::SizedValidator;
 use super::compiled::CompiledSchema;
 use super::metered::{ERROR_BYTES, MeteredNode};
-use super::object::NamespaceDocument;
+use super::object::{NamespaceDocument, ValueForm};
 use super::pointer::join;
 
 /// The keyword reported when validation exceeds its budget.
-pub(super) const TOO_LARGE_KEYWORD: &str = "too-large-for-schema";
+const TOO_LARGE_KEYWORD: &str = "too-large-for-schema";
+/// The validator holds all errors at once, at about 300 bytes each, and a value can have 500,000. More than this many are
+/// collected only if that can decide whether a change is accepted.
+const MAX_LISTED_ERRORS: u64 = 50_000;
 
 /// A violation, with a fingerprint that shows whether it already existed before a change.
-pub(super) struct Finding {
+struct Finding {
     /// A digest that is equal for the same violation before and after a change.
-    pub(super) fingerprint: Digest,
-    pub(super) violation: Violation,
+    fingerprint: Digest,
+    violation: Violation,
 }
 
-/// The result of validating a namespace against one schema.
-pub(super) enum Findings {
-    /// There are no violations.
-    None,
-    /// The complete list of violations.
-    Violations(Vec<Finding>),
-    /// The budget ran out while validating, or while listing the violations. The violation's message says which.
-    BudgetExceeded(Violation),
+/// The stage at which a validation ran out of budget.
+enum Exhausted {
+    Validating,
+    Listing,
 }
 
 type RuleLookup<'r> = &'r (dyn Fn(&str) -> KeyRules + Sync);
 
-/// Validates `object` with the quick budget, and again with the full one if that is exceeded.
-pub(super) fn validate(schema: &CompiledSchema, object: &NamespaceDocument, rules: RuleLookup<'_>) -> Findings {
-    let Ok(validator) = schema.validator() else {
-        return Findings::BudgetExceeded(too_large_violation("the schema cannot be compiled again"));
-    };
-    validate_within(Budget::Quick, schema, &validator, object, rules)
-        .or_else(|_| validate_within(Budget::Full, schema, &validator, object, rules))
-        .unwrap_or_else(|why| Findings::BudgetExceeded(too_large_violation(why)))
-}
-
-/// Returns true if [`validate`] finishes within the quick budget.
-pub(super) fn fits_quick_budget(schema: &CompiledSchema, object: &NamespaceDocument, rules: RuleLookup<'_>) -> bool {
-    let validator = schema.cached_validator();
-    validator.is_some_and(|validator| validate_within(Budget::Quick, schema, &validator, object, rules).is_ok())
-}
-
-fn validate_within(
-    budget: Budget,
+/// Returns the violations of `schema` in `after` that are not in `before`. If the budget runs out, returns one violation
+/// that says so.
+pub(super) fn new_violations(
     schema: &CompiledSchema,
-    validator: &SizedValidator,
-    object: &NamespaceDocument,
+    before: Option<&NamespaceDocument>,
+    after: &NamespaceDocument,
     rules: RuleLookup<'_>,
-) -> Result<Findings, &'static str> {
-    let (validator, root) = (&validator.inner, MeteredNode::root(object.json()));
-    let is_valid = budget.run(|| validator.is_valid(root)).map_err(|BudgetExhausted| {
-        "the values are too large to validate against this schema; long strings under repetitions like {900} cost most"
-    })?;
-    if is_valid {
-        return Ok(Findings::None);
-    }
-    let list_findings = || {
-        budget::start_collecting_errors();
-        let (mut rules_by_key, mut found) = (BTreeMap::new(), Vec::new());
-        for error in validator.iter_errors(root) {
-            let key = key_from_pointer(error.instance_path().as_str());
-            let look_up_rules = || key.as_deref().map(rules).unwrap_or_default();
-            let rules = rules_by_key.entry(key.clone()).or_insert_with(look_up_rules);
-            found.extend(to_findings(object, key.as_deref(), rules, &error));
+) -> Vec<Violation> {
+    let Ok(validator) = &schema.validator() else {
+        return vec![too_large_violation("the schema cannot be compiled again")];
+    };
+    let validation = Validation {
+        schema,
+        validator,
+        rules,
+    };
+    let existing = LazyCell::new(|| {
+        let found = before.and_then(|before| validation.find(before, u64::MAX).ok());
+        let fingerprints = found.into_iter().flatten().map(|finding| finding.fingerprint);
+        fingerprints.collect::<BTreeSet<_>>()
+    });
+    let found = match validation.find(after, MAX_LISTED_ERRORS) {
+        Err(Exhausted::Listing) if !validation.has_new_finding(after, &existing) => validation.find(after, u64::MAX),
+        found => found,
+    };
+    match found {
+        Ok(found) => {
+            let new = found.into_iter().filter(|it| !existing.contains(&it.fingerprint));
+            new.map(|finding| finding.violation).collect()
         }
-        found
-    };
-    let found = match budget {
-        Budget::Quick => budget.run(list_findings),
-        // The validator holds all errors at once, and a small value can have hundreds of thousands.
-        Budget::Full => schema.run_exclusive(|| budget.run(list_findings)),
-    };
-    let found =
-        found.map_err(|BudgetExhausted| "the values violate the schema, and are too large to list the violations")?;
-    Ok(if found.is_empty() {
-        Findings::None
-    } else {
-        Findings::Violations(found)
+        Err(Exhausted::Validating) => vec![too_large_violation(
+            "the values are too large to validate against this schema; long strings under repetitions like {900} cost most",
+        )],
+        Err(Exhausted::Listing) => vec![too_large_violation(
+            "the values violate the schema, and are too large to list the violations",
+        )],
+    }
+}
+
+/// Returns true if `object` can be validated within the quick budget.
+pub(super) fn fits_quick_budget(schema: &CompiledSchema, object: &NamespaceDocument, rules: RuleLookup<'_>) -> bool {
+    schema.cached_validator().as_deref().is_some_and(|validator| {
+        let validation = Validation {
+            schema,
+            validator,
+            rules,
+        };
+        validation.find_within(Budget::Quick, object, u64::MAX).is_ok()
     })
+}
+
+/// Validates documents against one schema.
+struct Validation<'a> {
+    schema: &'a CompiledSchema,
+    validator: &'a SizedValidator,
+    rules: RuleLookup<'a>,
+}
+
+impl Validation<'_> {
+    /// Lists all findings in `object` with the quick budget, and again with the full one if that is exceeded.
+    fn find(&self, object: &NamespaceDocument, max_errors: u64) -> Result<Vec<Finding>, Exhausted> {
+        self.find_within(Budget::Quick, object, max_errors)
+            .or_else(|_| self.find_within(Budget::Full, object, max_errors))
+    }
+
+    fn find_within(
+        &self,
+        budget: Budget,
+        object: &NamespaceDocument,
+        max_errors: u64,
+    ) -> Result<Vec<Finding>, Exhausted> {
+        let (validator, root) = (&self.validator.inner, MeteredNode::root(object.json()));
+        let is_valid = budget.run(|| validator.is_valid(root));
+        if is_valid.map_err(|BudgetExhausted| Exhausted::Validating)? {
+            return Ok(Vec::new());
+        }
+        let found = self.collect(budget, object, max_errors, || validator.iter_errors(root));
+        found.map_err(|BudgetExhausted| Exhausted::Listing)
+    }
+
+    /// Returns true if `object`, which is invalid, certainly has a finding that is not among the `existing` ones.
+    fn has_new_finding(&self, object: &NamespaceDocument, existing: &BTreeSet<Digest>) -> bool {
+        let is_placeholder = |(key, form): (&str, ValueForm)| form.is_placeholder(&(self.rules)(key));
+        if existing.is_empty() && !object.forms().any(is_placeholder) {
+            return true;
+        }
+        let first_error = || self.validator.inner.validate(MeteredNode::root(object.json())).err();
+        let found = self.collect(Budget::Full, object, MAX_LISTED_ERRORS, first_error);
+        found.is_ok_and(|found| found.iter().any(|it| !existing.contains(&it.fingerprint)))
+    }
+
+    /// Converts the `errors` in `object` into findings.
+    fn collect<'e, I: IntoIterator<Item = ValidationError<'e>>>(
+        &self,
+        budget: Budget,
+        object: &NamespaceDocument,
+        max_errors: u64,
+        errors: impl Fn() -> I + Sync,
+    ) -> Result<Vec<Finding>, BudgetExhausted> {
+        let list_findings = || {
+            budget::start_collecting_errors(max_errors);
+            let (mut rules_by_key, mut found) = (BTreeMap::new(), Vec::new());
+            for error in errors() {
+                let key = key_from_pointer(error.instance_path().as_str());
+                let look_up_rules = || key.as_deref().map(self.rules).unwrap_or_default();
+                let rules = rules_by_key.entry(key.clone()).or_insert_with(look_up_rules);
+                found.extend(to_findings(object, key.as_deref(), rules, &error));
+            }
+            found
+        };
+        match budget {
+            Budget::Quick => budget.run(list_findings),
+            // Even a few errors can take the whole budget, if each copies a large part of the schema.
+            Budget::Full => self.schema.run_exclusive(|| budget.run(list_findings)),
+        }
+    }
 }
 
 fn too_large_violation(message: &str) -> Violation {
@@ -143,9 +206,9 @@ fn to_findings(
 }
 
 /// Returns the value that `error` is about. If the schema allows no properties, returns the first property's value.
-fn offending_value<'o>(object: &'o NamespaceDocument, error: &ValidationError<'_>) -> Option<&'o CompactJson> {
+fn offending_value<'o>(object: &'o NamespaceDocument, error: &ValidationError<'_>) -> Option<JsonRef<'o>> {
     let value = object.json().pointer(error.instance_path().as_str())?;
-    let first = value.as_object().and_then(|members| Some(members.first()?.1.resolve()));
+    let first = value.as_object().and_then(|mut members| Some(members.next()?.1));
     first.filter(|_| is_no_properties_error(error)).or(Some(value))
 }
 
@@ -161,7 +224,7 @@ fn unexpected_properties(object: &NamespaceDocument, error: &ValidationError<'_>
         return None;
     }
     let members = object.json().pointer(error.instance_path().as_str())?.as_object()?;
-    Some(members.iter().map(|(name, _)| name.to_string()).collect())
+    Some(members.map(|(name, _)| name.to_owned()).collect())
 }
 
 /// Returns true if `error` comes from `additionalProperties: false` with no other property keyword next to it.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::compact::CompactJson;
+use super::compact::{JsonKind, JsonRef};
 
 const VALUE_BYTES: u64 = 32;
 pub(super) const MAP_NODE_BYTES: u64 = 640;
@@ -24,19 +24,16 @@ pub(super) fn memory_footprint(value: &Value) -> u64 {
 }
 
 /// Returns the [`memory_footprint`] that `json` would have as a `Value`, which the validation budget is based on.
-pub(super) fn expanded_footprint(json: &CompactJson) -> u64 {
+pub(super) fn expanded_footprint(json: JsonRef<'_>) -> u64 {
     VALUE_BYTES
-        + match json {
-            CompactJson::Null | CompactJson::Bool(_) | CompactJson::Number(_) => 0,
-            CompactJson::String(text) => text.len() as u64,
-            CompactJson::Array(items) => items.iter().map(expanded_footprint).sum(),
-            CompactJson::Object(members) => {
-                let members = members
-                    .iter()
-                    .map(|(name, member)| name.len() as u64 + expanded_footprint(member));
+        + match json.kind() {
+            JsonKind::Null | JsonKind::Bool(_) | JsonKind::Number(_) => 0,
+            JsonKind::String(text) => text.len() as u64,
+            JsonKind::Array(items) => items.map(expanded_footprint).sum(),
+            JsonKind::Object(members) => {
+                let members = members.map(|(name, member)| name.len() as u64 + expanded_footprint(member));
                 MAP_NODE_BYTES + members.sum::<u64>()
             }
-            CompactJson::Shared(shared) => expanded_footprint(shared),
         }
 }
 

@@ -6,8 +6,8 @@ use jsonschema::JsonType;
 use jsonschema::json::{Array, Json, Node, NodeIdentity, Object, SerdeJson};
 use serde_json::{Number, Value, json};
 
-use super::budget::{charge, charge_if_collecting, check_stack};
-use super::compact::{CompactJson, Member, are_unique, find_member};
+use super::budget::{charge, charge_if_collecting, check_stack, count_error};
+use super::compact::{CompactJson, Items, JsonKind, JsonRef, Members};
 use super::measure::{expanded_footprint, memory_footprint};
 
 /// How many bytes can be compared, hashed or scanned for one step of the budget.
@@ -57,14 +57,14 @@ impl SubschemaSurcharge {
         })
     }
 
-    fn charge_for(self, value: &CompactJson) {
+    fn charge_for(self, value: JsonRef<'_>) {
         check_stack();
         charge(self.steps);
         charge_if_collecting(self.quoted_bytes);
-        if let CompactJson::String(text) = value {
+        if let Some(text) = value.as_str() {
             charge(self.per_text_byte.saturating_mul(text.len() as u64));
-        } else if let (CompactJson::Object(members), 1..) = (value, self.per_name_byte) {
-            let bytes: usize = members.iter().map(|(name, _)| name.len()).sum();
+        } else if let (Some(members), 1..) = (value.as_object(), self.per_name_byte) {
+            let bytes: usize = members.map(|(name, _)| name.len()).sum();
             charge(self.per_name_byte.saturating_mul(bytes as u64));
         }
     }
@@ -74,24 +74,29 @@ impl SubschemaSurcharge {
 pub(super) struct MeteredJson;
 
 /// A part of the value under validation. Each access to it is charged to the budget.
-pub(super) struct MeteredNode<'a, T: ?Sized = CompactJson> {
-    json: &'a T,
+#[derive(Clone, Copy)]
+pub(super) struct Metered<T> {
+    json: T,
     /// Length of the node's JSON pointer in bytes. Every error about the node stores that pointer.
     path_bytes: usize,
     /// True if the node is a property name, which has no pointer.
     is_name: bool,
 }
 
-impl<T: ?Sized> Clone for MeteredNode<'_, T> {
-    fn clone(&self) -> Self {
-        *self
+pub(super) type MeteredNode<'a> = Metered<JsonRef<'a>>;
+
+impl<T> Metered<T> {
+    fn child<U>(&self, json: U, token_bytes: usize) -> Metered<U> {
+        Metered {
+            json,
+            path_bytes: self.path_bytes + token_bytes,
+            is_name: false,
+        }
     }
 }
 
-impl<T: ?Sized> Copy for MeteredNode<'_, T> {}
-
-impl<'a, T: ?Sized> MeteredNode<'a, T> {
-    pub(super) fn root(json: &'a T) -> Self {
+impl<'a> MeteredNode<'a> {
+    pub(super) fn root(json: JsonRef<'a>) -> Self {
         Self {
             json,
             path_bytes: 0,
@@ -99,16 +104,8 @@ impl<'a, T: ?Sized> MeteredNode<'a, T> {
         }
     }
 
-    fn child<U: ?Sized>(&self, json: &'a U, token_bytes: usize) -> MeteredNode<'a, U> {
-        MeteredNode {
-            json,
-            path_bytes: self.path_bytes + token_bytes,
-            is_name: false,
-        }
-    }
-
     /// Returns the JSON and charges one step.
-    pub(super) fn read(&self) -> &'a T {
+    pub(super) fn read(&self) -> JsonRef<'a> {
         charge(1);
         self.json
     }
@@ -132,7 +129,7 @@ impl Json for MeteredJson {
 
     fn with_string_node<T>((): &mut (), name: &str, f: impl FnOnce(MeteredNode<'_>) -> T) -> T {
         f(MeteredNode {
-            json: &CompactJson::String(name.into()),
+            json: CompactJson::string(name).root(),
             path_bytes: name.len(),
             is_name: true,
         })
@@ -140,9 +137,9 @@ impl Json for MeteredJson {
 }
 
 impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
-    type Object = MeteredNode<'a, [Member]>;
-    type Array = MeteredNode<'a, [CompactJson]>;
-    type Number = &'a Number;
+    type Object = Metered<Members<'a>>;
+    type Array = Metered<Items<'a>>;
+    type Number = Number;
 
     fn as_object(&self) -> Option<Self::Object> {
         let members = self.read().as_object()?;
@@ -151,10 +148,10 @@ impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
     }
 
     fn as_array(&self) -> Option<Self::Array> {
-        let CompactJson::Array(items) = self.read() else {
+        let JsonKind::Array(items) = self.read().kind() else {
             return None;
         };
-        Some(self.child(&**items, 0))
+        Some(self.child(items, 0))
     }
 
     fn as_string(&self) -> Option<Cow<'a, str>> {
@@ -163,33 +160,32 @@ impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
         text.map(Cow::Borrowed)
     }
 
-    fn as_number(&self) -> Option<&'a Number> {
-        let CompactJson::Number(number) = self.read() else {
+    fn as_number(&self) -> Option<Number> {
+        let JsonKind::Number(number) = self.read().kind() else {
             return None;
         };
         Some(number)
     }
 
     fn as_boolean(&self) -> Option<bool> {
-        let CompactJson::Bool(flag) = self.read() else {
+        let JsonKind::Bool(flag) = self.read().kind() else {
             return None;
         };
-        Some(*flag)
+        Some(flag)
     }
 
     fn is_null(&self) -> bool {
-        matches!(self.read(), CompactJson::Null)
+        matches!(self.read().kind(), JsonKind::Null)
     }
 
     fn json_type(&self) -> JsonType {
-        match self.read() {
-            CompactJson::Null => JsonType::Null,
-            CompactJson::Bool(_) => JsonType::Boolean,
-            CompactJson::Number(_) => JsonType::Number,
-            CompactJson::String(_) => JsonType::String,
-            CompactJson::Array(_) => JsonType::Array,
-            CompactJson::Object(_) => JsonType::Object,
-            CompactJson::Shared(shared) => self.child(&**shared, 0).json_type(),
+        match self.read().kind() {
+            JsonKind::Null => JsonType::Null,
+            JsonKind::Bool(_) => JsonType::Boolean,
+            JsonKind::Number(_) => JsonType::Number,
+            JsonKind::String(_) => JsonType::String,
+            JsonKind::Array(_) => JsonType::Array,
+            JsonKind::Object(_) => JsonType::Object,
         }
     }
 
@@ -205,17 +201,18 @@ impl<'a> Node<'a, MeteredJson> for MeteredNode<'a> {
     /// Returns `null`, or the name if the node is a property name. The validator calls this to build an error and
     /// copies the result into every enclosing `anyOf`, and the error's pointer already locates the value.
     fn to_value(&self) -> Cow<'a, Value> {
+        count_error();
         charge(ERROR_BYTES + self.path_bytes as u64);
         let name = self.json.as_str().filter(|_| self.is_name);
         name.map_or(Cow::Borrowed(&Value::Null), |name| Cow::Owned(name.into()))
     }
 
     fn identity(&self) -> Option<NodeIdentity> {
-        Some(NodeIdentity::new(std::ptr::from_ref(self.read()).addr()))
+        Some(NodeIdentity::new(self.read().address()))
     }
 }
 
-impl<'a> Object<'a, MeteredJson> for MeteredNode<'a, [Member]> {
+impl<'a> Object<'a, MeteredJson> for Metered<Members<'a>> {
     type Node = MeteredNode<'a>;
     type MemberName = &'a str;
     type MembersIter = MeteredMembers<'a>;
@@ -226,29 +223,29 @@ impl<'a> Object<'a, MeteredJson> for MeteredNode<'a, [Member]> {
 
     fn get(&self, name: &String) -> Option<MeteredNode<'a>> {
         charge_bytes_read(name.len());
-        Some(self.child(find_member(self.json, name)?, 1 + name.len()))
+        Some(self.child(self.json.get(name)?, 1 + name.len()))
     }
 
     fn members(&self) -> MeteredMembers<'a> {
-        MeteredMembers(self.child(&(), 1), self.json.iter())
+        MeteredMembers(self.child(self.json.clone(), 1))
     }
 }
 
-pub(super) struct MeteredMembers<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, Member>);
+pub(super) struct MeteredMembers<'a>(Metered<Members<'a>>);
 
 impl<'a> Iterator for MeteredMembers<'a> {
     type Item = (&'a str, MeteredNode<'a>);
 
     fn next(&mut self) -> Option<Self::Item> {
-        let (name, member) = self.1.next()?;
+        let (name, member) = self.0.json.next()?;
         charge_bytes_read(name.len());
         // An error about unexpected properties copies their names.
         charge_if_collecting(BYTES_PER_STEP + name.len() as u64);
-        Some((name, self.0.child(member.resolve(), name.len())))
+        Some((name, self.0.child(member, name.len())))
     }
 }
 
-impl<'a> Array<'a, MeteredJson> for MeteredNode<'a, [CompactJson]> {
+impl<'a> Array<'a, MeteredJson> for Metered<Items<'a>> {
     type Node = MeteredNode<'a>;
     type ElementsIter = MeteredItems<'a>;
 
@@ -258,22 +255,23 @@ impl<'a> Array<'a, MeteredJson> for MeteredNode<'a, [CompactJson]> {
 
     fn elements(&self) -> MeteredItems<'a> {
         check_stack();
-        MeteredItems(self.child(&(), "/999999".len()), self.json.iter())
+        MeteredItems(self.child(self.json.clone(), "/999999".len()))
     }
 
     fn is_unique(&self) -> bool {
-        charge(self.json.iter().map(expanded_footprint).sum::<u64>() / BYTES_PER_STEP);
-        are_unique(self.json)
+        charge(self.json.clone().map(expanded_footprint).sum::<u64>() / BYTES_PER_STEP);
+        self.json.are_unique()
     }
 }
 
-pub(super) struct MeteredItems<'a>(MeteredNode<'a, ()>, std::slice::Iter<'a, CompactJson>);
+pub(super) struct MeteredItems<'a>(Metered<Items<'a>>);
 
 impl<'a> Iterator for MeteredItems<'a> {
     type Item = MeteredNode<'a>;
 
     fn next(&mut self) -> Option<MeteredNode<'a>> {
         charge(1);
-        Some(self.0.child(self.1.next()?, 0))
+        let item = self.0.json.next()?;
+        Some(self.0.child(item, 0))
     }
 }

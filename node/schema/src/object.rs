@@ -8,7 +8,7 @@ use confman_core::schema::KeyRules;
 use confman_core::value::{ConfigValue, ValueType};
 use serde_json::Value;
 
-use super::compact::{CompactJson, find_member, search};
+use super::compact::{CompactJson, Entry, JsonRef, search};
 
 /// Whether a key's JSON is its real value or a placeholder for a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +70,7 @@ impl SchemaValue {
 /// A [`SchemaValue`] in a fraction of the memory. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParsedValue {
-    json: CompactJson,
+    json: Arc<CompactJson>,
     form: ValueForm,
 }
 
@@ -87,14 +87,14 @@ impl ParsedValue {
     }
 
     fn new(json: CompactJson, form: ValueForm) -> Self {
-        let json = CompactJson::Shared(Arc::new(json));
+        let json = Arc::new(json);
         Self { json, form }
     }
 }
 
 impl From<SchemaValue> for ParsedValue {
     fn from(value: SchemaValue) -> Self {
-        Self::new(value.json.into(), value.form)
+        Self::new(CompactJson::from(&value.json), value.form)
     }
 }
 
@@ -111,19 +111,11 @@ impl ValueForm {
 }
 
 /// A namespace's keys and values as the JSON object that schemas validate.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct NamespaceDocument {
     forms: BTreeMap<String, ValueForm>,
-    json: CompactJson,
-}
-
-impl Default for NamespaceDocument {
-    fn default() -> Self {
-        Self {
-            json: CompactJson::Object(Vec::new()),
-            forms: BTreeMap::new(),
-        }
-    }
+    /// Sorted by key.
+    entries: Vec<Entry>,
 }
 
 impl NamespaceDocument {
@@ -137,18 +129,16 @@ impl NamespaceDocument {
 
     /// Sets `key` to `value`, or removes the key if `value` is `None`. Returns the previous value.
     pub fn replace(&mut self, key: &ConfigKey, value: Option<ParsedValue>) -> Option<ParsedValue> {
-        let CompactJson::Object(members) = &mut self.json else {
-            return None;
-        };
+        let entries = &mut self.entries;
         let form = match &value {
             Some(value) => self.forms.insert(key.to_string(), value.form),
             None => self.forms.remove(key.as_str()),
         };
-        let json = match (search(members, key.as_str()), value) {
-            (Ok(at), Some(value)) => std::mem::replace(&mut members[at].1, value.json),
-            (Ok(at), None) => members.remove(at).1,
+        let json = match (search(entries, key.as_str()), value) {
+            (Ok(at), Some(value)) => std::mem::replace(&mut entries[at].1, value.json),
+            (Ok(at), None) => entries.remove(at).1,
             (Err(at), Some(value)) => {
-                members.insert(at, (key.as_str().into(), value.json));
+                entries.insert(at, (key.as_str().into(), value.json));
                 return None;
             }
             (Err(_), None) => return None,
@@ -178,16 +168,16 @@ impl NamespaceDocument {
         after
     }
 
-    pub(super) fn json(&self) -> &CompactJson {
-        &self.json
+    pub(super) fn json(&self) -> JsonRef<'_> {
+        JsonRef::Document(&self.entries)
     }
 
     pub(super) fn forms(&self) -> impl Iterator<Item = (&str, ValueForm)> {
         self.forms.iter().map(|(key, form)| (key.as_str(), *form))
     }
 
-    pub(super) fn get(&self, key: &str) -> Option<(&CompactJson, ValueForm)> {
-        Some((find_member(self.json.as_object()?, key)?, *self.forms.get(key)?))
+    pub(super) fn get(&self, key: &str) -> Option<(&Arc<CompactJson>, ValueForm)> {
+        Some((&self.entries[search(&self.entries, key).ok()?].1, *self.forms.get(key)?))
     }
 }
 

@@ -10,7 +10,7 @@ use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD
 
 use super::compiled::CompiledSchema;
 use super::confman;
-use super::findings::{self, Findings};
+use super::findings;
 use super::object::{NamespaceDocument, SchemaValue, ValueForm};
 
 /// All schemas that apply to a namespace. Values must satisfy every one of them.
@@ -109,7 +109,7 @@ impl SchemaSet {
         let is_unrestricted =
             !key_rules.immutable && key_rules.deprecated.is_none() && self.secret_ref_violations(after).is_empty();
         let is_satisfied =
-            |schema: &Arc<CompiledSchema>| matches!(findings::validate(schema, after, &rules), Findings::None);
+            |schema: &Arc<CompiledSchema>| findings::new_violations(schema, None, after, &rules).is_empty();
         is_unrestricted && self.schemas.iter().all(is_satisfied)
     }
 
@@ -138,22 +138,7 @@ impl SchemaSet {
         let mut violations = self.transition_violations(before, after, keys);
         let rules = |key: &str| self.key_rules(key);
         for schema in &self.schemas {
-            match findings::validate(schema, after, &rules) {
-                Findings::None => {}
-                Findings::BudgetExceeded(violation) => violations.push(violation),
-                Findings::Violations(found) => {
-                    let existing = match findings::validate(schema, before, &rules) {
-                        Findings::None | Findings::BudgetExceeded(_) => BTreeSet::new(),
-                        Findings::Violations(existing) => {
-                            existing.into_iter().map(|finding| finding.fingerprint).collect()
-                        }
-                    };
-                    let new = found
-                        .into_iter()
-                        .filter(|finding| !existing.contains(&finding.fingerprint));
-                    violations.extend(new.map(|finding| finding.violation));
-                }
-            }
+            violations.extend(findings::new_violations(schema, Some(before), after, &rules));
         }
         limit_violations(violations)
     }
@@ -186,11 +171,7 @@ impl SchemaSet {
         let mut violations: Vec<_> = references.map(|(_, violation)| violation).collect();
         let rules = |key: &str| self.key_rules(key);
         for schema in &self.schemas {
-            match findings::validate(schema, object, &rules) {
-                Findings::None => {}
-                Findings::BudgetExceeded(violation) => violations.push(violation),
-                Findings::Violations(found) => violations.extend(found.into_iter().map(|finding| finding.violation)),
-            }
+            violations.extend(findings::new_violations(schema, None, object, &rules));
         }
         limit_violations(violations)
     }

@@ -287,6 +287,22 @@ fn oversized_errors_collapse_into_one_violation() {
 }
 
 #[test]
+fn long_error_list_is_built_only_if_it_decides_the_outcome() {
+    let schema_set = schema_set([json!({ "additionalProperties": { "items": { "type": "string" } } })]);
+    let validate =
+        |before: Value, after: Value| schema_set.validate_change(&object(&before), &object(&after), &key("a"));
+    let many = vec![1; 60_000];
+    // A new violation is certain if there was none, or if the first one is new.
+    for before in [json!({}), json!({ "b": [1] })] {
+        let violations = validate(before, json!({ "a": many, "b": [1] }));
+        assert_eq!(locations(&violations), [("", "too-large-for-schema")]);
+    }
+    assert_eq!(validate(json!({ "a": many }), json!({ "a": many[1..] })), []);
+    let violations = validate(json!({ "a": many[1..] }), json!({ "a": many }));
+    assert_eq!(locations(&violations), [("/a/59999", "type")]);
+}
+
+#[test]
 fn alternatives_do_not_copy_large_value() {
     let alternatives = vec![json!({ "type": "object" }); 500];
     let schema_set = schema_set([key_schema(&json!({ "anyOf": alternatives }))]);
