@@ -14,20 +14,26 @@ const MIN_BYTES: usize = 256 << 10;
 
 static PERMITS: Semaphore = Semaphore::new();
 
+/// Grants permits in the order of arrival, so that no waiter starves.
 struct Semaphore {
     counts: Mutex<Counts>,
     released: Condvar,
 }
 
 struct Counts {
-    total: usize,
-    in_use: usize,
+    total: u64,
+    requested: u64,
+    released: u64,
 }
 
 impl Semaphore {
     const fn new() -> Self {
         Self {
-            counts: Mutex::new(Counts { total: 1, in_use: 0 }),
+            counts: Mutex::new(Counts {
+                total: 1,
+                requested: 0,
+                released: 0,
+            }),
             released: Condvar::new(),
         }
     }
@@ -36,20 +42,21 @@ impl Semaphore {
     fn acquire(&self) {
         Stopwatch::pause(|| {
             let mut counts = self.counts.lock();
+            let ticket = counts.requested;
+            counts.requested += 1;
             self.released
-                .wait_while(&mut counts, |counts| counts.in_use >= counts.total);
-            counts.in_use += 1;
+                .wait_while(&mut counts, |counts| ticket >= counts.released + counts.total);
         });
     }
 
     fn release(&self) {
-        self.counts.lock().in_use -= 1;
-        self.released.notify_one();
+        self.counts.lock().released += 1;
+        self.released.notify_all();
     }
 }
 
 pub(crate) fn set_concurrency(total: usize) {
-    PERMITS.counts.lock().total = total.max(1);
+    PERMITS.counts.lock().total = total.max(1) as u64;
     PERMITS.released.notify_all();
 }
 
@@ -125,6 +132,26 @@ mod tests {
     use std::time::Instant;
 
     use super::*;
+
+    #[test]
+    fn newcomer_does_not_overtake_a_waiter() {
+        let (permits, order) = (Semaphore::new(), Mutex::new(Vec::new()));
+        let work = |name| {
+            permits.acquire();
+            order.lock().push(name);
+            permits.release();
+        };
+        permits.acquire();
+        thread::scope(|scope| {
+            scope.spawn(|| work("waiter"));
+            while permits.counts.lock().requested < 2 {
+                thread::yield_now();
+            }
+            permits.release();
+            work("newcomer");
+        });
+        assert_eq!(order.into_inner(), ["waiter", "newcomer"]);
+    }
 
     #[test]
     fn waiting_for_a_permit_pauses_the_stopwatch() {

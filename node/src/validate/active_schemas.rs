@@ -67,14 +67,18 @@ impl Validator {
         Ok(active.deprecation_schemas())
     }
 
-    /// Like [`Self::active_schemas`], for async workers. Compiling can wait for other schemas, so a cache miss moves to
-    /// a blocking thread.
+    /// Like [`Self::active_schemas`], for async workers. Compiling can wait for other schemas, so it moves to a
+    /// blocking thread.
     pub(crate) async fn active_schemas_async(
         &self,
         namespace: &NamespacePath,
     ) -> Result<Arc<ActiveSchemas>, ValidationError> {
         if let Some(cached) = self.cached_schemas(&self.state.namespaces(), namespace) {
             return Ok(cached);
+        }
+        match self.state.read(|view| self.inline().load_schemas(view, namespace)) {
+            Err(ValidationError::TakesLong) => {}
+            loaded => return loaded,
         }
         let (validator, namespace) = (self.clone(), namespace.clone());
         let load = move || validator.state.read(|view| validator.active_schemas(view, &namespace));

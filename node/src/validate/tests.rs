@@ -76,6 +76,8 @@ fn reads_compile_schemas_only_on_a_blocking_thread() {
         let (_dir, validator, path) = namespace_with_schema().await;
         let (release, released) = mpsc::channel::<()>();
         let _occupied = tokio::task::spawn_blocking(move || released.recv());
+        let without_schemas = validator.active_schemas_async(&NamespacePath::root()).now_or_never();
+        assert!(without_schemas.is_some(), "nothing to compile");
         let mut read = pin!(validator.active_schemas_async(&path));
         assert!(read.as_mut().now_or_never().is_none() && validator.schemas.is_empty());
         drop(release);
