@@ -48,9 +48,9 @@ func image(_ options, words []string) error {
 	return nil
 }
 
-// The allocator of the programs gives free memory back after a second, instead of after ten milliseconds: a busy node needs it again
-// by then, and each page that it gets anew costs time. It reads this before any line of the program runs.
-var environment = []string{"PATH=/", "MIMALLOC_PURGE_DELAY=1000"}
+// The node's allocator releases free memory at once, so that a series of large requests stays within the memory limit. It reads
+// this variable before the program starts.
+var environment = []string{"PATH=/", "MIMALLOC_PURGE_DELAY=0"}
 
 // writeImage writes an archive that `docker load`, `ctr images import` and kind read. The same program gives the same bytes.
 func writeImage(reference, program, archive string) error {

@@ -77,7 +77,7 @@ impl ClusterFixture {
         let issuer_dir = self.dir.join(SERVICE_ACCOUNTS_DIR);
         command.env("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", issuer_dir);
         // Same setting as in the images; e2e/kube/local/image.go explains it.
-        command.env("MIMALLOC_PURGE_DELAY", "1000");
+        command.env("MIMALLOC_PURGE_DELAY", "0");
         Ok(command)
     }
 
