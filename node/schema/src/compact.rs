@@ -255,7 +255,7 @@ mod tests {
         fn behaves_like_serde_json(values in prop::collection::vec(values(), 1..8), pointer in "(/(a|~0|~1|0|1)){0,2}") {
             let parsed: CompactJson = serde_json::from_str(&json!(values).to_string())?;
             prop_assert_eq!(&parsed, &CompactJson::from(&json!(values)));
-            let JsonKind::Array(items) = parsed.root().kind() else { panic!("an array") };
+            let JsonKind::Array(items) = parsed.root().kind() else { return Err(TestCaseError::fail("not an array")) };
             prop_assert_eq!(items.are_unique(), unique::is_unique(&values));
             for (compact, value) in items.zip(&values) {
                 prop_assert_eq!(CompactJson::from(value) == CompactJson::from(&values[0]), *value == values[0]);

@@ -78,6 +78,23 @@ pub(super) fn new_violations(
     }
 }
 
+/// Returns the fingerprints of all findings in `object`, or `None` if the budget runs out.
+#[cfg(test)]
+pub(super) fn fingerprints(
+    schema: &CompiledSchema,
+    object: &NamespaceDocument,
+    rules: RuleLookup<'_>,
+) -> Option<BTreeSet<Digest>> {
+    let validator = &schema.validator().ok()?;
+    let validation = Validation {
+        schema,
+        validator,
+        rules,
+    };
+    let found = validation.find(object, u64::MAX).ok()?;
+    Some(found.into_iter().map(|finding| finding.fingerprint).collect())
+}
+
 /// Returns true if `object` can be validated within the quick budget.
 pub(super) fn fits_quick_budget(schema: &CompiledSchema, object: &NamespaceDocument, rules: RuleLookup<'_>) -> bool {
     schema.cached_validator().as_deref().is_some_and(|validator| {

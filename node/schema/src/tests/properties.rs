@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::digest::Digest;
 use proptest::prelude::*;
 use serde_json::{Map, Value, json};
 
-use super::super::findings::{self, Findings};
+use super::super::findings;
 use super::{NamespaceDocument, SchemaSet, compile, key, object, schema_set};
 
 /// Schemas without the immutable and deprecated rules, which depend on the change rather than the state.
@@ -41,16 +42,9 @@ fn objects() -> impl Strategy<Value = Map<String, Value>> {
     prop::collection::btree_map("[abcd]", values(), 0..4).prop_map(|members| members.into_iter().collect())
 }
 
-fn identities(schema_set: &SchemaSet, schema: &Value, object: &NamespaceDocument) -> BTreeSet<String> {
+fn identities(schema_set: &SchemaSet, schema: &Value, object: &NamespaceDocument) -> BTreeSet<Digest> {
     let schema = compile(schema).expect("accepted");
-    match findings::validate(&schema, object, &|key| schema_set.key_rules(key)) {
-        Findings::None => BTreeSet::new(),
-        Findings::BudgetExceeded(violation) => BTreeSet::from([violation.message]),
-        Findings::Violations(found) => found
-            .into_iter()
-            .map(|finding| finding.fingerprint.to_string())
-            .collect(),
-    }
+    findings::fingerprints(&schema, object, &|key| schema_set.key_rules(key)).expect("a small document")
 }
 
 proptest! {

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use super::super::budget::Budget;
+use super::super::compact::CompactJson;
 use super::super::metered::MeteredNode;
 use super::{CompiledSchema, SchemaError};
 
@@ -43,7 +44,7 @@ fn allows(schema: &CompiledSchema, value: &Value) -> Option<bool> {
         .run(|| {
             schema
                 .validator()
-                .is_ok_and(|it| it.inner.is_valid(MeteredNode::root(&value.clone().into())))
+                .is_ok_and(|it| it.inner.is_valid(MeteredNode::root(CompactJson::from(value).root())))
         })
         .ok()
 }
