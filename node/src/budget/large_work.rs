@@ -3,7 +3,9 @@
 //!
 //! Waiting blocks the thread, so this is only for blocking threads. Work must not be nested.
 
-use std::thread;
+use std::cell::Cell;
+use std::collections::VecDeque;
+use std::thread::{self, ThreadId};
 
 use confman_core::value::{ConfigValue, ValueType};
 use confman_schema::Stopwatch;
@@ -14,50 +16,74 @@ const MIN_BYTES: usize = 256 << 10;
 
 static PERMITS: Semaphore = Semaphore::new();
 
-/// Grants permits in the order of arrival, so that no waiter starves.
-struct Semaphore {
-    counts: Mutex<Counts>,
-    released: Condvar,
+thread_local! {
+    static IS_WRITE: Cell<bool> = const { Cell::new(false) };
 }
 
-struct Counts {
-    total: u64,
-    requested: u64,
-    released: u64,
+/// Grants permits in the order of arrival, except that a write waits behind at most one other job. It never overtakes the
+/// first waiter, so reads do not starve either.
+struct Semaphore {
+    queue: Mutex<Queue>,
+    granted: Condvar,
+}
+
+struct Queue {
+    total: usize,
+    in_use: usize,
+    waiting: VecDeque<ThreadId>,
 }
 
 impl Semaphore {
     const fn new() -> Self {
         Self {
-            counts: Mutex::new(Counts {
+            queue: Mutex::new(Queue {
                 total: 1,
-                requested: 0,
-                released: 0,
+                in_use: 0,
+                waiting: VecDeque::new(),
             }),
-            released: Condvar::new(),
+            granted: Condvar::new(),
         }
     }
 
     /// The wait does not count against the validation deadline: other clients' load must not reject a change.
     fn acquire(&self) {
         Stopwatch::pause(|| {
-            let mut counts = self.counts.lock();
-            let ticket = counts.requested;
-            counts.requested += 1;
-            self.released
-                .wait_while(&mut counts, |counts| ticket >= counts.released + counts.total);
+            let (id, mut queue) = (thread::current().id(), self.queue.lock());
+            let length = queue.waiting.len();
+            let position = if IS_WRITE.get() { length.min(1) } else { length };
+            queue.waiting.insert(position, id);
+            self.grant(&mut queue);
+            self.granted.wait_while(&mut queue, |queue| queue.waiting.contains(&id));
         });
     }
 
     fn release(&self) {
-        self.counts.lock().released += 1;
-        self.released.notify_all();
+        let mut queue = self.queue.lock();
+        queue.in_use -= 1;
+        self.grant(&mut queue);
+    }
+
+    fn grant(&self, queue: &mut Queue) {
+        while queue.in_use < queue.total && queue.waiting.pop_front().is_some() {
+            queue.in_use += 1;
+            self.granted.notify_all();
+        }
     }
 }
 
 pub(crate) fn set_concurrency(total: usize) {
-    PERMITS.counts.lock().total = total.max(1) as u64;
-    PERMITS.released.notify_all();
+    let mut queue = PERMITS.queue.lock();
+    queue.total = total.max(1);
+    PERMITS.grant(&mut queue);
+}
+
+/// Runs `validate` with priority for its large work. Only a few writes are validated at once, so one that waited behind
+/// a queue of reads would hold up the others.
+pub(crate) fn with_write_priority<T>(validate: impl FnOnce() -> T) -> T {
+    let before = IS_WRITE.replace(true);
+    let result = validate();
+    IS_WRITE.set(before);
+    result
 }
 
 /// Counts the input of one piece of work, and holds a permit from when that is large until it is dropped.
@@ -144,13 +170,40 @@ mod tests {
         permits.acquire();
         thread::scope(|scope| {
             scope.spawn(|| work("waiter"));
-            while permits.counts.lock().requested < 2 {
+            while permits.queue.lock().waiting.is_empty() {
                 thread::yield_now();
             }
             permits.release();
             work("newcomer");
         });
         assert_eq!(order.into_inner(), ["waiter", "newcomer"]);
+    }
+
+    #[test]
+    fn write_overtakes_all_reads_but_the_first() {
+        let (permits, order) = (Semaphore::new(), Mutex::new(Vec::new()));
+        let work = |name| {
+            permits.acquire();
+            order.lock().push(name);
+            permits.release();
+        };
+        permits.acquire();
+        thread::scope(|scope| {
+            for (position, name) in ["first", "second", "third", "write"].into_iter().enumerate() {
+                scope.spawn(move || {
+                    if name == "write" {
+                        with_write_priority(|| work(name));
+                    } else {
+                        work(name);
+                    }
+                });
+                while permits.queue.lock().waiting.len() <= position {
+                    thread::yield_now();
+                }
+            }
+            permits.release();
+        });
+        assert_eq!(order.into_inner(), ["first", "write", "second", "third"]);
     }
 
     #[test]
@@ -165,7 +218,7 @@ mod tests {
             });
             // A notification finds a thread only while the waiter is blocked.
             let until_blocked = || {
-                while !permits.released.notify_one() {
+                while !permits.granted.notify_one() {
                     thread::yield_now();
                 }
             };

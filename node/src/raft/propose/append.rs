@@ -15,6 +15,7 @@ use futures::future::Either;
 use tokio::time::{timeout, timeout_at};
 
 use super::Proposer;
+use crate::budget::large_work;
 use crate::raft::leader_transfer::is_disk_behind;
 use crate::telemetry::spans::Span;
 use crate::validate::{ValidationError, Validator};
@@ -78,7 +79,8 @@ impl Proposer {
             };
             let task = tokio::task::spawn_blocking(move || {
                 let _permit = permit;
-                let prepared = self.prepare_proposal(self.inner.checks.validator(), &mut proposal);
+                let validator = self.inner.checks.validator();
+                let prepared = large_work::with_write_priority(|| self.prepare_proposal(validator, &mut proposal));
                 prepared.map(|()| self.inner.group_commit.submit(EncodedProposal::encode(&proposal)))
             });
             match task.await {
