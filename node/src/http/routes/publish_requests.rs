@@ -190,7 +190,7 @@ fn uses_pull_requests(app: &App, path: &NamespacePath) -> bool {
 pub(super) async fn view_after_write(
     app: &App,
     ctx: &RequestContext,
-    request: PublishRequest,
+    mut request: PublishRequest,
     index: u64,
 ) -> Result<PublishRequestView, Problem> {
     // Publishing has just checked the values against the current schemas.
@@ -203,18 +203,21 @@ pub(super) async fn view_after_write(
         return view_with_review(app, request, Some(ctx.authenticated()?)).await;
     }
     let (caller, validator) = (ctx.authenticated()?.clone(), app.validator().clone());
-    let is_cheap = validator.has_cheap_warnings(&request);
-    let annotate = move |view: &SnapshotView<'_>| {
-        let mut request = request;
-        mask_new_secrets(view, &validator, &mut request);
+    let annotate = move |view: &SnapshotView<'_>, request: &mut PublishRequest| {
+        mask_new_secrets(view, &validator, request);
         let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
-        Ok((validator.request_warnings(view, &request, &may_read)?, request))
+        validator.request_warnings(view, request, &may_read)
     };
-    let (warnings, request) = if is_cheap {
-        let found = app.reader.state().read(annotate);
-        found.map_err(|error| storage_problem(&error))?
-    } else {
-        app.read_blocking(annotate).await?
+    let inline = app.reader.state().read(|view| {
+        let is_cheap = app.validator().has_cheap_warnings(view, &request)?;
+        is_cheap.then(|| annotate(view, &mut request)).transpose()
+    });
+    let (warnings, request) = match inline.map_err(|error| storage_problem(&error))? {
+        Some(warnings) => (warnings, request),
+        None => {
+            app.read_blocking(move |view| Ok((annotate(view, &mut request)?, request)))
+                .await?
+        }
     };
     Ok(PublishRequestView {
         warnings,

@@ -15,11 +15,11 @@ const MAX_ANCESTOR_ROWS: usize = 16;
 impl Validator {
     /// Returns true if [`Self::request_warnings`] reads only a few small rows and compiles no schema, so that it can run
     /// on an async worker. That is the case for a change to one existing key in a namespace without descendants.
-    pub(crate) fn has_cheap_warnings(&self, request: &PublishRequest) -> bool {
-        self.state.read(|view| self.is_cheap(view, request)).unwrap_or(false)
-    }
-
-    fn is_cheap(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Result<bool, ReadError> {
+    pub(crate) fn has_cheap_warnings(
+        &self,
+        view: &SnapshotView<'_>,
+        request: &PublishRequest,
+    ) -> Result<bool, ReadError> {
         let (namespace, mut changes) = (&request.namespace, request.changes());
         let (Some(change), None) = (changes.next(), changes.next()) else {
             return Ok(false);
@@ -35,7 +35,8 @@ impl Validator {
             return Ok(false);
         }
         for ancestor in namespace.ancestors() {
-            if !view.has_fewer_entry_rows(&ancestor, MAX_ANCESTOR_ROWS)? {
+            // The values of final keys are parsed, whatever their size.
+            if view.may_have_final_keys(&ancestor, MAX_ANCESTOR_ROWS)? {
                 return Ok(false);
             }
         }

@@ -171,9 +171,10 @@ impl SnapshotView<'_> {
         })
     }
 
-    /// Returns true if [`Self::final_keys`] reads fewer than `limit` rows.
-    pub fn has_fewer_entry_rows(&self, namespace: &NamespacePath, limit: usize) -> Result<bool, ReadError> {
-        Ok(self.filter_entry_keys(namespace, limit, |_| true)?.len() < limit)
+    /// Returns false only if reading fewer than `limit` rows shows that [`Self::final_keys`] is empty.
+    pub fn may_have_final_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<bool, ReadError> {
+        let rows = self.filter_entry_keys(namespace, limit, |_| true)?.len();
+        Ok(rows >= limit || (rows > 0 && !self.final_keys(namespace)?.is_empty()))
     }
 
     fn filter_entry_keys(
