@@ -159,14 +159,17 @@ mod tests {
 
     use super::*;
 
+    /// Waits for a permit, and adds `name` to `order` while holding it.
+    fn record_turn(permits: &Semaphore, order: &Mutex<Vec<&'static str>>, name: &'static str) {
+        permits.acquire();
+        order.lock().push(name);
+        permits.release();
+    }
+
     #[test]
     fn newcomer_does_not_overtake_a_waiter() {
         let (permits, order) = (Semaphore::new(), Mutex::new(Vec::new()));
-        let work = |name| {
-            permits.acquire();
-            order.lock().push(name);
-            permits.release();
-        };
+        let work = |name| record_turn(&permits, &order, name);
         permits.acquire();
         thread::scope(|scope| {
             scope.spawn(|| work("waiter"));
@@ -182,11 +185,7 @@ mod tests {
     #[test]
     fn write_overtakes_all_reads_but_the_first() {
         let (permits, order) = (Semaphore::new(), Mutex::new(Vec::new()));
-        let work = |name| {
-            permits.acquire();
-            order.lock().push(name);
-            permits.release();
-        };
+        let work = |name| record_turn(&permits, &order, name);
         permits.acquire();
         thread::scope(|scope| {
             for (position, name) in ["first", "second", "third", "write"].into_iter().enumerate() {
