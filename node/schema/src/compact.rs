@@ -57,7 +57,14 @@ pub(crate) fn search(entries: &[Entry], key: &str) -> Result<usize, usize> {
 
 impl CompactJson {
     pub(crate) fn string(text: &str) -> Self {
-        Self::deserialize(serde::de::value::StrDeserializer::<serde_json::Error>::new(text)).unwrap_or_default()
+        u32::try_from(text.len()).map_or_else(
+            |_| Self::default(),
+            |end| Self {
+                root: Slot::String(Span { start: 0, end }),
+                slots: Vec::new(),
+                text: text.to_owned(),
+            },
+        )
     }
 
     pub(crate) fn root(&self) -> JsonRef<'_> {

@@ -1,6 +1,7 @@
 //! Compiles schema text into a validator. Rejects a schema that would loop or exceed the resource limits, or that has
 //! an `x-confman-*` keyword that would be silently ignored.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -23,6 +24,9 @@ use super::vocabulary::{self, AppliesTo};
 use super::{analysis, confman, version_one};
 
 const MAX_DISTINCT_PATTERNS: usize = 500;
+
+/// The compiler spends steps on each copy of a subschema, and a copy takes this much memory per step.
+const BYTES_PER_COMPILE_STEP: u64 = 4;
 
 /// Maximum number of patterns over [`MAX_COMPILED_PATTERN_BYTES`], such as counted repetitions of a Unicode class.
 const MAX_LARGE_PATTERNS: usize = 16;
@@ -122,19 +126,43 @@ pub(super) fn parse_root(source: &SchemaSource) -> Result<Value, SchemaError> {
         .json)
 }
 
-/// Compiles `source`, and retries in lenient mode if the strict one fails. Parsed documents are large, so each attempt
-/// parses its own and rewrites them in place.
-fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) -> Compilation {
-    let texts = source.texts()?;
-    let (mut documents, mut digests) = (Vec::new(), Vec::new());
-    for (uri, text) in &texts {
+/// Parses each text, and returns the documents with the digests of their canonical forms.
+fn parse_documents(
+    texts: &[(&str, Cow<'_, str>)],
+    keeps_ids: bool,
+) -> Result<(Vec<SchemaDocument>, Vec<Digest>), SchemaError> {
+    let parsed = texts.iter().map(|(uri, text)| {
         let (mut document, canonical) = SchemaDocument::parse((*uri).to_owned(), text)?;
         if !keeps_ids {
             document.remove_id();
         }
-        documents.push(document);
-        digests.push(Digest::of(canonical.as_bytes()));
-    }
+        Ok((document, Digest::of(canonical.as_bytes())))
+    });
+    parsed.collect()
+}
+
+/// Estimates the memory of the validator for `source` without building it, or returns 0 if compiling would fail before
+/// it builds one. Patterns and references can make a few kilobytes of text take tens of megabytes.
+pub(super) fn estimate_validator_bytes(source: &SchemaSource) -> u64 {
+    let estimate = |keeps_ids: bool| -> Result<u64, SchemaError> {
+        let texts = source.texts()?;
+        let (documents, _) = parse_documents(&texts, keeps_ids)?;
+        let registry = documents::build_registry(&documents)?;
+        let graph = SchemaGraph::build(&documents, &registry, texts[0].1.len())?;
+        let costs = SubschemaCosts::new(&graph, &analysis::topological_order(&graph)?.leaves_first);
+        let patterns = collect_patterns(&graph).into_keys();
+        let sizes = patterns.map(|pattern| regex_bytes(&pattern, MAX_LARGE_PATTERN_BYTES));
+        let copies = costs.total_compile_steps().saturating_mul(BYTES_PER_COMPILE_STEP);
+        Ok(sizes.fold(costs.validator_bytes.saturating_add(copies), u64::saturating_add))
+    };
+    budget::with_large_stack(|| estimate(false).or_else(|_| estimate(true))).unwrap_or(0)
+}
+
+/// Compiles `source`, and retries in lenient mode if the strict one fails. Parsed documents are large, so each attempt
+/// parses its own and rewrites them in place.
+fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) -> Compilation {
+    let texts = source.texts()?;
+    let (documents, digests) = parse_documents(&texts, keeps_ids)?;
     let Analysis {
         summary,
         costs,
@@ -245,8 +273,7 @@ fn build_validator(
         charge(steps);
         let steps_before = budget::steps_left();
         options.build(&root.json).map(|inner| {
-            // The compiler spends steps on each copy of a subschema, and a copy takes a few bytes per step.
-            let copies = 4 * (steps_before - budget::steps_left());
+            let copies = BYTES_PER_COMPILE_STEP * (steps_before - budget::steps_left());
             SizedValidator {
                 inner,
                 memory_bytes: costs.validator_bytes.saturating_add(copies),

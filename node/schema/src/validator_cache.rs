@@ -7,15 +7,16 @@ use confman_core::digest::Digest;
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 
-use super::compile::{Compilation, SchemaSummary, SizedValidator, compile};
+use super::compile::{Compilation, SchemaSummary, SizedValidator, compile, estimate_validator_bytes};
 use super::error::SchemaError;
 use super::source::SchemaSource;
 use super::stopwatch::Stopwatch;
 
 /// The least that a cache entry counts as, in bytes.
 pub(super) const MIN_ENTRY_BYTES: u64 = 1 << 10;
-/// Schemas with at least this much text are compiled one at a time.
+/// Schemas with at least this much text, or with a validator of at least this size, are compiled one at a time.
 const LARGE_TEXT_BYTES: usize = 64 << 10;
+const LARGE_VALIDATOR_BYTES: u64 = 4 << 20;
 
 /// The validators of a `SchemaCache`, which are evicted independently of their schemas.
 pub(super) struct ValidatorCache {
@@ -35,15 +36,19 @@ impl Weighter<Digest, Arc<SizedValidator>> for SizeWeighter {
     }
 }
 
+/// More than half of `capacity`, so that a cache has at most one oversized entry.
+fn max_weight(capacity: u64) -> u64 {
+    capacity / 8 * 7
+}
+
 pub(super) fn sized_cache<V: Clone>(bytes: u64) -> Cache<Digest, V, SizeWeighter>
 where
     SizeWeighter: Weighter<Digest, V>,
 {
     const EXPECTED_ENTRIES: usize = 1_024;
     let bytes = bytes.max(MIN_ENTRY_BYTES);
-    // More than half, so that there is at most one oversized entry.
     let weighter = SizeWeighter {
-        max_weight: bytes / 8 * 7,
+        max_weight: max_weight(bytes),
     };
     // Use one shard, so that a large schema is weighed against the whole capacity rather than one shard's part.
     let mut options = OptionsBuilder::new();
@@ -89,10 +94,16 @@ impl ValidatorCache {
     }
 
     fn compile(&self, source: &SchemaSource) -> Compilation {
-        if source.text_bytes < LARGE_TEXT_BYTES {
+        if source.text_bytes < LARGE_TEXT_BYTES && estimate_validator_bytes(source) < LARGE_VALIDATOR_BYTES {
             return compile(source);
         }
-        self.run_exclusive(|| compile(source))
+        self.run_exclusive(|| {
+            // Two oversized validators do not fit in a small container, so free the old one before building another.
+            let max_bytes = max_weight(self.validators.capacity());
+            self.validators
+                .retain(|_, validator| validator.memory_bytes <= max_bytes);
+            compile(source)
+        })
     }
 
     /// Runs `work`, which may take about 100 MB, while no other such work runs. Blocks the thread.

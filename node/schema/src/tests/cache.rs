@@ -148,3 +148,36 @@ fn default_capacity_is_never_exceeded() {
         assert!(cache.len() <= SchemaCache::DEFAULT_CAPACITY);
     }
 }
+
+/// Returns a few kilobytes of text whose validator takes megabytes, with `last` as one more pattern.
+fn many_patterns(last: &str) -> String {
+    let patterns = (0..100)
+        .map(|number| format!("^{number}-.{{1,63}}$"))
+        .chain([last.to_owned()]);
+    let choices: Vec<_> = patterns.map(|pattern| json!({ "pattern": pattern })).collect();
+    json!({ "anyOf": choices }).to_string()
+}
+
+#[test]
+fn short_text_with_a_large_validator_waits_for_its_turn() {
+    let cache = SchemaCache::default();
+    let waits = |text: &str| {
+        let before = PAUSED.get();
+        assert!(cache.get(Digest::of(text.as_bytes()), text).is_ok());
+        PAUSED.get() > before
+    };
+    assert!(!waits(&schema_text(1)));
+    assert!(waits(&many_patterns("a")));
+}
+
+#[test]
+fn oversized_validator_is_evicted_before_a_large_compilation() -> Result<(), super::SchemaError> {
+    let cache = SchemaCache::with_memory_limit(1 << 20);
+    let get = |text: &str| cache.get(Digest::of(text.as_bytes()), text);
+    let (oversized, small) = (get(&many_patterns("a"))?, get(&schema_text(1))?);
+    assert!(oversized.cached_validator().is_some());
+    // A failed compilation inserts nothing, so only the eviction before it can remove a validator.
+    assert!(get(&many_patterns("(")).is_err());
+    assert!(oversized.cached_validator().is_none() && small.cached_validator().is_some());
+    Ok(())
+}
