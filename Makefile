@@ -14,6 +14,7 @@ export PATH := $(HOME)/.cargo/bin:$(HOME)/.cache/confman/tools/bin:$(PATH):/usr/
 # Always the whole workspace: building one crate alone would choose other features and build dependencies twice.
 BINARIES := $(CARGO_TARGET_DIR)/debug
 STEP := e2e/scripts/step
+override WORKSPACE_VERSION := $(shell sed -n 's/^version = "\(.*\)"$$/\1/p' Cargo.toml)
 PREFIX ?= $(HOME)/.local
 LOAD := $(CARGO_TARGET_DIR)/release/load
 FLUX := $(HOME)/.cache/confman/flux
@@ -118,13 +119,24 @@ test: ## Run the unit, integration and end-to-end tests (VERIFY=1 adds make veri
 	@e2e/scripts/test
 
 .PHONY: test-long
-test-long: prepare build ## Run the slow tests: those named long_…, more simulation seeds, corrupted volumes and generated requests
-	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_
-	@$(STEP) "doc tests" cargo test --workspace --locked --no-fail-fast --doc
-	@$(MAKE) rustdoc
+test-long: slow-tests ## Run slow-tests, azure-backups, format-parsers, rustdoc, schemathesis, and shorter runs of sim and corruption
+	@$(MAKE) azure-backups format-parsers rustdoc
 	@$(MAKE) sim SEEDS=$(or $(SEEDS),1000)
 	@$(MAKE) corruption FLIPS=$(or $(FLIPS),1000)
 	@$(MAKE) schemathesis
+
+.PHONY: slow-tests
+slow-tests: prepare build ## Run the doc tests, and the tests named long_… that have no target of their own
+	@$(STEP) "long tests" cargo test --workspace --locked --no-fail-fast -- --ignored ::long_ --skip object_storage:: --skip write::readers::
+	@$(STEP) "doc tests" cargo test --workspace --locked --no-fail-fast --doc
+
+.PHONY: advisories
+advisories: ## Check the Rust dependencies for security advisories (downloads the RustSec database)
+	@$(STEP) "cargo-deny: advisories" e2e/scripts/tool cargo-deny --all-features --locked check advisories
+
+.PHONY: nightly
+nightly: ## Run the long suites of e2e/nightly.txt in sequence, and print a table (SUITES="sim chaos" RESUME=1 TIME_LIMIT=8h)
+	@exec e2e/scripts/nightly
 
 ##@ Tests on Kubernetes
 
@@ -165,7 +177,7 @@ newest-kube: prepare build ## Run the API server tests on the newest Kubernetes 
 
 .PHONY: test-install
 test-install: prepare build ## Install from archives, Cargo, Helm 3 and Helm 4, and publish a value (METHODS="archives cargo helm3 helm4-wait"; Helm needs root)
-	@$(STEP) "packages" e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/dist"
+	@$(STEP) "packages" env REGISTRY=localhost e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/dist"
 	@$(STEP) "installations" e2e/scripts/test-install "$(BINARIES)/dist" $(METHODS)
 
 ##@ Fault injection and upgrades
@@ -225,7 +237,7 @@ azure-backups: prepare ## Back up to, prune and restore from Azurite, with an ac
 
 .PHONY: format-parsers
 format-parsers: prepare ## Parse dotenv and properties output with real parsers (needs npm, pip, dash, a JDK, kubectl and the docker client)
-	@$(STEP) "dotenv and properties parsers" cargo test --locked -p confman-formats --lib -- --include-ignored write::readers::
+	@$(STEP) "dotenv and properties parsers" cargo test --workspace --locked --lib -- --include-ignored write::readers::
 
 .PHONY: spring
 spring: build ## Read a node with the real Spring Cloud Config client (CONFIG=a directory of Spring YAML files; needs Maven and a JDK)
@@ -298,17 +310,35 @@ pgo-profile: prepare ## Regenerate the profile for profile-guided optimisation o
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(STEP) "PGO profile" e2e/scripts/profile
 
-.PHONY: images
-images: prepare ## Build the container images and their SBOMs, without Docker (REGISTRY=localhost TAG=the version; release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin confman-operator
-	@$(STEP) "images" e2e/scripts/images "$(CARGO_TARGET_DIR)/release" target/images
+.PHONY: release
+release: override OUT = target/release-$(WORKSPACE_VERSION)$(if $(filter 1,$(DRY_RUN)),-dry-run)
+release: ## Check version and changelog, then write images and dist to target/release-VERSION (REGISTRY= DOWNLOAD_URL=; DRY_RUN=1 rehearses)
+	@$(STEP) "release checks" e2e/scripts/check-release
+	@rm -rf "$(OUT)"
+	@# In this order, so that the checksums cover the images.
+	@$(MAKE) --jobs 1 images dist OUT="$(OUT)"
+	@$(if $(filter 1,$(DRY_RUN)),echo "This was a dry run: do not publish $(OUT).",echo "To publish $(OUT): docs/development/releasing.md")
 
-.PHONY: dist
-dist: ## Write binary archives, charts, install.yaml, the krew manifest and checksums to target/dist (DOWNLOAD_URL= PROFILE=release|debug)
+# What `images` and `dist` package: a release build, a debug build with PROFILE=debug, or what is in CONFMAN_BINARIES.
+PACKAGED = $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/$(if $(filter debug,$(PROFILE)),debug,release))
+
+.PHONY: packaged-binaries
+packaged-binaries:
+ifeq ($(CONFMAN_BINARIES),)
 	@e2e/scripts/prepare node
 	@$(STEP) "build" $(if $(filter debug,$(PROFILE)),cargo build,e2e/scripts/release build --release) --workspace --locked \
 	--bin confman-node --bin confman-operator --bin kubectl-confman
-	@$(STEP) "packages" e2e/scripts/dist "$(CARGO_TARGET_DIR)/$(if $(filter debug,$(PROFILE)),debug,release)" target/dist
+endif
+
+.PHONY: images
+images: OUT = target/images
+images: packaged-binaries ## Write the container images and SBOMs to target/images, without Docker (REGISTRY=localhost TAG=the version PROFILE=release|debug)
+	@$(STEP) "images" e2e/scripts/images "$(PACKAGED)" "$(OUT)"
+
+.PHONY: dist
+dist: OUT = target/dist
+dist: packaged-binaries ## Write binary archives, charts, install.yaml, the krew manifest and checksums to target/dist (REGISTRY= DOWNLOAD_URL= PROFILE=release|debug)
+	@$(STEP) "packages" e2e/scripts/dist "$(PACKAGED)" "$(OUT)"
 
 .PHONY: krew
 krew: build ## Package the plugin for krew, for this platform

@@ -1,5 +1,5 @@
-//! Lints for the repository itself: dead files, file names, crate dependencies, imports, banned words, links and
-//! scripts. Run them with `cargo test --workspace --test tidy`.
+//! Lints for the repository itself: dead files, file names, crate dependencies, imports, banned words, links,
+//! scripts and the nightly list. Run them with `cargo test --workspace --test tidy`.
 //!
 //! Each check is a pure function from the tracked files to findings, so its tests can supply a violation as text.
 
@@ -12,6 +12,7 @@ pub mod dependencies;
 pub mod imports;
 pub mod links;
 pub mod names;
+pub mod nightly;
 pub mod scripts;
 mod source;
 pub mod words;

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use confman_tidy::{
-    self as tidy, Finding, cited_tests, dead_files, dependencies, imports, links, names, scripts, words,
+    self as tidy, Finding, cited_tests, dead_files, dependencies, imports, links, names, nightly, scripts, words,
 };
 
 #[test]
@@ -19,6 +19,11 @@ fn files_contain_no_banned_words() -> anyhow::Result<()> {
 #[test]
 fn documented_links_and_make_targets_exist() -> anyhow::Result<()> {
     tidy::expect_none(links::check(&tidy::tracked_files(&tidy::repository_root())?))
+}
+
+#[test]
+fn every_suite_runs_nightly_or_is_excluded() -> anyhow::Result<()> {
+    tidy::expect_none(nightly::check(&tidy::tracked_files(&tidy::repository_root())?))
 }
 
 #[test]

@@ -1,0 +1,7 @@
+//! Runs the scripts behind `make nightly` and `make release` in scratch checkouts. Nothing is built.
+
+#![cfg(target_os = "linux")]
+
+mod check_release;
+mod checkout;
+mod nightly;
