@@ -3,15 +3,15 @@
 import json
 import os
 import re
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from http.client import HTTPConnection, HTTPMessage
+from ipaddress import IPv4Address
 from pathlib import Path
 from typing import TypeVar
 
@@ -99,13 +99,12 @@ def confman_node() -> Iterator[Node]:
 
 @contextmanager
 def consul_agent() -> Iterator[Server]:
-    ports = {"dns": -1, "grpc": -1, "serf_wan": -1}
-    with ExitStack() as listeners:
-        for name in ("http", "serf_lan", "server"):
-            ports[name] = listeners.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-    command = ["consul", "agent", "-dev", "-bind=127.0.0.1", "-client=127.0.0.1", "-log-level=error"]
+    # Consul cannot report a port that it chose. The process ID gives this run a loopback address of its own instead.
+    host = IPv4Address("127.192.0.0") + os.getpid()
+    ports = {"http": 7500, "serf_lan": 7301, "server": 7300, "dns": -1, "grpc": -1, "serf_wan": -1}
+    command = ["consul", "agent", "-dev", f"-bind={host}", f"-client={host}", "-log-level=error"]
     command += ["-hcl=disable_update_check=true", *(f"-hcl=ports{{{name}={port}}}" for name, port in ports.items())]
     with running(command) as output:
-        agent = Server(f"127.0.0.1:{ports['http']}", {})
+        agent = Server(f"{host}:{ports['http']}", {})
         wait_for("Consul", lambda: output() and b"consul" in agent.request("GET", "/v1/catalog/services")[2])
         yield agent

@@ -20,7 +20,10 @@ pub(crate) mod harness_images { pub use crate::harness::images::{copy_manifest a
 pub(crate) mod harness_kubectl { pub use crate::harness::kubectl::check_condition as is_true; }
 pub(crate) mod harness_kubernetes { pub use crate::harness::kubernetes::{INSTALL_MANIFEST as INSTALL, SYSTEM_NAMESPACE as SYSTEM}; }
 pub(crate) mod harness_people { pub use crate::harness::people::TokenIssuer as People; }
-pub(crate) mod harness_processes { pub use crate::harness::processes::{MemoryUsage as Resident, find_memory_usage as memory_of, find_pids as ids_of, own_cpu_time as own_processor_time, workspace_binary as beside_this_program}; }
+pub(crate) mod harness_processes { pub use crate::harness::processes::{MemoryUsage as Resident, find_memory_usage as memory_of, find_pids as ids_of, own_cpu_time as own_processor_time, workspace_binary as beside_this_program};
+    /// The ports stay reserved until the process exits.
+    pub fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> { Ok(confman_launcher::ports::ReservedPort::several(count)?.leak().iter().map(|port| port.number()).collect()) }
+}
 pub(crate) mod load { pub use crate::load::{Workload as Work, namespaces as ground, scratch_dir as scratch_folder}; }
 pub(crate) mod load_change_sets { pub use crate::load::change_sets::ChangeSetReport as Measured; }
 pub(crate) mod load_compare { pub use crate::load::compare::{LoadOptions as Load, max_memory_kib as largest}; }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -151,15 +152,23 @@ func startControllers(t *testing.T, kubernetes Kubernetes) {
 		Check(t, err)
 		kubernetes.Apply(t, string(manifest))
 	}
-	address := freeAddress()
+	address := reserveAddress(t)
 	run(t, kubernetes, "source-controller", "--storage-path="+t.TempDir(), "--storage-addr="+address, "--storage-adv-addr="+address)
 	run(t, kubernetes, "kustomize-controller", "--feature-gates=CancelHealthCheckOnNewRevision=true")
 }
 
-func freeAddress() string {
-	server := httptest.NewUnstartedServer(nil)
-	defer server.Close()
-	return server.Listener.Addr().String()
+// reserveAddress returns a loopback address whose port the kernel gives to nobody else until the test ends. The socket
+// is bound but does not listen, so a server that sets SO_REUSEADDR, as Go does, can listen there and restart.
+func reserveAddress(t *testing.T) string {
+	t.Helper()
+	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	Check(t, err)
+	t.Cleanup(func() { _ = syscall.Close(socket) })
+	Check(t, syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1))
+	Check(t, syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
+	bound, err := syscall.Getsockname(socket)
+	Check(t, err)
+	return fmt.Sprintf("127.0.0.1:%d", bound.(*syscall.SockaddrInet4).Port)
 }
 
 // follow applies the example of the documentation, fitted as it says and with further pairs of old and new text.

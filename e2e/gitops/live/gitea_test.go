@@ -76,7 +76,7 @@ func startGitea(t *testing.T, kubernetes Kubernetes, users ...string) *gitea {
 	folder, err := os.MkdirTemp("", "gitea")
 	Check(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })
-	g := &gitea{folder: folder, address: freeAddress(), clone: t.TempDir(), userIDs: map[string]int{}}
+	g := &gitea{folder: folder, address: reserveAddress(t), clone: t.TempDir(), userIDs: map[string]int{}}
 	_, port, _ := net.SplitHostPort(g.address)
 	g.issueCertificate(t)
 	writeFile(t, filepath.Join(folder, "custom/conf/app.ini"), fmt.Sprintf(giteaSettings, folder, port))

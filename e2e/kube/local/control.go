@@ -189,16 +189,18 @@ func made(given options) (*cluster, error) {
 			taken[other.facts.EtcdPeerPort] = true
 		}
 	}
-	c.facts = facts{Level: given.level, APIServerPort: freePort(taken), EtcdPort: 2379, EtcdPeerPort: 2380}
+	c.facts = facts{Level: given.level, APIServerPort: reservePort(taken), EtcdPort: 2379, EtcdPeerPort: 2380}
 	if given.level == control {
-		c.facts.EtcdPort = freePort(taken)
-		c.facts.EtcdPeerPort = freePort(taken)
+		c.facts.EtcdPort = reservePort(taken)
+		c.facts.EtcdPeerPort = reservePort(taken)
 	}
 	return c, c.writeFacts()
 }
 
-// freePort stays below the range that outgoing connections take their ports from.
-func freePort(taken map[int]bool) int {
+// reservePort picks a port that no other cluster has recorded; the caller holds the lock until it has recorded its own.
+// The kernel never hands out ports this low, so no test can take one meanwhile. Listening only skips the ports of
+// servers that already run on this machine.
+func reservePort(taken map[int]bool) int {
 	for port := 21000; port < 30000; port++ {
 		if taken[port] {
 			continue

@@ -7,5 +7,6 @@
 mod compat;
 pub mod certificates;
 pub mod node;
+pub mod ports;
 pub mod processes;
 pub mod wait;

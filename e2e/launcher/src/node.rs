@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::fmt::Display;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, UdpSocket};
 use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -10,21 +10,32 @@ use std::sync::atomic::{AtomicU32, Ordering};
 /// The default HTTP, internal, peer and metrics ports.
 pub const DEFAULT_PORTS: [u16; 4] = [8080, 8444, 8445, 9090];
 
-/// A `/24` within `127.0.0.0/8`, so that concurrent tests do not compete for a port.
-#[derive(Clone, Copy, Debug)]
-pub struct LoopbackNetwork([u8; 2]);
+/// A `/24` within `127.0.0.0/8` that no other test, in any process, gets until this is dropped. Its servers can
+/// therefore use fixed ports, and restart on them.
+#[derive(Debug)]
+pub struct LoopbackNetwork {
+    prefix: [u8; 2],
+    /// Bound to one address of the network, which only one socket can be.
+    _lock: UdpSocket,
+}
 
 impl LoopbackNetwork {
-    /// Counts up from a random start. With independent draws, two of a suite's hundreds of tests would sometimes get
-    /// the same network.
-    pub fn random() -> Self {
+    /// Counts up from a random start, to stay clear of the nodes that a killed test left behind.
+    pub fn reserve() -> Self {
+        const LOCK_PORT: u16 = 8446;
+        const ATTEMPTS: usize = 1000;
         static NEXT: LazyLock<AtomicU32> = LazyLock::new(|| AtomicU32::new(uuid::Uuid::new_v4().as_fields().0 >> 1));
-        let [.., first, second] = (NEXT.fetch_add(1, Ordering::Relaxed) % (200 << 8)).to_be_bytes();
-        Self([20 + first, second])
+        let reserved = (0..ATTEMPTS).find_map(|_| {
+            let [.., high, low] = (NEXT.fetch_add(1, Ordering::Relaxed) % (200 << 8)).to_be_bytes();
+            let prefix = [20 + high, low];
+            let lock = UdpSocket::bind((Ipv4Addr::new(127, prefix[0], prefix[1], 1), LOCK_PORT)).ok()?;
+            Some(Self { prefix, _lock: lock })
+        });
+        reserved.expect("addresses in 127.0.0.0/8 can be bound")
     }
 
-    pub fn ip(self, ordinal: u8) -> Ipv4Addr {
-        Ipv4Addr::new(127, self.0[0], self.0[1], ordinal + 1)
+    pub fn ip(&self, ordinal: u8) -> Ipv4Addr {
+        Ipv4Addr::new(127, self.prefix[0], self.prefix[1], ordinal + 1)
     }
 }
 

@@ -1,7 +1,6 @@
 //! Child processes: each logs to a file, is monitored through `/proc`, and is killed on drop.
 
 use std::fs::File;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 use std::time::Duration;
@@ -200,16 +199,4 @@ pub fn workspace_binary(name: &str) -> anyhow::Result<PathBuf> {
     let mut candidates = own.ancestors().skip(1).take(2).map(|dir| dir.join(name));
     let found = candidates.find(|path| path.is_file());
     found.with_context(|| format!("{name} is not built: run `make build`"))
-}
-
-pub fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
-    // Keep all listeners open until the end, so that no port is returned twice.
-    let listeners: Vec<_> = (0..count)
-        .map(|_| TcpListener::bind("127.0.0.1:0"))
-        .collect::<Result<_, _>>()
-        .context("find free ports")?;
-    listeners
-        .iter()
-        .map(|listener| Ok(listener.local_addr()?.port()))
-        .collect()
 }

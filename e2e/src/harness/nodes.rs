@@ -10,11 +10,12 @@ use anyhow::Context as _;
 use confman_api::client::OperatorClient;
 use confman_api::internal::{Identity, InitialiseRequest, MemberRole};
 use confman_launcher::node::Addresses;
+use confman_launcher::ports::ReservedPort;
 
 pub(crate) use self::fixture::ClusterFixture;
 use self::fixture::SERVICE_ACCOUNTS_DIR;
 use crate::harness::http::Connection;
-use crate::harness::processes::{Process, free_ports, workspace_binary};
+use crate::harness::processes::{Process, workspace_binary};
 
 /// How long a node may take to start, and a cluster to elect a leader.
 const START_TIMEOUT: Duration = Duration::from_mins(1);
@@ -49,6 +50,7 @@ pub struct LocalNodes {
     nodes: Vec<Process>,
     /// Kept for restarts.
     commands: Vec<Command>,
+    _ports: Vec<ReservedPort>,
     dir: PathBuf,
     /// `127.0.0.1:port` of each node's public HTTP port.
     pub http: Vec<String>,
@@ -61,9 +63,13 @@ pub struct LocalNodes {
 impl LocalNodes {
     pub async fn start(options: &Options) -> anyhow::Result<Self> {
         let fixture = ClusterFixture::create(&options.folder)?;
-        let ports = free_ports(options.nodes * 4)?;
-        let (ports, _) = ports.as_chunks();
-        let addresses: Vec<_> = ports.iter().map(|ports| Addresses::new("127.0.0.1", *ports)).collect();
+        let ports = ReservedPort::several(options.nodes * 4)?;
+        let numbers: Vec<_> = ports.iter().map(ReservedPort::number).collect();
+        let (numbers, _) = numbers.as_chunks();
+        let addresses: Vec<_> = numbers
+            .iter()
+            .map(|ports| Addresses::new("127.0.0.1", *ports))
+            .collect();
         let (mut nodes, mut commands) = (Vec::new(), Vec::new());
         for (ordinal, address) in addresses.iter().enumerate() {
             let name = node_name(ordinal);
@@ -77,6 +83,7 @@ impl LocalNodes {
         let mut started = Self {
             nodes,
             commands,
+            _ports: ports,
             dir: options.folder.clone(),
             http: addresses.iter().map(|address| address.http.clone()).collect(),
             api_key: fixture.api_key.clone(),

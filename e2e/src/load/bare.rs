@@ -7,17 +7,18 @@ use std::time::Duration;
 use anyhow::Context as _;
 use axum::Router;
 use axum::serve::ListenerExt as _;
+use confman_launcher::ports::ReservedPort;
 use tokio::net::TcpListener;
 
 use crate::harness::http::Connection;
-use crate::harness::processes::{Process, free_ports};
+use crate::harness::processes::Process;
 
 /// Re-executes this binary as the bare server, logging to `dir`; returns its address and process.
 pub async fn start(body_bytes: usize, dir: &Path) -> anyhow::Result<(String, Process)> {
-    let port = free_ports(1)?.first().copied().context("no free port")?;
-    let address = format!("127.0.0.1:{port}");
+    let port = ReservedPort::new()?;
+    let address = port.address().to_string();
     let mut command = Command::new(std::env::current_exe().context("find this program")?);
-    command.args(["bare", "--port", &port.to_string(), "--body-bytes"]);
+    command.args(["bare", "--port", &port.number().to_string(), "--body-bytes"]);
     let mut server = Process::start("bare", command.arg(body_bytes.to_string()), dir)?;
     while Connection::open(&address).await.is_err() {
         server.expect_running()?;

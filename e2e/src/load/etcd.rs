@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bytes::Bytes;
+use confman_launcher::ports::ReservedPort;
 use http::uri::PathAndQuery;
 use tonic::client::Grpc;
 use tonic::transport::{Channel, Endpoint};
@@ -15,7 +16,7 @@ use super::Workload;
 use super::drive::Client;
 use super::http::Operation;
 pub use crate::compat::load_etcd::*;
-use crate::harness::processes::{Process, free_ports};
+use crate::harness::processes::Process;
 
 /// Connections to each etcd process; clients share them, as etcd's own benchmark does.
 pub const CONNECTIONS: usize = 8;
@@ -37,8 +38,8 @@ impl LocalEtcd {
     /// Starts `count` processes with fsync on, and waits until they accept a write.
     pub async fn start(binary: &Path, dir: &Path, count: usize) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
-        let ports = free_ports(count * 2)?;
-        let urls: Vec<String> = ports.iter().map(|port| format!("http://127.0.0.1:{port}")).collect();
+        let ports = ReservedPort::several(count * 2)?;
+        let urls: Vec<String> = ports.iter().map(|port| format!("http://{}", port.address())).collect();
         let (client_urls, peer_urls) = urls.split_at(count);
         let peers: Vec<_> = peer_urls
             .iter()

@@ -1,8 +1,8 @@
 //! Runs a real S3-compatible server on a loopback address.
 
-use std::net::{SocketAddr, TcpListener};
 use std::process::{Command, Stdio};
 
+use confman_launcher::ports::ReservedPort;
 use confman_launcher::processes::Process;
 use confman_launcher::wait::eventually;
 use tempfile::TempDir;
@@ -11,12 +11,6 @@ use tempfile::TempDir;
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/s3-server");
 pub(crate) const ACCESS_KEY_ID: &str = "confman-test";
 pub(crate) const SECRET_ACCESS_KEY: &str = "not-much-of-a-secret";
-
-/// Returns a free loopback address, for servers that cannot report the port they chose.
-pub(crate) fn free_address() -> SocketAddr {
-    let port = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    port.local_addr().expect("an address")
-}
 
 /// Stopped on drop.
 pub(crate) struct S3Server {
@@ -33,7 +27,8 @@ impl S3Server {
         let dir = tempfile::tempdir().expect("a temporary folder");
         // The server treats each directory as a bucket.
         std::fs::create_dir_all(dir.path().join("buckets/backups")).expect("the folder can be made");
-        let address = free_address().to_string();
+        let port = ReservedPort::new().expect("a port");
+        let address = port.address().to_string();
         let mut command = Command::new(SCRIPT);
         command
             .args([&address, ACCESS_KEY_ID, SECRET_ACCESS_KEY])

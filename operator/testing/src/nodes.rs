@@ -43,7 +43,7 @@ impl LocalNodes {
     pub fn with_binary(count: u8, binary: Option<PathBuf>) -> Self {
         let unique = *uuid::Uuid::new_v4().as_bytes();
         let inner = Inner {
-            network: LoopbackNetwork::random(),
+            network: LoopbackNetwork::reserve(),
             // Below the ephemeral range, and above the ports where a server is likely to listen on all addresses.
             port: 10_000 + u16::from_be_bytes([unique[2], unique[3]]) % 20_000,
             count,
@@ -65,8 +65,7 @@ impl LocalNodes {
         Addresses::new(self.inner.network.ip(ordinal), ports)
     }
 
-    /// A new address in this test's own loopback network. Probing for a free port is not safe: a process that another test forks
-    /// meanwhile keeps the probe's socket open until it calls exec.
+    /// A new address in this test's own loopback network.
     pub fn spare_address(&self) -> SocketAddr {
         let offset = self.inner.spare_ports.fetch_add(1, Ordering::Relaxed);
         (self.inner.network.ip(253), self.inner.port + offset).into()

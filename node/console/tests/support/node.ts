@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { createPrivateKey, sign } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -44,8 +45,13 @@ export class DevNode {
 
   /** Restarts the node afterwards, with the same data and port. */
   async whileStopped(action: () => Promise<void>): Promise<void> {
+    const { hostname, port } = new URL(this.url);
+    // While the node's end of a connection is half closed, the kernel gives its port to nobody else.
+    const reservation = connect({ host: hostname, port: Number(port), allowHalfOpen: true });
+    reservation.write("GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    await once(reservation, "data");
     await this.kill?.();
-    await action().finally(() => this.launch(new URL(this.url).port));
+    await action().finally(() => this.launch(port).finally(() => reservation.destroy()));
   }
 
   private async launch(port: string, flags: string[] = []): Promise<void> {

@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use axum::{Json, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use confman_launcher::ports::ReservedPort;
 use confman_launcher::processes::Process;
 use confman_launcher::wait::eventually;
 use http::StatusCode;
@@ -17,7 +18,6 @@ use tokio_util::task::AbortOnDropHandle;
 use super::Environment;
 use super::gateway::serve;
 use crate::certificates::{TestCa, tls_client};
-use crate::s3::free_address;
 
 const TOOL_SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../e2e/scripts/tool");
 pub(super) const ACCOUNT: &str = "confman";
@@ -41,7 +41,8 @@ impl Azurite {
         let installed = installed.expect("the script runs");
         assert!(installed.status.success(), "{installed:?}");
         let dir = tempfile::tempdir().expect("a temporary folder");
-        let (address, authority) = (free_address(), TestCa::new());
+        let port = ReservedPort::new().expect("a port");
+        let (address, authority) = (port.address(), TestCa::new());
         let names = CertificateParams::new([address.ip().to_string()]).expect("a name");
         authority.write(&authority.sign(&names), dir.path());
         std::fs::write(dir.path().join("token"), FEDERATED_TOKEN).expect("it can be written");

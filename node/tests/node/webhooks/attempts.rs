@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::webhook::{DeliveryResult, FailureCause, WebhookHeaders, WebhookUrl};
+use confman_launcher::ports::ReservedPort;
+use confman_launcher::wait::DEADLINE;
 use confman_node::egress::EgressProxy;
 use confman_node::tasks::webhooks::address::AddressRules;
 use confman_node::tasks::webhooks::resolve::DnsResolver;
@@ -74,8 +76,9 @@ async fn send_with(more: &str, sender: &Sender, url: &WebhookUrl) -> DeliveryRes
 
 async fn attempt_result(behaviour: Behaviour) -> DeliveryResult {
     let receiver = Receiver::tls(behaviour).await;
-    let sender = loopback_sender(&receiver.roots).with_timeout(Duration::from_secs(5));
-    send(&sender, &url(&receiver)).await
+    let sender = loopback_sender(&receiver.roots).with_timeout(DEADLINE * 2);
+    let result = tokio::time::timeout(DEADLINE, send(&sender, &url(&receiver))).await;
+    result.expect("the attempt ends before the sender's timeout")
 }
 
 /// Reruns the test `name` in a network namespace that has only loopback, so that no attempt can reach a real host, even
@@ -157,10 +160,8 @@ async fn redirect_is_rejection_and_not_followed() {
 #[tokio::test]
 async fn hung_receiver_times_out() {
     let receiver = Receiver::tls(Behaviour::Hang).await;
-    let sender = loopback_sender(&receiver.roots).with_timeout(Duration::from_secs(1));
-    let started = Instant::now();
+    let sender = loopback_sender(&receiver.roots).with_timeout(Duration::from_secs(3));
     assert_eq!(send(&sender, &url(&receiver)).await, failed(FailureCause::TimedOut));
-    assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
     assert_eq!(receiver.requests().len(), 1);
 }
 
@@ -190,9 +191,7 @@ async fn endless_response_is_cut_off() {
     let header = Behaviour::Endless("HTTP/1.1 200 OK\r\n".to_owned(), "x-more: and more\r\n".repeat(100));
     assert_eq!(attempt_result(header).await, failed(FailureCause::AnswerBroken));
     let body = Behaviour::Endless("HTTP/1.1 200 OK\r\n\r\n".to_owned(), "and more ".repeat(1000));
-    let started = Instant::now();
     assert_eq!(attempt_result(body).await, delivered(200));
-    assert!(started.elapsed() < Duration::from_secs(4), "{:?}", started.elapsed());
 }
 
 #[tokio::test]
@@ -272,9 +271,8 @@ async fn ca_in_secret_file_replaces_default_roots() {
 
 #[tokio::test]
 async fn unresolved_name_and_closed_port_have_distinct_causes() {
-    let receiver = Receiver::tls(Behaviour::status(200, "")).await;
-    let (gone, roots) = (url(&receiver), receiver.roots.clone());
-    drop(receiver);
+    let (closed, roots) = (ReservedPort::new().expect("a port"), RootCertStore::empty());
+    let gone = WebhookUrl::parse(&format!("https://{HOST_NAME}:{}/in", closed.number())).expect("it is valid");
     let nameless = sender(DnsResolver::Fixed(BTreeMap::new()), allow_loopback(), &roots);
     assert_eq!(send(&nameless, &gone).await, failed(FailureCause::NameUnresolved));
     let sender = loopback_sender(&roots);

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use confman_api::digest::Digest;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
-use confman_launcher::processes::{Process, free_ports};
+use confman_launcher::ports::ReservedPort;
+use confman_launcher::processes::Process;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::kubernetes::{client, config};
 use confman_operator_testing::nodes::LocalNodes;
@@ -96,7 +97,8 @@ impl Installation {
     pub(super) async fn start() -> Self {
         let binaries = PathBuf::from(std::env::var_os("CONFMAN_BINARIES").expect("CONFMAN_BINARIES is set"));
         let (directory, admin) = (tempfile::tempdir().expect("a directory"), client("admin").await);
-        let webhook = format!("127.0.0.1:{}", free_ports(1).expect("a free port")[0]);
+        let port = ReservedPort::new().expect("a port");
+        let webhook = port.address();
         let launch = Box::pin(async {
             let options = [
                 format!("--webhook-address={webhook}"),
