@@ -10,18 +10,22 @@ use confman_launcher::wait::{ensure, eventually};
 use serde_json::json;
 
 use crate::cluster::{Cluster, NODE_BINARY, Settings};
-use crate::http::HttpResponse;
+use crate::http::{HttpRequest, HttpResponse};
 use crate::metrics::{metric, wait_metric};
 use crate::workflow::APPS;
 
-/// Writes `key` in `/apps` directly, without checking the response.
+fn write_request(cluster: &Cluster, index: u8, key: &str, text: &str) -> HttpRequest {
+    cluster.api(index).put_text(&format!("/config/apps/{key}"), text)
+}
+
+/// Writes `key` in `/apps` directly, without a retry or a check of the response.
 pub(crate) async fn try_write(cluster: &Cluster, index: u8, key: &str, text: &str) -> HttpResponse {
-    cluster.api(index).put_text(&format!("/config/apps/{key}"), text).await
+    write_request(cluster, index, key, text).once().await
 }
 
 /// Writes `key` in `/apps` directly and returns the log index of the write.
 pub(crate) async fn write(cluster: &Cluster, index: u8, key: &str, text: &str) -> u64 {
-    let written = try_write(cluster, index, key, text).await;
+    let written = write_request(cluster, index, key, text).await;
     written.assert_status(200);
     written.index()
 }

@@ -24,7 +24,7 @@ use reqwest::Method;
 use tempfile::TempDir;
 
 use crate::certificates::TestCa;
-use crate::http::{ApiClient, HttpRequest};
+use crate::http::{ApiClient, HttpRequest, retry_transient};
 use crate::people::Stamper;
 
 pub(crate) const BOOTSTRAP_TOKEN: &str = "one-use-token";
@@ -42,6 +42,8 @@ pub(crate) struct Settings {
     pub(crate) snapshot_log_bytes: u64,
     pub(crate) keep_log_entries: u64,
     pub(crate) login_failures: u32,
+    /// Makes followers wait about ten seconds for a silent leader, so that a busy machine causes no election.
+    pub(crate) stable_leader: bool,
     /// Extra environment variables for every node.
     pub(crate) environment: Vec<(&'static str, String)>,
     /// A wrapper command, such as `unshare`, to which the node's command line is appended.
@@ -58,6 +60,7 @@ impl Settings {
             keep_log_entries: 10_000,
             // Effectively unlimited, since tests make many failed logins from one address.
             login_failures: 100_000,
+            stable_leader: nodes > 1,
             environment: Vec::new(),
             launcher: &[],
         }
@@ -70,6 +73,14 @@ impl Settings {
     pub(crate) fn with_env(mut self, variable: &'static str, value: impl Into<String>) -> Self {
         self.environment.push((variable, value.into()));
         self
+    }
+
+    /// Uses the node's default election timeout, for tests that wait for an election.
+    pub(crate) fn fast_elections(self) -> Self {
+        Self {
+            stable_leader: false,
+            ..self
+        }
     }
 
     /// Disables required approval, so that publishers can write directly in every namespace.
@@ -100,8 +111,8 @@ pub(crate) struct Cluster {
     pub(crate) stranger_key: String,
     settings: Settings,
     binary: PathBuf,
-    network: LoopbackNetwork,
     processes: Vec<Option<Process>>,
+    network: LoopbackNetwork,
     dir: TempDir,
 }
 
@@ -130,7 +141,7 @@ impl Cluster {
             authority: TestCa::new(),
             reader_key: key(),
             stranger_key: key(),
-            network: LoopbackNetwork::random(),
+            network: LoopbackNetwork::reserve(),
             processes: (0..settings.nodes + settings.spares).map(|_| None).collect(),
             settings,
             binary: NODE_BINARY.into(),
@@ -174,7 +185,8 @@ impl Cluster {
     /// Declares namespace `path` as the user `root`, through the Kubernetes object `name`. Returns the log index.
     pub(crate) async fn declare(&self, name: &str, path: &str, roles: &[(Role, &str)]) -> u64 {
         let body = self.stamper.declare(name, path, roles, None);
-        let declared = self.operator_client_for_all().declare_namespace(&body).await;
+        let node_client = self.operator_client_for_all();
+        let declared = retry_transient(async || node_client.declare_namespace(&body).await).await;
         declared.expect("root may declare a namespace").position.index
     }
 
@@ -183,10 +195,10 @@ impl Cluster {
         ApiClient::anonymous(self.http_address(index)).with_key(&self.reader_key)
     }
 
-    /// Builds a request for `/health{rest}` on node `index`.
+    /// Builds a request for `/health{rest}` on node `index`. Like a probe, it is not retried.
     pub(crate) fn health(&self, index: u8, rest: &str) -> HttpRequest {
         let url = format!("http://{}/health{rest}", self.http_address(index));
-        HttpRequest::new(Method::GET, url, None)
+        HttpRequest::new(Method::GET, url, None).once()
     }
 
     pub(crate) fn bootstrap_request(&self) -> InitialiseRequest {
@@ -299,6 +311,9 @@ impl Cluster {
         let launcher = settings.launcher.iter().map(Path::new);
         let words: Vec<_> = launcher.chain([self.binary.as_path()]).collect();
         let mut command = Command::new(words[0]);
+        if settings.stable_leader {
+            command.env("CONFMAN_ELECTION_TIMEOUT_MILLISECONDS", "3000");
+        }
         command
             .args(&words[1..])
             .arg("run")
@@ -365,12 +380,16 @@ impl Cluster {
 
     /// Waits for a leader and returns its index.
     pub(crate) async fn leader(&self) -> u8 {
+        self.leader_and_term().await.0
+    }
+
+    pub(crate) async fn leader_and_term(&self) -> (u8, u64) {
         eventually("a node leads", async || {
             for index in self.running_nodes() {
                 if let Ok(status) = self.status(index).await
                     && status.role == MemberRole::Leader
                 {
-                    return Ok(index);
+                    return Ok((index, status.term));
                 }
             }
             Err("no leader")

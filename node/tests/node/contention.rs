@@ -7,25 +7,13 @@ use crate::http::HttpResponse;
 use crate::writing::DevNode;
 
 const WRITERS: usize = 64;
-const MAX_RETRIES: usize = 10;
 
 /// Runs `WRITERS` concurrent writers under `schema`, each putting its number at `key(number)`. Returns the responses.
 async fn write_concurrently(schema: Value, key: impl Fn(usize) -> String) -> Vec<HttpResponse> {
     let dev = DevNode::start().await;
     dev.create_namespace("/busy", json!({"schema": {"inline": schema.to_string()}}))
         .await;
-    let write = async |number| {
-        let path = format!("/config/busy/{}", key(number));
-        let mut response = dev.api.put(&path, number).await;
-        // On a busy machine, a write can wait too long for its turn to be validated, or be overtaken until its
-        // deadline. Nothing is written then.
-        for _ in 0..MAX_RETRIES {
-            if response.status == 503 || (response.status == 409 && response.text.contains("verdictOutdated")) {
-                response = dev.api.put(&path, number).await;
-            }
-        }
-        response
-    };
+    let write = async |number| dev.api.put(&format!("/config/busy/{}", key(number)), number).await;
     join_all((0..WRITERS).map(write)).await
 }
 

@@ -11,16 +11,17 @@ use confman_store::codec::wire;
 use confman_store::types::{SnapshotMeta, StoredMembership, Vote};
 use confman_store::{SnapshotFile, SnapshotManifest};
 use futures::StreamExt as _;
+use futures::future::join_all;
 
 use crate::catch_up;
 use crate::cluster::{Cluster, Settings};
 use crate::http::ApiClient;
 use crate::renewal::{peer_clients, raft_node_id};
-use crate::workflow::{declare_apps, publish, publish_via_any_node, read_value};
+use crate::workflow::{APPS, declare_apps, publish, publish_via_any_node, read_value};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_and_writes_continue_after_leader_crash() {
-    let mut cluster = Cluster::running(Settings::nodes(3)).await;
+    let mut cluster = Cluster::running(Settings::nodes(3).fast_elections()).await;
     declare_apps(&cluster).await;
     let index = publish_via_any_node(&cluster, "request-1", "colour", "\"blue\"").await;
     let leader = cluster.leader().await;
@@ -71,6 +72,8 @@ async fn leader_transfers_leadership_on_sigterm() {
     cluster.kill(leader);
     // After a leadership transfer, the next write succeeds without a retry.
     let node_client = cluster.operator_client(cluster.running_nodes().next().expect("two nodes run"));
+    let next = cluster.stamper.submit("next", "ada", APPS, "shape", "1");
+    node_client.submit(&next).await.expect("a new leader is ready");
     publish(&cluster, &node_client, "request-1", "colour", "\"red\"").await;
 
     cluster.start_ready(leader).await;
@@ -147,7 +150,7 @@ async fn follower_shutdown_aborts_snapshot_transfer() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn acknowledged_writes_survive_crash_of_all_nodes() {
-    let mut cluster = Cluster::running(Settings::nodes(3)).await;
+    let mut cluster = Cluster::running(Settings::nodes(3).fast_elections()).await;
     declare_apps(&cluster).await;
     let node_client = cluster.operator_client_for_all();
     for number in 0..10 {
@@ -171,7 +174,7 @@ async fn acknowledged_writes_survive_crash_of_all_nodes() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn quorum_loss_rejects_writes_but_serves_stale_reads() {
-    let mut cluster = Cluster::running(Settings::nodes(3)).await;
+    let mut cluster = Cluster::running(Settings::nodes(3).fast_elections()).await;
     declare_apps(&cluster).await;
     publish_via_any_node(&cluster, "request-1", "colour", "\"blue\"").await;
     let survivor = cluster.follower().await;
@@ -182,7 +185,7 @@ async fn quorum_loss_rejects_writes_but_serves_stale_reads() {
     let readiness = cluster.health(survivor, "/ready?level=linearizable");
     readiness.retry_until(503, "").await;
     let path = "/config/apps/colour?consistency=linearizable";
-    let problem = cluster.api(survivor).get(path).await.problem();
+    let problem = cluster.api(survivor).get(path).once().await.problem();
     assert_eq!(problem.status, 503, "{problem:?}");
     assert_colour(&cluster, survivor, "stale", "blue").await;
     let alive = cluster.health(survivor, "").await;
@@ -245,25 +248,26 @@ impl WriteLoad {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leader_crash_under_load_loses_no_acknowledged_write() {
-    let mut cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
+    let mut cluster = crate::catch_up::cluster(Settings::nodes(3).fast_elections()).await;
     let load = WriteLoad::new(&cluster);
     let writers: Vec<_> = (0..8).map(|writer| tokio::spawn(load.clone().write(writer))).collect();
     load.wait_for(100).await;
     // Look the leader up now, since it may have changed under load, and kill it with writes in flight.
-    let leader = cluster.leader().await;
-    let term = cluster.status(leader).await.expect("the status is served").term;
+    let (leader, term) = cluster.leader_and_term().await;
     cluster.kill(leader);
     // Wait for more writes than could have been in flight, to prove that the survivors make progress.
     let acknowledged = load.acknowledged.load(Ordering::Relaxed);
     load.wait_for(acknowledged + 100).await;
     load.stop.store(true, Ordering::Relaxed);
-    let survivor = cluster.leader().await;
-    let status = cluster.status(survivor).await.expect("the status is served");
-    assert!(status.term > term, "it was the leader that died");
+    let responses = join_all(writers).await;
+    let (survivor, new_term) = cluster.leader_and_term().await;
+    assert!(new_term > term, "it was the leader that died");
 
-    for writer in writers {
-        for (key, status) in writer.await.expect("the writer ends") {
-            let value = read_value(&cluster, survivor, &key, "linearizable").await;
+    // After one linearizable read, the node's own state has every write that ended before it.
+    read_value(&cluster, survivor, "w0-0", "linearizable").await;
+    for responses in responses {
+        for (key, status) in responses.expect("the writer ends") {
+            let value = read_value(&cluster, survivor, &key, "stale").await;
             let written = Some(format!("\"{key}\""));
             match status {
                 Some(200) => assert_eq!(value, written, "{key} was acknowledged"),
@@ -277,7 +281,7 @@ async fn leader_crash_under_load_loses_no_acknowledged_write() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn writes_to_hung_leader_return_after_new_election() {
-    let mut cluster = catch_up::cluster(Settings::nodes(3)).await;
+    let mut cluster = catch_up::cluster(Settings::nodes(3).fast_elections()).await;
     let leader = cluster.leader().await;
     let (connected, fresh) = ((leader + 1) % 3, (leader + 2) % 3);
     cluster.kill(fresh);

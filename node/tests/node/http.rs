@@ -3,11 +3,11 @@
 use std::fmt::Display;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use confman_api::client::{Client, ClientOptions, Credential};
+use confman_api::client::{Client, ClientError, ClientOptions, Credential};
 use confman_api::problem::{Problem, ProblemType};
-use confman_launcher::wait::eventually;
+use confman_launcher::wait::{DEADLINE, eventually};
 use futures::future::BoxFuture;
 use reqwest::Method;
 use reqwest::header::HeaderMap;
@@ -16,6 +16,8 @@ use serde_json::{Value, json};
 
 use crate::bodies::request_path;
 use crate::certificates::tls_client;
+
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 #[derive(Debug)]
 pub(crate) struct HttpResponse {
@@ -152,7 +154,8 @@ impl ApiClient {
     }
 }
 
-/// A request builder. Awaiting it sends the request and panics on a transport error.
+/// A request builder. Awaiting it sends the request, retries what any client may retry, and panics on a transport
+/// error.
 #[derive(Clone)]
 #[must_use]
 pub(crate) struct HttpRequest {
@@ -160,6 +163,7 @@ pub(crate) struct HttpRequest {
     url: String,
     headers: Vec<(&'static str, String)>,
     body: Option<Vec<u8>>,
+    is_retried: bool,
 }
 
 impl IntoFuture for HttpRequest {
@@ -167,7 +171,16 @@ impl IntoFuture for HttpRequest {
     type IntoFuture = BoxFuture<'static, HttpResponse>;
 
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(async { self.send().await.expect("an answer") })
+        Box::pin(async move {
+            let deadline = Instant::now() + DEADLINE;
+            loop {
+                let response = self.clone().send().await.expect("an answer");
+                if !self.should_retry(&response) || Instant::now() > deadline {
+                    return response;
+                }
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+        })
     }
 }
 
@@ -178,6 +191,32 @@ impl HttpRequest {
             url: url.into(),
             headers: key.iter().map(|key| ("x-api-key", (*key).to_owned())).collect(),
             body: None,
+            is_retried: true,
+        }
+    }
+
+    /// Returns the first response, for tests of unavailability itself.
+    pub(crate) fn once(mut self) -> Self {
+        self.is_retried = false;
+        self
+    }
+
+    /// Whether a busy machine can cause `response`, and a second attempt cannot apply a change twice.
+    fn should_retry(&self, response: &HttpResponse) -> bool {
+        if !self.is_retried || !matches!(response.status, 409 | 503 | 504) {
+            return false;
+        }
+        let problem = serde_json::from_str::<Problem>(&response.text).ok();
+        match problem.and_then(|problem| problem.kind()) {
+            Some(ProblemType::NoLeader | ProblemType::Overloaded) => true,
+            Some(ProblemType::TooStale) => self.url.contains("consistency=linearizable"),
+            // Writing a value that a key already has changes nothing.
+            Some(ProblemType::OutcomeUnknown) => {
+                let is_conditional = self.headers.iter().any(|(name, _)| name.starts_with("if-"));
+                self.method == Method::PUT && self.url.contains("/api/v1/config/") && !is_conditional
+            }
+            // Other writes overtook this one until its deadline.
+            _ => response.status == 409 && response.text.contains("verdictOutdated"),
         }
     }
 
@@ -198,7 +237,7 @@ impl HttpRequest {
     /// Resends the request until the response has `status` and contains `text`.
     pub(crate) async fn retry_until(self, status: u16, text: &str) -> HttpResponse {
         eventually(&format!("{} is answered with {status} {text}", self.url), async || {
-            let response = self.clone().await;
+            let response = self.clone().once().await;
             let is_expected = response.status == status && response.text.contains(text);
             if is_expected { Ok(response) } else { Err(response) }
         })
@@ -254,6 +293,17 @@ pub(crate) fn typed_client(urls: &[String], key: &str, timeout: Duration) -> Cli
         timeout,
     };
     Client::new(&options).expect("the client can be built")
+}
+
+/// Repeats a call of a typed client while its error is transient. The call must be idempotent.
+pub(crate) async fn retry_transient<T>(
+    mut call: impl AsyncFnMut() -> Result<T, ClientError>,
+) -> Result<T, ClientError> {
+    eventually("the cluster is available", async || match call().await {
+        Err(error) if error.is_transient() => Err(error),
+        result => Ok(result),
+    })
+    .await
 }
 
 /// Sends `bytes` verbatim and reads until the server closes the connection.

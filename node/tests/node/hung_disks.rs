@@ -62,7 +62,7 @@ async fn wait_unready(cluster: &Cluster, node: u8) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leader_with_hung_disk_sheds_writes_and_is_replaced() {
-    let mut cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
+    let mut cluster = crate::catch_up::cluster(Settings::nodes(3).fast_elections()).await;
     let leader = cluster.leader().await;
     let disk = HungDisk::attach(&mut cluster, leader).await;
     // The followers commit entries that the leader has only queued in memory.
@@ -83,7 +83,7 @@ async fn leader_with_hung_disk_sheds_writes_and_is_replaced() {
     // The old leader cannot even persist that it has stepped down.
     wait_unready(&cluster, leader).await;
     let path = "/config/apps/colour?consistency=linearizable";
-    let read = cluster.api(leader).get(path).await;
+    let read = cluster.api(leader).get(path).once().await;
     assert_eq!(read.status, 503, "it does not know of the last write: {}", read.text);
 
     disk.release().await;
@@ -93,7 +93,7 @@ async fn leader_with_hung_disk_sheds_writes_and_is_replaced() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn follower_with_hung_disk_is_unready_despite_leader_change() {
-    let mut cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
+    let mut cluster = crate::catch_up::cluster(Settings::nodes(3).fast_elections()).await;
     let leader = cluster.leader().await;
     let (next, hung) = ((leader + 1) % 3, (leader + 2) % 3);
     let disk = HungDisk::attach(&mut cluster, hung).await;
@@ -111,7 +111,7 @@ async fn follower_with_hung_disk_is_unready_despite_leader_change() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_continue_when_every_disk_hangs() {
-    let mut cluster = crate::catch_up::cluster(Settings::nodes(3)).await;
+    let mut cluster = crate::catch_up::cluster(Settings::nodes(3).fast_elections()).await;
     let leader = cluster.leader().await;
     wait_written(&cluster, leader, "colour", "blue").await;
     let mut disks = Vec::new();

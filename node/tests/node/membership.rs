@@ -96,7 +96,9 @@ impl BackgroundWriter {
 
 pub(crate) async fn assert_reads(cluster: &Cluster, node: u8, keys: usize) {
     for key in 0..keys {
-        let path = format!("/config/key-{key}?consistency=linearizable");
+        // After one linearizable read, the node's own state has every write that ended before it.
+        let consistency = if key == 0 { "linearizable" } else { "stale" };
+        let path = format!("/config/key-{key}?consistency={consistency}");
         let response = cluster.api(node).get(&path).await;
         assert_eq!(response.status, 200, "key-{key} on node {node}: {}", response.text);
         assert_eq!(response.json()["value"], 1, "key-{key} on node {node}");
@@ -194,7 +196,7 @@ async fn removed_member_cannot_rejoin_from_pre_join_volume() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_rejoins_after_first_join_lost_quorum() {
-    let mut cluster = start_admin_cluster(Settings::nodes(3).with_spares(1)).await;
+    let mut cluster = start_admin_cluster(Settings::nodes(3).fast_elections().with_spares(1)).await;
     let leader = cluster.leader().await;
     cluster.start_node(3);
     eventually("the spare node answers", async || cluster.status(3).await).await;

@@ -120,7 +120,7 @@ async fn old_volume_cannot_vote_while_peers_are_down() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn restarted_member_may_vote_once_peer_returns() {
-    let mut cluster = start_admin_cluster(Settings::nodes(3).direct_writes()).await;
+    let mut cluster = start_admin_cluster(Settings::nodes(3).fast_elections().direct_writes()).await;
     for every in 0..3 {
         cluster.kill(every);
     }

@@ -34,7 +34,7 @@ async fn write_is_rejected_immediately_when_queue_is_full() {
     }
     assert_eq!(rejected, Some(ProposeError::Overloaded), "after {}", waiting.len());
     let started = Instant::now();
-    let rejected = dev.api.put("/config/colour", "blue").await;
+    let rejected = dev.api.put("/config/colour", "blue").once().await;
     assert_overloaded(&rejected, started.elapsed());
     assert_eq!(dev.api.get("/config/colour").await.status, 404, "reads go on");
     waiting.pop();

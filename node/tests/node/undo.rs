@@ -93,7 +93,7 @@ async fn undo_bypasses_freeze_and_held_request_publishes_afterwards() {
 #[tokio::test(flavor = "multi_thread")]
 async fn new_leader_revalidates_and_publishes_scheduled_requests_once() {
     let tokens = TokenIssuer::new();
-    let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3)).await;
+    let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3).fast_elections()).await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, follower, name));
     ada.put_namespace("/app", json!({})).await;

@@ -75,7 +75,7 @@ async fn assert_no_divergence(cluster: &Cluster) {
 #[ignore = "needs the released binary, which `make upgrades` builds"]
 async fn previous_release_upgrades_and_rolls_back_without_divergence() {
     let (released, release) = released_node();
-    let settings = Settings::nodes(3).direct_writes().early_snapshots();
+    let settings = Settings::nodes(3).fast_elections().direct_writes().early_snapshots();
     let mut cluster = Cluster::prepare(settings);
     cluster.set_binary_and_env(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
     (0..3).for_each(|node| cluster.start_node(node));
@@ -122,7 +122,7 @@ async fn assert_prompt_transfer(cluster: &Cluster, from: u8, to: u8) {
 #[ignore = "needs the released binary, which `make upgrades` builds"]
 async fn previous_release_transfers_leadership_without_waiting_for_a_lease() {
     let (released, _) = released_node();
-    let mut cluster = Cluster::prepare(Settings::nodes(3));
+    let mut cluster = Cluster::prepare(Settings::nodes(3).fast_elections());
     // The longest timeout allowed, so that a slow machine causes no other election.
     cluster.set_binary_and_env(&released, "CONFMAN_ELECTION_TIMEOUT_MILLISECONDS", "10000");
     (0..3).for_each(|node| cluster.start_node(node));
@@ -159,7 +159,7 @@ async fn assert_version_two_rejected(requester: &ApiClient, change_set: &Value) 
 async fn previous_release_accepts_change_sets_after_version_raise() {
     let (released, release) = released_node();
     let tokens = TokenIssuer::new();
-    let mut cluster = Cluster::prepare(Settings::nodes(3).direct_writes().early_snapshots());
+    let mut cluster = Cluster::prepare(Settings::nodes(3).fast_elections().direct_writes().early_snapshots());
     cluster.set_binary_and_env(&released, "CONFMAN_COMPARE_INTERVAL_SECONDS", "1");
     (0..3).for_each(|node| cluster.start_node(node));
     let admins = ["user:corp/ada", "user:corp/bob", "key:reader"];
@@ -218,7 +218,7 @@ async fn upgrade_can_roll_back_until_version_is_raised() {
     let next = PathBuf::from(std::env::var_os(NEXT_BINARY_ENV_VAR).expect("CONFMAN_NEXT_PROGRAM is set"));
     let current = Path::new(NODE_BINARY);
     // Run frequent consistency checks, so that a diverged replica would exit.
-    let settings = Settings::nodes(3).direct_writes().early_snapshots();
+    let settings = Settings::nodes(3).fast_elections().direct_writes().early_snapshots();
     let mut cluster = start_admin_cluster(settings.with_env("CONFMAN_COMPARE_INTERVAL_SECONDS", "1")).await;
     let writer = BackgroundWriter::start(&cluster);
 

@@ -99,7 +99,7 @@ async fn invalid_watch_and_wait_parameters_are_rejected() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn max_age_read_is_rejected_on_stale_node() {
-    let mut cluster = cluster(Settings::nodes(3)).await;
+    let mut cluster = cluster(Settings::nodes(3).fast_elections()).await;
     let index = write(&cluster, 0, "colour", "blue").await;
     let survivor = cluster.follower().await;
     cluster.wait_applied(survivor, index).await;

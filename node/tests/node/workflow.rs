@@ -11,7 +11,7 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 
 use crate::cluster::{Cluster, Settings};
-use crate::http::typed_client;
+use crate::http::{retry_transient, typed_client};
 
 /// Name of the Kubernetes object that declares `/apps`.
 pub(crate) const APPS: &str = "apps";
@@ -36,10 +36,11 @@ pub(crate) async fn publish(
     json: &str,
 ) -> (PublishRequest, u64) {
     let submission = cluster.stamper.submit(id, "ada", APPS, key, json);
-    let submitted = node_client.submit(&submission).await;
+    let submitted = retry_transient(async || node_client.submit(&submission).await).await;
     let request = expect_request(submitted.expect("ada may submit").outcome);
     let review = cluster.stamper.review(&request, "bob", Decision::Approve);
-    let approved = node_client.review(&review).await.expect("bob may approve");
+    let approved = retry_transient(async || node_client.review(&review).await).await;
+    let approved = approved.expect("bob may approve");
     let index = approved.position.index;
     let request = expect_request(approved.outcome);
     assert_eq!(request.state, RequestState::Published);
@@ -64,13 +65,19 @@ pub(crate) fn reader_client(cluster: &Cluster, index: u8) -> Client {
     typed_client(&[url], &cluster.reader_key, std::time::Duration::from_secs(30))
 }
 
-/// Reads `key` in `/apps` from node `index`, as JSON text.
+/// Reads `key` in `/apps` from node `index`, as JSON text. A stale read must succeed at the first attempt.
 pub(crate) async fn read_value(cluster: &Cluster, index: u8, key: &str, consistency: &str) -> Option<String> {
     let namespace = NamespacePath::parse("/apps").expect("a valid path");
     let key = ConfigKey::parse(key).expect("a valid key");
+    let needs_leader = consistency != "stale";
     let consistency = Consistency::parse(consistency).expect("a consistency");
     let client = reader_client(cluster, index).with_consistency(consistency);
-    let value = client.get_value(&namespace, &key).await;
+    let read = async || client.get_value(&namespace, &key).await;
+    let value = if needs_leader {
+        retry_transient(read).await
+    } else {
+        read().await
+    };
     value
         .expect("the read succeeds")
         .map(|view| view.value.get().to_owned())

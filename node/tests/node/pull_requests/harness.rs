@@ -28,7 +28,8 @@ impl Harness {
         let (github, tokens) = (Github::start().await, TokenIssuer::new());
         let secrets = tempfile::tempdir().expect("a temporary directory");
         std::fs::create_dir(secrets.path().join("github")).expect("the directory can be made");
-        let settings = Settings::nodes(nodes).with_env("CONFMAN_FORGE_SECRETS_DIR", secrets.path().to_string_lossy());
+        let settings = Settings::nodes(nodes).fast_elections();
+        let settings = settings.with_env("CONFMAN_FORGE_SECRETS_DIR", secrets.path().to_string_lossy());
         let logins = (1..=ACCOUNTS.len()).map(|id| format!("user:github/{id}"));
         let identity = json!({"issuers": [tokens.issuer()], "aliases": logins.zip(PEOPLE).collect::<Value>(),
             "forges": [{"name": "github", "type": "github", "url": github.url, "caPem": github.ca_pem}]});
