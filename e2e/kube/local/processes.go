@@ -109,6 +109,8 @@ func (c *cluster) environment() []string {
 		"PATH=" + os.Getenv("PATH") + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 		"HOME=" + os.Getenv("HOME"),
 		clusterVariable + "=" + c.folder,
+		// Tests are short of CPU, not of memory, so collect garbage less often.
+		"GOGC=300", "GOMEMLIMIT=1GiB",
 	}
 }
 

@@ -5,17 +5,20 @@ use std::time::{Duration, Instant};
 
 /// The timeout for any wait in a test, generous enough for a slow, busy machine.
 pub const DEADLINE: Duration = Duration::from_secs(90);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Polls `check` until it returns `Ok`. After `timeout`, returns its last error.
+///
+/// The interval grows with the wait, so that polling leaves the CPU to the processes that it waits for.
 pub async fn poll<T, E>(timeout: Duration, mut check: impl AsyncFnMut() -> Result<T, E>) -> Result<T, E> {
-    let deadline = Instant::now() + timeout;
+    let started = Instant::now();
     loop {
         match check().await {
-            Err(_) if Instant::now() < deadline => {}
+            Err(_) if started.elapsed() < timeout => {}
             result => return result,
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
+        tokio::time::sleep((started.elapsed() / 4).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL)).await;
     }
 }
 

@@ -19,11 +19,13 @@ use crate::trust::is_accepted;
 async fn renew(cluster: &Cluster, issuer: &TestCa, trusted: &[&TestCa]) {
     let trusted: String = trusted.iter().map(|authority| authority.certificate()).collect();
     let reload_count = |index: u8| cluster.log(index).matches("a new certificate is in use").count();
+    let counts = [0, 1, 2].map(reload_count);
     for index in 0..3 {
-        let before = reload_count(index);
         let identity = issuer.issue(CertificateRole::Node, &cluster.id, cluster.ip(index));
         let written = identity.write(&cluster.path(&format!("tls-{index}")), &trusted);
         written.expect("the files can be written");
+    }
+    for (index, before) in (0..3).zip(counts) {
         eventually(&format!("node {index} shows its new certificate"), async || {
             let now = reload_count(index);
             (now > before).then_some(()).ok_or(now)

@@ -155,10 +155,11 @@ async fn assert_invalid_fields_denied<K: CustomResourceExt>(world: &World, user:
         cases.push(Case { field, spec });
     }
     assert!(cases.len() > 30, "the definition was understood: {} cases", cases.len());
+    let plural = crd["spec"]["names"]["plural"].as_str().expect("a name");
     let mut wrong = Vec::new();
     for Case { field, spec } in cases {
         let text = json!({"metadata": {"name": "wrong"}, "spec": spec}).to_string();
-        let message = match world.post(user, &K::crd().spec.names.plural, text, "dryRun=All").await {
+        let message = match world.post(user, plural, text, "dryRun=All").await {
             Err(kube::Error::Api(status)) => status.message.clone(),
             other => format!("{other:?}"),
         };

@@ -119,7 +119,9 @@ async fn draining_replica_is_unready_but_still_responds() {
         .expect("a response");
     assert!(response.contains("AdmissionReview"), "{response}");
     replica.task.await.expect("no panic").expect("a clean exit");
-    assert!(TcpStream::connect(replica.webhook).await.is_err(), "the port is closed");
+    // A process that another test is starting holds a copy of the listener for a moment.
+    let is_closed = async || ensure(TcpStream::connect(replica.webhook).await.is_err(), "it is open");
+    eventually("the port is closed", is_closed).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -135,6 +137,7 @@ async fn certificate_renewal_causes_no_failed_requests() {
     let secrets = Api::<Secret>::namespaced(client.clone(), "confman-system");
     secrets.merge("confman-admission-tls", &due).await.expect("it is due");
     let (mut submitted, mut renewed_at) = (0, None);
+    let mut pace = tokio::time::interval(Duration::from_millis(200));
     // Continue until every replica serves the new certificate: each polls every ten seconds, then waits five more.
     while renewed_at.is_none_or(|at: Instant| at.elapsed() < Duration::from_secs(17)) {
         submitted += 1;
@@ -142,5 +145,6 @@ async fn certificate_renewal_causes_no_failed_requests() {
         if renewed_at.is_none() && bundle().await != before {
             renewed_at = Some(Instant::now());
         }
+        pace.tick().await;
     }
 }

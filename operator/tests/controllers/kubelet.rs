@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::world::CLUSTER;
 
-const SYNC_INTERVAL: Duration = Duration::from_millis(50);
+const SYNC_INTERVAL: Duration = Duration::from_millis(200);
 /// Keeps a deleted pod until its node has exited. The API server does that by itself only for pods scheduled to a
 /// machine.
 const RUNNING_FINALIZER: &str = "confman.io/runs";

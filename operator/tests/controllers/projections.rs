@@ -1,6 +1,6 @@
 //! Projections: `ConfigMap`s follow the published values, and manual edits are reverted.
-
-use std::time::{Duration, Instant};
+//!
+//! Every wait ends well before the operator's resync of five minutes, so only its change stream can satisfy one.
 
 use confman_api::internal::Decision;
 use confman_crds::ConfigNamespace;
@@ -11,9 +11,6 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use crate::world::{World, request_for, request_spec};
-
-/// Well below the minutes that polling would take.
-const MAX_LATENCY: Duration = Duration::from_secs(10);
 
 pub(crate) async fn wait_data(world: &World, name: &str, file: &str, text: &str) -> ConfigMap {
     eventually(&format!("{name} holds {text}"), async || {
@@ -37,9 +34,7 @@ async fn config_map_follows_published_values_and_reverts_edits() {
     world.create_payments(projections).await;
     wait_projected(&world, "Projected").await;
     world.publish("first", "v1").await;
-    let began = Instant::now();
     let files = wait_data(&world, "files", "api-version", "v1").await;
-    assert!(began.elapsed() < MAX_LATENCY, "{:?}", began.elapsed());
     wait_data(&world, "whole", "config.json", r#""api-version": "v1""#).await;
     let revision: u64 = files.annotations()["confman.io/revision"].parse().expect("a log index");
     assert!(revision > 0 && files.annotations()["confman.io/digest"].starts_with("sha256:"));
@@ -194,11 +189,10 @@ async fn http_changes_appear_promptly_in_kubernetes() {
     })
     .await;
     submit("size".to_owned()).await;
-    let began = Instant::now();
-    let pending = eventually("every request is counted", async || {
+    eventually("every request is counted", async || {
         let object = world.api::<ConfigNamespace>().must_get("payments").await;
         let status = object.status.unwrap_or_default();
-        ensure(status.pending_requests == Some(open + 1), status).map(|()| began.elapsed())
+        ensure(status.pending_requests == Some(open + 1), status)
     })
     .await;
 
@@ -207,12 +201,5 @@ async fn http_changes_appear_promptly_in_kubernetes() {
     let client = world.operator_client().await;
     let relayed = world.stamper.approval_command(&object, "bob");
     client.review(&relayed).await.expect("bob may approve");
-    let began = Instant::now();
     world.wait_state("by-object", "Published").await;
-    let published = began.elapsed();
-    eprintln!("seen after {pending:?} and {published:?}");
-    assert!(
-        pending < MAX_LATENCY && published < MAX_LATENCY,
-        "{pending:?} {published:?}"
-    );
 }

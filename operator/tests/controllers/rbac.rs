@@ -1,6 +1,7 @@
 //! Gives the operator exactly the RBAC permissions of `manifests/install.yaml`, in a test's own Kubernetes namespace.
 
 use std::path::Path;
+use std::sync::LazyLock;
 
 use confman_operator_testing::api::ApiExt as _;
 use k8s_openapi::api::rbac::v1::{ClusterRole, Role, RoleBinding};
@@ -18,6 +19,17 @@ pub(crate) const SECRET_READER_ROLE: &str = "confman-secret-reader";
 pub(crate) const ROLLOUT_ROLE: &str = "confman-rollout";
 const INSTALL_NAMESPACE: &str = "confman-system";
 
+/// The JSON of each object in the manifest, except for the CRDs, which are large and not needed here.
+static INSTALLED_OBJECTS: LazyLock<Vec<String>> = LazyLock::new(|| {
+    let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");
+    let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
+    serde_yaml::Deserializer::from_str(&text)
+        .map(|document| Value::deserialize(document).expect("an object"))
+        .filter(|object| object["kind"] != "CustomResourceDefinition")
+        .map(|object| object.to_string())
+        .collect()
+});
+
 /// Applies the operator's ServiceAccount and roles, with `namespace` substituted for `confman-system`.
 pub(crate) async fn install(client: &Client, namespace: &str) {
     apply(client, namespace, |object, types| {
@@ -34,10 +46,9 @@ pub(crate) async fn limit_rollouts(client: &Client, namespace: &str) {
 }
 
 async fn apply(client: &Client, namespace: &str, is_wanted: impl Fn(&DynamicObject, &TypeMeta) -> bool) {
-    let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("../manifests/install.yaml");
-    let text = std::fs::read_to_string(manifest).expect("the manifest can be read");
-    for document in serde_yaml::Deserializer::from_str(&text.replace(INSTALL_NAMESPACE, namespace)) {
-        let mut object = DynamicObject::deserialize(document).expect("an object");
+    for json in INSTALLED_OBJECTS.iter() {
+        let json = json.replace(INSTALL_NAMESPACE, namespace);
+        let mut object: DynamicObject = serde_json::from_str(&json).expect("an object");
         let types = object.types.clone().expect("it has a kind");
         if !is_wanted(&object, &types) {
             continue;
