@@ -147,7 +147,12 @@ pub(super) async fn stamp_reviews(
         let (lookup, resource, namespace) = (&admission.lookup, update.resource, &request.namespace);
         if !lookup.is_authorized(user, "govern", resource, namespace, name).await? {
             let username = &user.username;
-            let message = format!("{username} may not govern {name}: the verb `govern` on {resource} is missing");
+            let subject = Principal::from_kubernetes_username(username);
+            let message = format!(
+                "{username} may not govern {name}: the verb `govern` on {resource} is missing. The ClusterRole \
+                 confman-governor has it; a Kubernetes cluster admin grants that with: {}",
+                translate::kubectl::bind_role_command(namespace, "confman-governor", &subject)
+            );
             return Err(Denial::forbidden(message));
         }
         let (cluster, object_uid) = match &update.cluster {

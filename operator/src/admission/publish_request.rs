@@ -1,6 +1,7 @@
 //! Admission for `PublishRequest`: validates and stamps the requester on create, and each new review in the status.
 
 use confman_api::internal::{Decision, RequestState};
+use confman_api::principal::Principal;
 use confman_api::publish_request::spec_digest;
 use confman_api::stamp::{RequesterStatement, ReviewStatement};
 use confman_crds::{PublishRequestSpec, PublishRequestStatus, RequestedBy, Review};
@@ -166,10 +167,13 @@ async fn check_review(
     let is_own_withdraw_or_undo = matches!(decision, Decision::Withdraw | Decision::Undo)
         && requester_username(object) == Some(user.username.as_str());
     if !is_own_withdraw_or_undo && !may_approve.await? {
+        let subject = Principal::from_kubernetes_username(&user.username);
         return Err(Denial::forbidden(format!(
             "{} may not approve for config namespace {config_namespace}: the verb `approve` on \
-             confignamespaces/{config_namespace} is missing",
-            user.username
+             confignamespaces/{config_namespace} is missing. The ClusterRole confman-reviewer has it; a Kubernetes cluster \
+             admin grants that with: {}",
+            user.username,
+            confman_translate::kubectl::bind_role_command(namespace, "confman-reviewer", &subject)
         )));
     }
     Ok(decision)

@@ -5,7 +5,7 @@ use confman_api::client::OperatorClient;
 use confman_api::internal::{Decision, ReviewRequest, ReviewSource};
 use confman_api::principal::Principal;
 use confman_api::projection::PendingGovernance;
-use confman_crds::{GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE, RefusedReview, Review};
+use confman_crds::{RefusedReview, Review};
 use confman_translate as translate;
 use kube::{Resource, ResourceExt as _};
 
@@ -20,18 +20,12 @@ use crate::runtime::signing::StampSigner;
 
 /// Returns a hint with the command by which a user with the `govern` verb gets the object stamped again.
 pub fn restamp_hint<K: Resource<DynamicType = ()>>(object: &K) -> String {
-    // If the annotation already has the restamp value (`again`), setting it changes nothing and admission is not
-    // called. Suggest removing the annotation instead.
-    let change = match object.annotations().get(GOVERNANCE_STAMP_ANNOTATION) {
-        Some(stored) if stored == RESTAMP_VALUE => "-".to_owned(),
-        _ => format!("={RESTAMP_VALUE} --overwrite"),
-    };
-    format!(
-        "To have it stamped in your name: kubectl -n {} annotate {} {} {GOVERNANCE_STAMP_ANNOTATION}{change}",
-        object.namespace().unwrap_or_default(),
-        K::kind(&()).to_lowercase(),
-        object.name_any()
-    )
+    format!("To have it stamped in your name: {}", restamp_command(object))
+}
+
+fn restamp_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
+    let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
+    translate::kubectl::restamp_command(&namespace, &K::kind(&()), &name, object.annotations())
 }
 
 pub fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
@@ -43,13 +37,27 @@ pub fn approve_command<K: Resource<DynamicType = ()>>(object: &K) -> String {
     )
 }
 
-/// Appends the restamp hint to the message of a rejection that only a new stamp can fix.
+/// Appends how to resume to the message of a rejection that applying the manifest again cannot fix.
 pub(crate) fn with_restamp_hint<K: Resource<DynamicType = ()>>(object: &K, mut cause: Cause) -> Cause {
     if matches!(
         cause.reason,
         Reason::InvalidStamp | Reason::StaleGovernanceStamp | Reason::UnknownStampKey | Reason::StampKeyExpired
     ) {
         cause.message = format!("{}. {}", cause.message, restamp_hint(object));
+    } else if cause.reason == Reason::Forbidden {
+        cause.message = format!(
+            "{}. The spec stays in that user's name even if an admin applies it again. To resume, an admin of that path \
+             or a root admin, with the ClusterRole confman-governor here, must read the spec and run: {}",
+            cause.message,
+            restamp_command(object)
+        );
+    } else if cause.reason == Reason::NotDelegated {
+        cause.message = format!(
+            "{}. This object is retried once a root admin has added that entry and another has approved it. For the \
+             commands, run: kubectl confman -n {} doctor",
+            cause.message,
+            object.namespace().unwrap_or_default()
+        );
     }
     cause
 }
@@ -145,6 +153,21 @@ mod tests {
             timeout: Duration::from_secs(1),
         };
         OperatorClient::new(&options).expect("a client")
+    }
+
+    #[test]
+    fn forbidden_spec_says_who_resumes_it_and_how() {
+        let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace",
+            "metadata": {"name": "web", "namespace": "shop"}, "spec": {"clusterRef": {"name": "demo"}, "path": "/teams/web"}});
+        let object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
+        let refusal = Reason::Forbidden.with("user:lead may not change governance in /teams");
+        let Cause { reason, message } = with_restamp_hint(&object, refusal);
+        assert_eq!(reason, Reason::Forbidden);
+        let command = "kubectl -n shop annotate confignamespace web confman.io/governance-stamp=again --overwrite";
+        assert!(
+            message.contains("a root admin") && message.ends_with(command),
+            "{message}"
+        );
     }
 
     #[tokio::test]

@@ -71,7 +71,8 @@ async fn review_requires_approve_verb() {
     let result = world.add_review("dan", "right", json!({})).await;
     assert_denied(
         result,
-        "dan may not approve for config namespace payments: the verb `approve`",
+        "dan may not approve for config namespace payments: the verb `approve` on confignamespaces/payments is missing. \
+         The ClusterRole confman-reviewer has it",
     );
     assert_denied(world.add_review("mallory", "right", json!({})).await, "mallory");
 }

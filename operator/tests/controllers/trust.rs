@@ -106,7 +106,9 @@ async fn request_without_valid_requester_stamp_is_rejected() {
     // A person without the role.
     world.create_request("mallorys", "mallory", "v9").await;
     let message = world.wait_reason("mallorys", "Forbidden").await;
-    assert_eq!(message, "user:mallory may not submit changes in /teams/payments");
+    let expected = "user:mallory may not submit changes in /teams/payments. An admin must add that subject to \
+                    spec.roles.editor of ConfigNamespace payments";
+    assert!(message.starts_with(expected), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -11,6 +11,7 @@ mod cluster;
 pub mod config_set;
 mod identity;
 pub mod inheritance;
+pub mod kubectl;
 pub mod mac;
 mod namespace;
 pub mod pending;

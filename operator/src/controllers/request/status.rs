@@ -51,6 +51,14 @@ pub(super) fn compute_status(
         // A temporary outage does not change the request, so keep the last known state.
         (Plan::Wait(..), _, _) if old.state.is_some() => return None,
         (Plan::Wait(cause), _, _) => cause.reconciling(),
+        (Plan::Submit(_), None, Some(cause)) if cause.reason == Reason::Forbidden => {
+            let (message, name) = (&cause.message, &observed.object.spec.namespace_ref.name);
+            let message = format!(
+                "{message}. An admin must add that subject to spec.roles.editor of ConfigNamespace {name}; the request is \
+                 then retried within five minutes"
+            );
+            Reason::Forbidden.with(message).stalled()
+        }
         (Plan::Stall(cause), _, _) | (Plan::Submit(_) | Plan::Relay(_), None, Some(cause)) => cause.stalled(),
         (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
             copy_from_view(request, &mut next);
