@@ -573,8 +573,8 @@ spec:
                     secretRef:
                       description: |-
                         Secret in the same Kubernetes namespace, labelled `confman.io/use: webhook`. Its entries are `key` (one to four
-                        signing keys, one per line, each `whsec_` followed by base64), `namespace` (the config namespace that may use
-                        the Secret, along with its descendants) and `token` (the value of `{secret}`, if that is used).
+                        signing keys, one per line, each `whsec_` followed by base64), `namespace` (the only config namespace that may
+                        use the Secret) and `token` (the value of `{secret}`, if that is used).
                       properties:
                         name:
                           description: Name of the Secret.

@@ -28,8 +28,8 @@ pub struct Webhook {
     #[garde(length(max = 7))]
     pub events: Vec<WebhookEvent>,
     /// Secret in the same Kubernetes namespace, labelled `confman.io/use: webhook`. Its entries are `key` (one to four
-    /// signing keys, one per line, each `whsec_` followed by base64), `namespace` (the config namespace that may use
-    /// the Secret, along with its descendants) and `token` (the value of `{secret}`, if that is used).
+    /// signing keys, one per line, each `whsec_` followed by base64), `namespace` (the only config namespace that may
+    /// use the Secret) and `token` (the value of `{secret}`, if that is used).
     #[garde(dive)]
     pub secret_ref: WebhookSecretRef,
     /// Also send the events of descendant namespaces. Default: false.
@@ -49,8 +49,8 @@ pub struct Webhook {
 }
 
 /// A webhook's Secret. Its entries are `key` (one to four signing keys, one per line, each `whsec_` followed by
-/// base64), `namespace` (the config namespace that may use the Secret, along with its descendants) and, if the URL or a
-/// header contains `{secret}`, `token`.
+/// base64), `namespace` (the only config namespace that may use the Secret) and, if the URL or a header
+/// contains `{secret}`, `token`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 pub struct WebhookSecretRef {
