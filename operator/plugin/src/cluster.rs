@@ -75,6 +75,11 @@ impl Connection {
     }
 }
 
+pub(crate) fn refers_to(object: &ConfigNamespace, cluster: &ConfmanCluster) -> bool {
+    let ClusterRef { name, namespace } = &object.spec.cluster_ref;
+    *name == cluster.name_any() && namespace.clone().or_else(|| object.namespace()) == cluster.namespace()
+}
+
 /// Parses `NAME` or `NAMESPACE/NAME`.
 fn parse_cluster_ref(text: &str) -> ClusterRef {
     let (namespace, name) = match text.split_once('/') {

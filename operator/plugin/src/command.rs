@@ -13,6 +13,7 @@ mod export;
 mod get;
 mod history;
 mod import;
+mod onboard;
 mod promote;
 mod readers;
 mod render;
@@ -96,7 +97,9 @@ pub(crate) enum Command {
     Ui(ui::Ui),
     /// Show your subject, whether you count as a person, and your roles.
     Whoami,
-    /// Check the installation, your RBAC, admission and identity settings, and suggest fixes.
+    /// Set up a Kubernetes namespace for a team, and move a Deployment from its `ConfigMap`s to Confman.
+    Onboard(onboard::Onboard),
+    /// Check the installation, your access and the objects in the Kubernetes namespace, and suggest fixes.
     Doctor,
 }
 
@@ -119,7 +122,8 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Explain(args) => explain::run(&connection()?, &args).await,
         Command::Watch(args) => watch::run(&connection()?, &args).await,
         Command::Ui(args) => Box::pin(ui::run(connection()?, &args)).await,
-        Command::Doctor => doctor::run(&connection()?).await,
+        Command::Onboard(args) => Box::pin(onboard::run(&connection()?, &args)).await,
+        Command::Doctor => Box::pin(doctor::run(&connection()?)).await,
         // These commands can use several contexts.
         Command::Compare(args) => Box::pin(compare::run(&options, &args)).await,
         Command::Promote(args) => Box::pin(promote::run(&options, &args)).await,

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use anstyle::AnsiColor;
 use confman_api::causes::with_causes;
 
+use crate::rbac;
 use crate::text::sanitize;
 
 /// The category of a failure. Each has its own exit code, so that scripts can distinguish them.
@@ -87,14 +88,11 @@ pub(crate) fn kube_failure(action: &str, error: &kube::Error) -> Failure {
         401 => FailureKind::Rejected.with_message(format!(
             "cannot {action}: the API server rejected your credentials ({message}).\nLog in again; `kubectl auth whoami` must work"
         )),
-        403 if message.contains(r#"resource "pods"#) => FailureKind::Rejected.with_message(format!(
-            "cannot {action}: {message}.\nAsk for the role confman-reach-nodes in the Kubernetes namespace of the cluster, or give the \
-             URL of a node with --url"
-        )),
-        403 if message.contains(" cannot ") => FailureKind::Rejected.with_message(format!(
-            "cannot {action}: {message}.\nAsk for a role: confman-view to read, confman-edit to submit changes, confman-reviewer to \
-             review those of others, confman-governor to review looser governance"
-        )),
+        403 | 422 if let Some(advice) = rbac::refusal_advice(message) => {
+            // The lines after the first list every rule of a role that could not be bound.
+            let refusal = message.lines().next().unwrap_or_default().trim_end_matches(':');
+            FailureKind::Rejected.with_message(format!("cannot {action}: {refusal}.\n{advice}"))
+        }
         404 if message.contains("could not find the requested resource") || message.contains("page not found") => FailureKind::NotFound
             .with_message(format!(
                 "cannot {action}: Confman is not installed in this Kubernetes.\nChoose another one with --context"
@@ -127,6 +125,6 @@ mod tests {
         }
         let server_message =
             r#"publishrequests.confman.io is forbidden: User "ada" cannot list resource "publishrequests""#;
-        assert!(advice(server_message).contains("confman-view to read"));
+        assert!(advice(server_message).contains("the role confman-view"));
     }
 }

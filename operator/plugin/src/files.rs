@@ -1,5 +1,6 @@
-//! Reads the files, directories and `ConfigMap`s that `import` and `render` take their values from.
+//! Reads the files, directories and `ConfigMap`s that `import`, `render` and `onboard` take their values from.
 
+use std::collections::BTreeMap;
 use std::io::Read as _;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -80,10 +81,29 @@ where
     PossibleValuesParser::new(T::VARIANTS.iter().copied()).try_map(|name| name.parse::<T>())
 }
 
-struct LoadedFile {
+pub(crate) struct LoadedFile {
     name: String,
     bytes: Vec<u8>,
     key: Option<String>,
+}
+
+impl LoadedFile {
+    pub(crate) fn from_config_map(name: &str, key: &str, bytes: &[u8]) -> Self {
+        Self {
+            name: format!("configmap/{name}/{key}"),
+            bytes: bytes.to_vec(),
+            key: Some(key.to_owned()),
+        }
+    }
+}
+
+pub(crate) fn import_files(files: &[LoadedFile], options: &options::Options) -> ImportResult {
+    let sources = files.iter().map(|file| SourceFile {
+        name: &file.name,
+        bytes: &file.bytes,
+        key: file.key.as_deref(),
+    });
+    import(&sources.collect::<Vec<_>>(), options)
 }
 
 impl Files {
@@ -107,12 +127,7 @@ impl Files {
         if files.is_empty() {
             print_notice("warning: there are no files to import");
         }
-        let sources = files.iter().map(|file| SourceFile {
-            name: &file.name,
-            bytes: &file.bytes,
-            key: file.key.as_deref(),
-        });
-        let imported = import(&sources.collect::<Vec<_>>(), &self.import_options());
+        let imported = import_files(&files, &self.import_options());
         print_messages(&imported.messages);
         if imported.has_errors() {
             return Err(FailureKind::Usage.with_message("nothing was imported"));
@@ -207,15 +222,17 @@ async fn load_config_map(connection: &Connection, name: &str) -> Result<Vec<Load
     let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
     let what = format!("read ConfigMap {name} in namespace {}", connection.namespace);
     let found = api.get(name).await.map_err(|error| kube_failure(&what, &error))?;
-    let (texts, binary) = (found.data.unwrap_or_default(), found.binary_data.unwrap_or_default());
-    let texts = texts.into_iter().map(|(key, text)| (key, text.into_bytes()));
-    let binary = binary.into_iter().map(|(key, bytes)| (key, bytes.0));
-    let files = texts.chain(binary).map(|(key, bytes)| LoadedFile {
-        name: format!("configmap/{name}/{key}"),
-        bytes,
-        key: Some(key),
-    });
+    let entries = config_map_entries(&found).into_iter();
+    let files = entries.map(|(key, bytes)| LoadedFile::from_config_map(name, key, bytes));
     Ok(files.collect())
+}
+
+/// Returns the entries of both `data` and `binaryData`.
+pub(crate) fn config_map_entries(map: &ConfigMap) -> BTreeMap<&str, &[u8]> {
+    let (texts, binary) = (map.data.iter().flatten(), map.binary_data.iter().flatten());
+    let texts = texts.map(|(key, text)| (key.as_str(), text.as_bytes()));
+    let binary = binary.map(|(key, bytes)| (key.as_str(), bytes.0.as_slice()));
+    texts.chain(binary).collect()
 }
 
 pub(crate) fn print_messages(messages: &[Message]) {
@@ -225,7 +242,7 @@ pub(crate) fn print_messages(messages: &[Message]) {
 }
 
 /// Formats a message as `warning: FILE:LINE: KEY: text`, followed by the flags that would resolve it.
-fn format_message(message: &Message) -> String {
+pub(crate) fn format_message(message: &Message) -> String {
     let file = if message.file == "-" { "(stdin)" } else { &message.file };
     let location = message
         .line

@@ -151,7 +151,15 @@ pub(crate) fn review_rejection(refused: &[RefusedReview], reviews: &[Review], re
     let matches_own =
         |refused: &&RefusedReview| refused.reviewer == reviewer && refused.reviewed_at.as_ref() == given_at;
     let refused = refused.iter().find(matches_own)?;
-    Some(FailureKind::Rejected.with_message(format!("the cluster does not count it: {}", refused.message)))
+    let advice = match refused.reason.as_str() {
+        "Forbidden" => {
+            ".\nReviewing values needs the Confman role publisher, and reviewing governance the role admin. Ask an admin to \
+             add you to spec.roles of the ConfigNamespace, then run this again"
+        }
+        _ => "",
+    };
+    let message = format!("the cluster does not count it: {}{advice}", refused.message);
+    Some(FailureKind::Rejected.with_message(message))
 }
 
 /// Derives the outcome of a review from the status. `steps_before` is the number of steps recorded before the review.
@@ -296,12 +304,12 @@ mod tests {
             let stamp = json!({"username": "bob", "clusterId": "", "objectUid": "", "requester": "ada", "time": time, "keyId": "",
                 "signature": ""});
             let review = json!({"reviewer": "bob", "decision": "Approve", "reviewedDigest": "", "stamp": stamp});
-            let refused = json!({"reviewer": "bob", "decision": "Approve", "reason": "Forbidden",
-                "message": "bob is no publisher", "reviewedAt": "2026-01-02T03:04:05Z"});
+            let refused = json!({"reviewer": "bob", "decision": "Approve", "reason": "NotHuman",
+                "message": "bob is a machine", "reviewedAt": "2026-01-02T03:04:05Z"});
             example(&json!({"state": "PendingReview", "reviews": [review], "refusedReviews": [refused]})).0
         };
         let outcome_at = |time: &str| review_outcome(&at(time), "bob", Decision::Approve, 0);
-        let rejection = FailureKind::Rejected.with_message("the cluster does not count it: bob is no publisher");
+        let rejection = FailureKind::Rejected.with_message("the cluster does not count it: bob is a machine");
         assert_eq!(outcome_at("2026-01-02T03:04:05Z"), ControlFlow::Break(Err(rejection)));
         assert!(
             outcome_at("2026-01-02T03:04:06Z").is_continue(),

@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command};
 use confman_crds::PublishRequest;
+pub(crate) use confman_translate::kubectl::shell_quote;
 use kube::ResourceExt as _;
 
 /// Displays as `kubectl confman` plus the caller's options, which select the same cluster, namespace and user.
@@ -18,11 +19,18 @@ static REPEATED_OPTIONS: OnceLock<Vec<String>> = OnceLock::new();
 tokio::task_local! {
     /// Replaces `--context` while a command works in one of several contexts.
     static CONTEXT: Option<String>;
+    /// Replaces `-n` while a command works in another Kubernetes namespace.
+    static NAMESPACE: String;
 }
 
 /// Runs `work` with `context`, if there is one, in every suggested command.
 pub(crate) async fn with_context<T>(context: Option<String>, work: impl Future<Output = T>) -> T {
     CONTEXT.scope(context, work).await
+}
+
+/// Runs `work` with `-n namespace` in every suggested command.
+pub(crate) async fn with_namespace<T>(namespace: String, work: impl Future<Output = T>) -> T {
+    NAMESPACE.scope(namespace, work).await
 }
 
 /// Returns the context of the enclosing [`with_context`].
@@ -39,6 +47,10 @@ impl fmt::Display for CommandPrefix {
         if let Some(context) = scoped_context() {
             options.retain(|option| !option.starts_with(" --context "));
             options.push(format!(" --context {}", shell_quote(&context)));
+        }
+        if let Ok(namespace) = NAMESPACE.try_with(|namespace| shell_quote(namespace)) {
+            options.retain(|option| !option.starts_with(" -n "));
+            options.insert(0, format!(" -n {namespace}"));
         }
         write!(formatter, "kubectl confman{}", options.concat())
     }
@@ -80,12 +92,4 @@ pub(crate) fn options_to_repeat(command: &Command, matches: &ArgMatches) -> Vec<
         }
     }
     options
-}
-
-pub(crate) fn shell_quote(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:@%+=,".contains(letter);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
 }

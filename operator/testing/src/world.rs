@@ -185,13 +185,23 @@ impl World {
     pub async fn run_operator(&self, nodes: &LocalNodes, unguarded: bool) -> AbortOnDropHandle<anyhow::Result<()>> {
         let operator = "system:serviceaccount:confman-system:confman-operator";
         self.bind_role("confman-cluster-host", &[operator]).await;
+        self.run_operator_for(self, nodes, unguarded).await
+    }
+
+    /// Like [`Self::run_operator`], for objects that refer to the cluster of `host`. It binds no role here.
+    pub async fn run_operator_for(
+        &self,
+        host: &Self,
+        nodes: &LocalNodes,
+        unguarded: bool,
+    ) -> AbortOnDropHandle<anyhow::Result<()>> {
         let args = RunArgs {
             namespace: "confman-system".to_owned(),
             watch_namespace: Some(self.namespace.clone()),
             identity: "one".to_owned(),
             observe_address: ([127, 0, 0, 1], 0).into(),
             unguarded,
-            nodes: vec![nodes.address_overrides(&self.namespace, "demo")],
+            nodes: vec![nodes.address_overrides(&host.namespace, "demo")],
         };
         let config = service_account_config("confman-operator").await;
         let operating = confman_operator::cli::run::run_with_config(config, args, CancellationToken::new());

@@ -1,12 +1,15 @@
-//! `doctor`: checks the installation, the caller's RBAC, admission, identity and inheritance, and suggests a fix for
-//! each problem. It changes nothing apart from logging in.
+//! `doctor`: checks the installation, the caller's RBAC, admission, identity, inheritance and the objects in the
+//! Kubernetes namespace, and suggests a fix for each problem. It changes nothing apart from logging in.
 
 mod admission;
+mod bindings;
 mod finding;
 mod identity;
 mod inheritance;
 mod install;
+mod namespace;
 mod rbac;
+mod workloads;
 
 use confman_crds::ConfmanCluster;
 use serde_json::json;
@@ -22,11 +25,12 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
     let user = KubernetesUser::current(connection).await?;
     let cluster = connection.select_cluster(None).await;
     let found = cluster.as_ref().ok();
-    let (install, rbac, admission, (identity, inheritance)) = tokio::join!(
+    let (install, rbac, admission, (identity, inheritance), namespace) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
-        Box::pin(rbac::check(connection, found)),
+        Box::pin(rbac::check(connection, found, &user)),
         Box::pin(check_admission(connection, found, &user)),
         Box::pin(check_with_nodes(connection, found)),
+        Box::pin(namespace::check(connection, found)),
     );
     let sections = [
         ("Install", install),
@@ -34,6 +38,7 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
         ("Admission", admission),
         ("Identity", identity),
         ("Inheritance", inheritance),
+        ("Namespace", namespace),
     ]
     .map(|(name, checks)| Section { name, checks });
     let findings = sections.iter().flat_map(|section| &section.checks);

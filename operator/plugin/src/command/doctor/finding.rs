@@ -4,6 +4,7 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 
+use crate::conditions;
 use crate::failure::Failure;
 use crate::table::{BOLD, DIM, ERROR, SUCCESS, WARNING};
 use crate::text::sanitize;
@@ -81,8 +82,7 @@ impl Finding {
 }
 
 pub(super) fn find_condition<'c>(cluster: &'c ConfmanCluster, type_: &str) -> Option<&'c Condition> {
-    let conditions = &cluster.status.as_ref()?.conditions;
-    conditions.iter().find(|condition| condition.type_ == type_)
+    conditions::find(&cluster.status.as_ref()?.conditions, type_)
 }
 
 #[derive(Serialize)]

@@ -1,13 +1,12 @@
 //! Checks the CRDs, the operator and admission Deployments, and the cluster's conditions.
 
 use confman_crds::ConfmanCluster;
-use k8s_openapi::api::apps::v1::Deployment;
-use kube::api::ListParams;
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
 
 use super::finding::{Finding, Status, find_condition};
 use crate::connection::Connection;
 use crate::failure::{Failure, kube_failure};
+use crate::installation::{DEPLOYMENTS, list_deployments};
 
 const REQUIRED_CRDS: [&str; 5] = [
     "confmanclusters",
@@ -16,7 +15,6 @@ const REQUIRED_CRDS: [&str; 5] = [
     "publishrequests",
     "confmanlogins",
 ];
-const DEPLOYMENTS: [&str; 2] = ["confman-operator", "confman-admission"];
 /// Condition types and statuses that produce a warning.
 const WARNING_CONDITIONS: [(&str, &str); 5] = [
     ("Paused", "True"),
@@ -53,9 +51,8 @@ async fn check_crds(connection: &Connection) -> Finding {
 }
 
 async fn check_deployments(connection: &Connection) -> Vec<Finding> {
-    let selector = ListParams::default().labels(&format!("app.kubernetes.io/name in ({})", DEPLOYMENTS.join(",")));
-    let found = match Api::<Deployment>::all(connection.client.clone()).list(&selector).await {
-        Ok(list) => list.items,
+    let found = match list_deployments(connection).await {
+        Ok(found) => found,
         Err(kube::Error::Api(status)) if status.code == 403 => {
             let why = "operator and admission pods: you may not list Deployments";
             return vec![Finding::skipped("deployments", why)];

@@ -1,6 +1,8 @@
 //! Checks the caller's RBAC: permissions that the plugin needs, and permissions that would let them bypass approval.
 
+use confman_api::principal::Principal;
 use confman_crds::ConfmanCluster;
+use confman_translate::kubectl::bind_role_command;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
 use kube::api::PostParams;
 use kube::{Api, ResourceExt as _};
@@ -8,9 +10,10 @@ use kube::{Api, ResourceExt as _};
 use super::finding::{Finding, Status};
 use crate::connection::Connection;
 use crate::failure::{Failure, kube_failure};
+use crate::user::KubernetesUser;
 
 /// An RBAC permission: a verb, and a resource written as `RESOURCE[.GROUP][/SUBRESOURCE]`.
-type Permission = (&'static str, &'static str);
+pub(super) type Permission = (&'static str, &'static str);
 
 /// A user task, the permissions it needs, and the `ClusterRole` that grants them.
 struct Requirement {
@@ -64,15 +67,27 @@ const PORT_FORWARD_REQUIREMENT: Requirement = Requirement {
     status_if_missing: Status::Failed,
 };
 
-pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Vec<Finding> {
-    let findings = check_permissions(connection, cluster).await;
+pub(super) async fn check(
+    connection: &Connection,
+    cluster: Option<&ConfmanCluster>,
+    user: &KubernetesUser,
+) -> Vec<Finding> {
+    let findings = check_permissions(connection, cluster, &Principal::from_kubernetes_username(&user.name)).await;
     findings.unwrap_or_else(|failure| vec![Finding::from_failure("rbac", &failure)])
 }
 
-async fn check_permissions(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Result<Vec<Finding>, Failure> {
+async fn check_permissions(
+    connection: &Connection,
+    cluster: Option<&ConfmanCluster>,
+    caller: &Principal,
+) -> Result<Vec<Finding>, Failure> {
     let mut findings = Vec::new();
     for requirement in &NAMESPACE_REQUIREMENTS {
-        findings.push(requirement.check(connection, &connection.namespace, None).await?);
+        findings.push(
+            requirement
+                .check(connection, caller, &connection.namespace, None)
+                .await?,
+        );
     }
     if connection.options.namespace.is_none() && findings.iter().all(|finding| finding.status != Status::Ok) {
         let message = format!(
@@ -90,7 +105,7 @@ async fn check_permissions(connection: &Connection, cluster: Option<&ConfmanClus
     if connection.options.url.is_empty() {
         findings.push(
             PORT_FORWARD_REQUIREMENT
-                .check(connection, &namespace, Some(&pod))
+                .check(connection, caller, &namespace, Some(&pod))
                 .await?,
         );
     }
@@ -110,11 +125,17 @@ async fn check_permissions(connection: &Connection, cluster: Option<&ConfmanClus
 }
 
 impl Requirement {
-    async fn check(&self, connection: &Connection, namespace: &str, name: Option<&str>) -> Result<Finding, Failure> {
+    async fn check(
+        &self,
+        connection: &Connection,
+        caller: &Principal,
+        namespace: &str,
+        name: Option<&str>,
+    ) -> Result<Finding, Failure> {
         let Self { check, task, role, .. } = *self;
         for permission in self.permissions {
             if !is_allowed(connection, *permission, Some(namespace), name).await? {
-                let fix = format!("kubectl -n {namespace} create rolebinding NAME --clusterrole={role} --user=YOU");
+                let fix = bind_role_command(namespace, role, caller);
                 let message = format!("you may not {task} in {namespace}");
                 return Ok(Finding::new(check, self.status_if_missing, message).with_fix(fix));
             }
@@ -123,25 +144,33 @@ impl Requirement {
     }
 }
 
-async fn is_allowed(
-    connection: &Connection,
+pub(super) fn resource_attributes(
     (verb, resource): Permission,
     namespace: Option<&str>,
     name: Option<&str>,
-) -> Result<bool, Failure> {
+) -> ResourceAttributes {
     let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
     let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
+    ResourceAttributes {
+        verb: Some(verb.to_owned()),
+        group: Some(group.to_owned()),
+        resource: Some(resource.to_owned()),
+        subresource: Some(subresource.to_owned()),
+        namespace: namespace.map(str::to_owned),
+        name: name.map(str::to_owned),
+        ..ResourceAttributes::default()
+    }
+}
+
+async fn is_allowed(
+    connection: &Connection,
+    permission: Permission,
+    namespace: Option<&str>,
+    name: Option<&str>,
+) -> Result<bool, Failure> {
     let review = SelfSubjectAccessReview {
         spec: SelfSubjectAccessReviewSpec {
-            resource_attributes: Some(ResourceAttributes {
-                verb: Some(verb.to_owned()),
-                group: Some(group.to_owned()),
-                resource: Some(resource.to_owned()),
-                subresource: Some(subresource.to_owned()),
-                namespace: namespace.map(str::to_owned),
-                name: name.map(str::to_owned),
-                ..ResourceAttributes::default()
-            }),
+            resource_attributes: Some(resource_attributes(permission, namespace, name)),
             non_resource_attributes: None,
         },
         ..SelfSubjectAccessReview::default()

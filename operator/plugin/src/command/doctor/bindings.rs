@@ -1,0 +1,171 @@
+//! Checks that the operator, and the subjects of Confman roles, have the Kubernetes roles that the `ConfigNamespace`s
+//! need. It asks the API server, so a permission counts whichever binding grants it.
+
+use std::collections::BTreeMap;
+
+use confman_api::access::Role;
+use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
+use confman_crds::ConfigNamespace;
+use confman_translate::kubectl::bind_role_command;
+use futures::{StreamExt as _, TryStreamExt as _};
+use k8s_openapi::api::authorization::v1::{LocalSubjectAccessReview, SubjectAccessReviewSpec};
+use kube::api::PostParams;
+use kube::{Api, ResourceExt as _};
+
+use super::finding::{Finding, Status};
+use super::rbac::{Permission, resource_attributes};
+use crate::connection::Connection;
+use crate::failure::kube_failure;
+use crate::installation;
+use crate::rbac::{PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE, TEAM_ROLES};
+
+const CONCURRENT_REVIEWS: usize = 8;
+
+/// For each subject and `ClusterRole`: a permission that shows whether they have it, and the object's name if any.
+type Needs = BTreeMap<(Principal, &'static str), (Permission, Option<String>)>;
+
+pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) -> Vec<Finding> {
+    let operator_namespaces = installation::operator_namespaces(connection).await;
+    let operator_namespace = match operator_namespaces.as_slice() {
+        [only] => Some(only.as_str()),
+        _ => None,
+    };
+    let operator = Principal::from_kubernetes_username(&format!(
+        "system:serviceaccount:{}:{}",
+        operator_namespace.unwrap_or(installation::DEFAULT_NAMESPACE),
+        installation::OPERATOR
+    ));
+    let reviews = needs(objects, &operator)
+        .into_iter()
+        .map(async |((subject, role), (permission, name))| {
+            let allowed = is_allowed(connection, &subject, permission, name.as_deref()).await;
+            allowed.map(|allowed| (!allowed).then_some((subject, role)))
+        });
+    let missing: Vec<_> = match futures::stream::iter(reviews)
+        .buffered(CONCURRENT_REVIEWS)
+        .try_collect()
+        .await
+    {
+        Ok(missing) => missing,
+        Err(kube::Error::Api(status)) if status.code == 403 => {
+            let why = "roles of the team and the operator: only the Kubernetes namespace's admins can check them";
+            return vec![Finding::skipped("bindings", why)];
+        }
+        Err(error) => {
+            return vec![Finding::from_failure(
+                "bindings",
+                &kube_failure("check the roles", &error),
+            )];
+        }
+    };
+    let findings = missing.into_iter().flatten().map(|(subject, role)| {
+        let (status, caveat) = match (subject == operator, operator_namespace) {
+            (true, Some(_)) => (Status::Failed, ""),
+            (true, None) => (Status::Warning, ", if that is the operator"),
+            (false, _) if subject.kind == PrincipalKind::User => (Status::Warning, ", unless a group of theirs has it"),
+            (false, _) => (Status::Warning, ""),
+        };
+        let command = bind_role_command(&connection.namespace, role, &subject);
+        Finding::new("bindings", status, format!("{subject} lacks {role}{caveat}"))
+            .with_fix(format!("a Kubernetes cluster admin runs: {command}"))
+    });
+    let mut findings: Vec<_> = findings.collect();
+    if findings.is_empty() {
+        findings.push(Finding::ok(
+            "bindings",
+            "the team and the operator have their Kubernetes roles",
+        ));
+    }
+    findings
+}
+
+fn needs(objects: &[ConfigNamespace], operator: &Principal) -> Needs {
+    let mut needs = Needs::new();
+    for object in objects {
+        let spec = &object.spec;
+        let mut need = |role, permission, name| {
+            needs.entry((operator.clone(), role)).or_insert((permission, name));
+        };
+        if !spec.projections.is_empty() {
+            need(PROJECTOR_ROLE, ("create", "configmaps"), None);
+        }
+        if let Some(reference) = spec.schema.as_ref().and_then(|it| it.config_map_ref.as_ref()) {
+            need(PROJECTOR_ROLE, ("get", "configmaps"), Some(reference.name.clone()));
+        }
+        if spec.projections.iter().any(|it| it.rollout.is_some()) {
+            need(ROLLOUT_ROLE, ("patch", "deployments.apps"), None);
+        }
+        if spec.watch.as_ref().is_some_and(|it| !it.workloads.is_empty()) {
+            need(ROLLOUT_ROLE, ("get", "deployments.apps"), None);
+        }
+        for webhook in &spec.webhooks {
+            need(
+                SECRET_READER_ROLE,
+                ("get", "secrets"),
+                Some(webhook.secret_ref.name.clone()),
+            );
+        }
+        for (held, subject) in kubernetes_subjects(object) {
+            for (minimum, role) in TEAM_ROLES.into_iter().filter(|(minimum, _)| held >= *minimum) {
+                let proof = match minimum {
+                    Role::Viewer | Role::Editor => (("create", "publishrequests.confman.io"), None),
+                    Role::Publisher => (("approve", "confignamespaces.confman.io"), Some(object.name_any())),
+                    Role::Admin => (("govern", "confignamespaces.confman.io"), Some(object.name_any())),
+                };
+                // Machines do not review.
+                if minimum != Role::Publisher || subject.kind != PrincipalKind::ServiceAccount {
+                    needs.entry((subject.clone(), role)).or_insert(proof);
+                }
+            }
+        }
+    }
+    needs
+}
+
+/// Returns the subjects of `spec.roles` that write through Kubernetes. Viewers may read over HTTP alone.
+fn kubernetes_subjects(object: &ConfigNamespace) -> impl Iterator<Item = (Role, Principal)> {
+    let lists = object.spec.roles.iter().flat_map(|roles| {
+        [
+            (Role::Editor, &roles.editor),
+            (Role::Publisher, &roles.publisher),
+            (Role::Admin, &roles.admin),
+        ]
+    });
+    lists
+        .flat_map(|(role, subjects)| {
+            subjects
+                .iter()
+                .filter_map(move |it| Some((role, Principal::parse(it).ok()?)))
+        })
+        .filter(|(_, subject)| subject.kind != PrincipalKind::ApiKey && subject.realm == KUBERNETES_REALM)
+}
+
+async fn is_allowed(
+    connection: &Connection,
+    subject: &Principal,
+    permission: Permission,
+    name: Option<&str>,
+) -> kube::Result<bool> {
+    let mut groups = vec!["system:authenticated".to_owned()];
+    let user = match subject.kind {
+        PrincipalKind::Group => {
+            groups.push(subject.name.clone());
+            None
+        }
+        PrincipalKind::ServiceAccount => Some(format!("system:serviceaccount:{}", subject.name.replacen('/', ":", 1))),
+        PrincipalKind::User | PrincipalKind::ApiKey => Some(subject.name.clone()),
+    };
+    let mut review = LocalSubjectAccessReview {
+        spec: SubjectAccessReviewSpec {
+            user,
+            groups: Some(groups),
+            resource_attributes: Some(resource_attributes(permission, Some(&connection.namespace), name)),
+            ..SubjectAccessReviewSpec::default()
+        },
+        ..LocalSubjectAccessReview::default()
+    };
+    review.metadata.namespace = Some(connection.namespace.clone());
+    let api = Api::namespaced(connection.client.clone(), &connection.namespace);
+    let response = api.create(&PostParams::default(), &review).await?;
+    Ok(response.status.is_some_and(|status| status.allowed))
+}

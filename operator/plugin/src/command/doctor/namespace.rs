@@ -1,0 +1,140 @@
+//! Checks that the `ConfigNamespace`s and `ConfigSet`s of the Kubernetes namespace have all that they need. An object's
+//! conditions report one obstacle at a time, so these checks also look for those that would come next.
+
+use confman_api::ids::NamespacePath;
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster};
+use kube::ResourceExt as _;
+
+use super::finding::Finding;
+use super::{bindings, workloads};
+use crate::cluster::refers_to;
+use crate::conditions::find_true;
+use crate::connection::Connection;
+use crate::governance::Governed as _;
+use crate::{delegation, stamp};
+
+pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Vec<Finding> {
+    let namespace = &connection.namespace;
+    let Ok(objects) = connection.list::<ConfigNamespace>().await else {
+        return vec![Finding::skipped(
+            "config-namespaces",
+            "you cannot list ConfigNamespaces",
+        )];
+    };
+    if objects.is_empty() {
+        let fix = format!(
+            "a root admin runs: kubectl confman -n {namespace} onboard PATH --editors GROUP --reviewers GROUP \
+             --deployment NAME --apply"
+        );
+        return vec![
+            Finding::warning("config-namespaces", format!("{namespace} has no ConfigNamespace")).with_fix(fix),
+        ];
+    }
+    let mut findings = Vec::new();
+    for object in &objects {
+        let cluster = cluster.filter(|cluster| refers_to(object, cluster));
+        findings.extend(check_delegation(object, cluster));
+        findings.extend(check_stamp(object, cluster));
+        findings.extend(check_status(object));
+    }
+    if findings.is_empty() {
+        let message = format!("no ConfigNamespace in {namespace} is stalled or awaits approval");
+        findings.push(Finding::ok("config-namespaces", message));
+    }
+    findings.extend(bindings::check(connection, &objects).await);
+    findings.extend(workloads::check(connection, &objects).await);
+    let sets = connection.list::<ConfigSet>().await.unwrap_or_default();
+    findings.extend(sets.iter().filter_map(check_config_set));
+    findings
+}
+
+/// `cluster` is `None` if the caller cannot read it.
+fn check_delegation(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Option<Finding> {
+    let (namespace, path) = (object.namespace()?, NamespacePath::parse(&object.spec.path).ok()?);
+    let stalled = find_true(object.governance_state().conditions, "Stalled");
+    let is_refused = stalled.is_some_and(|stalled| stalled.reason == "NotDelegated");
+    let missing = cluster.and_then(|cluster| delegation::patch(cluster, &namespace, &path));
+    let (home, name) = (
+        object.spec.cluster_ref.namespace.as_ref()?,
+        &object.spec.cluster_ref.name,
+    );
+    let approve = format!("kubectl confman -n {home} approve cluster/{name}");
+    let fix = match (missing, cluster) {
+        (Some(missing), _) => format!(
+            "a root admin runs the first command, and another the second:\n  {}\n  {approve}",
+            missing.command()
+        ),
+        (None, _) if !is_refused => return None,
+        (None, Some(cluster)) if cluster.governance_state().pending.is_some() => {
+            format!("another root admin runs: {approve}")
+        }
+        (None, Some(_)) => format!(
+            "the spec has the delegation; see why it is not in effect: kubectl -n {home} describe confmancluster {name}"
+        ),
+        (None, None) => {
+            format!("a root admin runs: kubectl confman -n {namespace} --confman {home}/{name} onboard {path} --apply")
+        }
+    };
+    // A revoked delegation leaves a declared namespace working, and only blocks its next change.
+    let finding = if is_refused || !object.is_applied() {
+        Finding::failed
+    } else {
+        Finding::warning
+    };
+    Some(finding("delegation", format!("{path} is not delegated to {namespace}")).with_fix(fix))
+}
+
+fn check_stamp(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Option<Finding> {
+    let (name, stalled) = (
+        object.name_any(),
+        find_true(object.governance_state().conditions, "Stalled"),
+    );
+    let finding = if let Some(stalled) = stalled.filter(|_| stamp::is_refused(object)) {
+        // The rest of the message repeats the fix.
+        let cause = stalled.message.split(". ").next().unwrap_or_default();
+        Finding::failed("stamp", format!("ConfigNamespace {name}: {cause}"))
+    } else {
+        // The nodes check the delegation first, so a stamp that they will refuse does not show yet.
+        let author =
+            stamp::unaccepted_author(object).filter(|_| stalled.is_some_and(|it| it.reason == "NotDelegated"))?;
+        if cluster.is_some_and(|cluster| author.is_among(&cluster.spec.root_admins)) {
+            return None;
+        }
+        let message = format!(
+            "ConfigNamespace {name} was written by {}, and stalls again unless they are an admin above {}",
+            author.name, object.spec.path
+        );
+        Finding::warning("stamp", message)
+    };
+    Some(finding.with_fix(stamp::renewal_advice(object)))
+}
+
+fn check_status(object: &ConfigNamespace) -> Option<Finding> {
+    let (namespace, name, state) = (object.namespace()?, object.name_any(), object.governance_state());
+    if let Some(pending) = state.pending.filter(|_| state.hold_reason().is_none()) {
+        let message = format!("ConfigNamespace {name} awaits approval: {}", pending.loosens);
+        let fix = format!("another admin runs: kubectl confman -n {namespace} approve namespace/{name}");
+        return Some(Finding::warning("governance", message).with_fix(fix));
+    }
+    let stalled = find_true(state.conditions, "Stalled")?;
+    let is_reported = stalled.reason == "NotDelegated" || stamp::is_refused(object);
+    let message = format!(
+        "ConfigNamespace {name} is stalled ({}): {}",
+        stalled.reason, stalled.message
+    );
+    (!is_reported).then(|| Finding::warning("config-namespaces", message))
+}
+
+fn check_config_set(set: &ConfigSet) -> Option<Finding> {
+    let (namespace, name, status) = (set.namespace()?, set.name_any(), set.status.as_ref()?);
+    if let Some(stalled) = find_true(&status.conditions, "Stalled") {
+        let message = format!("ConfigSet {name} is stalled ({}): {}", stalled.reason, stalled.message);
+        return Some(Finding::warning("config-sets", message));
+    }
+    let request = status.request.as_ref()?;
+    (status.request_state.as_deref() == Some("PendingReview")).then(|| {
+        Finding::warning("config-sets", format!("the values of ConfigSet {name} await approval")).with_fix(format!(
+            "a reviewer runs: kubectl confman -n {namespace} approve {request}"
+        ))
+    })
+}

@@ -1,0 +1,57 @@
+//! `onboard`: sets up a Kubernetes namespace for a team, and moves a Deployment from its `ConfigMap`s to Confman.
+//!
+//! Each run reads the objects involved (`observe`), computes what is missing (`plan`), and prints it (`print`) or writes
+//! it (`apply`). No progress is stored, so any run continues where the last one stopped. The order keeps the
+//! application working throughout:
+//!
+//! ```text
+//! setup                 approvals                   switch
+//! RoleBindings          1. the delegation           1. the Deployment uses the projected ConfigMap
+//! delegation       ──▶  2. the roles, rarely   ──▶  2. the projection gets its rollout
+//! ConfigNamespace       3. the values, which
+//! ConfigSet                are then projected
+//! ```
+//!
+//! The rollout comes last because it holds values back from a workload that does not use its `ConfigMap` yet.
+
+mod apply;
+mod bindings;
+mod checks;
+mod config_namespace;
+mod config_set;
+mod deployment;
+mod input;
+mod observe;
+mod plan;
+mod print;
+mod progress;
+mod sources;
+#[cfg(test)]
+mod tests;
+mod write;
+
+pub(crate) use self::input::Onboard;
+use crate::connection::Connection;
+use crate::failure::{Failure, FailureKind};
+use crate::output::print_notice;
+use crate::text::sanitize;
+
+pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), Failure> {
+    let writes = args.apply || args.approve;
+    if writes && connection.options.output.is_machine_readable() {
+        return Err(FailureKind::Usage.with_message("--apply and --approve print text only; leave out -o"));
+    }
+    let input = Box::pin(observe::input(connection, args)).await?;
+    let state = Box::pin(observe::state(connection, &input)).await?;
+    let mut notes = checks::check_input(&input, &state)?;
+    let plan = plan::plan(&input, &state)?;
+    notes.extend(plan.notes.iter().cloned());
+    for note in notes {
+        print_notice(&sanitize(&format!("note: {note}")));
+    }
+    if writes {
+        Box::pin(apply::run(connection, &input)).await
+    } else {
+        print::run(connection, &input, &state, &plan)
+    }
+}

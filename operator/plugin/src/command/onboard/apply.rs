@@ -1,0 +1,160 @@
+//! `onboard --apply` and `--approve`: writes, approves and waits until the onboarding is done or needs another person.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use super::input::Input;
+use super::plan::{self, Plan};
+use super::progress::{Approval, Step, next_step};
+use super::write::Write;
+use super::{checks, observe};
+use crate::command::decide::{self, DecisionInput};
+use crate::connection::Connection;
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::outcome::Decision;
+use crate::output::{self, Progress};
+use crate::suggestion::{KUBECTL_CONFMAN, with_namespace};
+use crate::text::{comma_separated, sanitize};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Failure> {
+    let (mut progress, mut waiting_since) = (Progress::default(), Instant::now());
+    let (mut has_written, mut may_renew_stamp) = (false, input.args.apply);
+    let (mut approved_digests, mut replaced) = (BTreeSet::new(), BTreeSet::new());
+    loop {
+        let state = Box::pin(observe::state(connection, input)).await?;
+        let plan = plan::plan(input, &state)?;
+        let mut writes = plan.setup.clone();
+        if input.args.approve && !writes.is_empty() {
+            return Err(checks::not_submitted(input));
+        }
+        if may_renew_stamp {
+            writes.extend(checks::renew_stamp(input, &state, &plan)?.map(Write::Patch));
+        }
+        let (mut kind, mut message) = (FailureKind::Timeout, "the objects keep changing".to_owned());
+        if writes.is_empty() {
+            match next_step(input, &state, &plan) {
+                Step::Done => return say(&mut progress, &done_message(input, has_written, &replaced)),
+                Step::Held(why) => return say(&mut progress, &held_message(input, &why)),
+                Step::Approve(approval) if input.args.approve && approved_digests.insert(approval.digest.clone()) => {
+                    progress = Progress::default();
+                    Box::pin(approve(connection, input, &approval)).await?;
+                    (has_written, waiting_since) = (true, Instant::now());
+                    continue;
+                }
+                Step::Approve(approval) => return say(&mut progress, &approvals_message(input, &plan, &approval)),
+                Step::Switch => {
+                    writes.extend(plan.switch.iter().cloned().map(Write::Patch));
+                    replaced.extend(plan.sources);
+                }
+                Step::Stalled(why) if !has_written => return Err(FailureKind::Rejected.with_message(why)),
+                // The status may predate the fix that this run has just written.
+                Step::Stalled(why) => (kind, message) = (FailureKind::Rejected, why),
+                Step::Wait(what) => message = what,
+            }
+        }
+        if writes.is_empty() {
+            progress.update(sanitize(&message));
+        } else {
+            progress = Progress::default();
+            checks::check_authority(input, &writes)?;
+            may_renew_stamp &= !Box::pin(write_all(connection, &writes)).await?;
+            has_written = true;
+        }
+        if waiting_since.elapsed() > input.args.wait.timeout {
+            return Err(kind.with_message(format!(
+                "the onboarding is not finished: {message}.\n`{KUBECTL_CONFMAN} doctor` lists what is missing. Running this \
+                 again continues from here"
+            )));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Tries all writes as dry runs first, so that a refusal leaves nothing half done. Returns false if an object changed
+/// after it was read, in which case the rest must be planned again.
+async fn write_all(connection: &Connection, writes: &[Write]) -> Result<bool, Failure> {
+    for dry_run in [true, false] {
+        for write in writes {
+            let (verb, done) = match write {
+                Write::Create(..) => ("create", "created"),
+                Write::Patch(_) => ("patch", "patched"),
+            };
+            match write.send(&connection.client, dry_run).await {
+                Ok(()) if dry_run => {}
+                Ok(()) => output::write(&format!("{} {done}\n", write.target()))?,
+                // Admission also answers 409, for causes that a retry does not remove.
+                Err(kube::Error::Api(status))
+                    if status.code == 409 && !status.message.contains("admission webhook") =>
+                {
+                    return Ok(false);
+                }
+                Err(error) => return Err(kube_failure(&format!("{verb} {}", write.target()), &error)),
+            }
+        }
+    }
+    Ok(true)
+}
+
+/// Shows the change and prompts, exactly as `approve` does.
+async fn approve(connection: &Connection, input: &Input, approval: &Approval) -> Result<(), Failure> {
+    let mut connection = connection.clone();
+    connection.namespace.clone_from(&approval.namespace);
+    let decision = DecisionInput {
+        decision: Decision::Approve,
+        name: Some(&approval.target),
+        digest: None,
+        prompt: true,
+        comment: None,
+        timeout: input.args.wait.timeout,
+    };
+    let deciding = Box::pin(decide::run_in_kubernetes(&connection, &decision));
+    with_namespace(approval.namespace.clone(), deciding).await
+}
+
+fn say(progress: &mut Progress, text: &str) -> Result<(), Failure> {
+    *progress = Progress::default();
+    output::write(&sanitize(text))
+}
+
+fn approvals_message(input: &Input, plan: &Plan, approval: &Approval) -> String {
+    let mut lines = vec![
+        "Waiting for approval:".to_owned(),
+        format!("  {}", approval.description),
+    ];
+    if plan.awaits_values && !approval.is_for_values {
+        lines.push(format!(
+            "  then the values of ConfigSet {}, by another root admin or one of the team's reviewers",
+            input.name
+        ));
+    }
+    lines.push(
+        match input.args.deployment.as_ref().filter(|_| !plan.sources.is_empty()) {
+            Some(name) => {
+                format!("Deployment {name} is unchanged so far. Another root admin approves and switches it with:")
+            }
+            None => "Another root admin approves with:".to_owned(),
+        },
+    );
+    format!("{}\n  {}\n", lines.join("\n"), input.command("--approve"))
+}
+
+fn held_message(input: &Input, why: &str) -> String {
+    format!("{why}\nAfter that, continue with:\n  {}\n", input.command("--approve"))
+}
+
+fn done_message(input: &Input, has_written: bool, replaced: &BTreeSet<String>) -> String {
+    let (namespace, path) = (&input.namespace, &input.args.path);
+    let unchanged = if has_written { "" } else { "; nothing was changed" };
+    let summary = format!("{path} is onboarded in Kubernetes namespace {namespace}{unchanged}\n");
+    match input.args.deployment.as_ref().filter(|_| !replaced.is_empty()) {
+        Some(name) => format!(
+            "{summary}Deployment {name} restarts with ConfigMap {}. Once its pods are healthy, delete these ConfigMaps \
+             unless something else uses them: {}\n",
+            input.projection_name(),
+            comma_separated(replaced)
+        ),
+        None => summary,
+    }
+}

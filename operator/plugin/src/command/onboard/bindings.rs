@@ -1,0 +1,74 @@
+//! Plans the `RoleBinding`s of the team and the operator. Each is named after its `ClusterRole`.
+
+use confman_api::access::Role;
+use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
+use kube::api::ObjectMeta;
+
+use super::input::Input;
+use crate::failure::{Failure, FailureKind};
+use crate::installation::OPERATOR;
+use crate::rbac::{PROJECTOR_ROLE, ROLLOUT_ROLE, TEAM_ROLES};
+
+const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
+
+/// Returns the `ClusterRole`s to bind, each with at least one subject. The second admin binds nothing.
+pub(super) fn subjects_by_role(input: &Input) -> Vec<(&'static str, Vec<Subject>)> {
+    if input.args.approve {
+        return Vec::new();
+    }
+    let groups = |minimum: Role| {
+        let holders = input.args.groups().filter(move |(role, _)| *role >= minimum);
+        holders.map(|(_, group)| Subject {
+            api_group: Some(RBAC_GROUP.to_owned()),
+            kind: "Group".to_owned(),
+            name: group.to_owned(),
+            namespace: None,
+        })
+    };
+    let operator = Subject {
+        api_group: None,
+        kind: "ServiceAccount".to_owned(),
+        name: OPERATOR.to_owned(),
+        namespace: Some(input.operator_namespace.clone()),
+    };
+    let team = TEAM_ROLES.map(|(minimum, role)| (role, groups(minimum).collect::<Vec<_>>()));
+    let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE].map(|role| (role, vec![operator.clone()]));
+    let all = team.into_iter().chain(operator);
+    all.filter(|(_, subjects)| !subjects.is_empty()).collect()
+}
+
+/// Returns the binding of `role` with `subjects` added to those that it has.
+pub(super) fn desired(
+    input: &Input,
+    role: &str,
+    subjects: Vec<Subject>,
+    existing: Option<&RoleBinding>,
+) -> Result<RoleBinding, Failure> {
+    let role_ref = RoleRef {
+        api_group: RBAC_GROUP.to_owned(),
+        kind: "ClusterRole".to_owned(),
+        name: role.to_owned(),
+    };
+    if let Some(RoleRef { kind, name, .. }) = existing.map(|it| &it.role_ref).filter(|it| **it != role_ref) {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "RoleBinding {role} binds {kind} {name}, not ClusterRole {role}.\nRecreate it under another name, then run this again"
+        )));
+    }
+    let mut all = existing.and_then(|it| it.subjects.clone()).unwrap_or_default();
+    for subject in subjects {
+        let is_same =
+            |it: &Subject| (&it.kind, &it.name, &it.namespace) == (&subject.kind, &subject.name, &subject.namespace);
+        if !all.iter().any(is_same) {
+            all.push(subject);
+        }
+    }
+    Ok(RoleBinding {
+        metadata: ObjectMeta {
+            name: Some(role.to_owned()),
+            namespace: Some(input.namespace.clone()),
+            ..ObjectMeta::default()
+        },
+        role_ref,
+        subjects: Some(all),
+    })
+}

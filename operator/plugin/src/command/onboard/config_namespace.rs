@@ -1,0 +1,115 @@
+//! Plans the `ConfigNamespace`: the team's roles, the projection, and later its rollout.
+
+use confman_api::access::Role;
+use confman_api::principal::Principal;
+use confman_crds::{ConfigNamespace, Projection, ProjectionFormat, Roles, WorkloadKind, WorkloadRef};
+use confman_translate::rollout::resolve_stages;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::input::Input;
+use crate::failure::{Failure, FailureKind};
+use crate::json_patch::{JsonPatch, add, test};
+
+/// Returns `existing`, or a new object, with the team's roles and, if `needs_projection`, the projection.
+pub(super) fn desired(
+    input: &Input,
+    existing: Option<&ConfigNamespace>,
+    needs_projection: bool,
+) -> Result<ConfigNamespace, Failure> {
+    let mut object = match existing {
+        Some(existing) => existing.clone(),
+        None => ConfigNamespace::new(
+            &input.name,
+            parse(json!({"clusterRef": input.cluster_ref(), "path": input.args.path}))?,
+        ),
+    };
+    object.metadata.namespace = Some(input.namespace.clone());
+    for (role, group) in input.args.groups() {
+        grant(object.spec.roles.get_or_insert_default(), role, group);
+    }
+    if !needs_projection {
+        return Ok(object);
+    }
+    let (name, projections) = (input.projection_name(), &mut object.spec.projections);
+    match projections.iter().find(|it| it.config_map_name == name) {
+        None => projections.push(parse(json!({"configMapName": name, "format": "keys"}))?),
+        Some(projection) if projection.format == ProjectionFormat::Keys => {}
+        Some(_) => return Err(unusable_projection(input, "does not have the format keys")),
+    }
+    Ok(object)
+}
+
+/// Gives `role` to `group`, unless it has that or a stronger one.
+fn grant(roles: &mut Roles, role: Role, group: &str) {
+    let subject = Principal::group(group).to_string();
+    let strongest_first = [
+        (Role::Admin, &mut roles.admin),
+        (Role::Publisher, &mut roles.publisher),
+        (Role::Editor, &mut roles.editor),
+    ];
+    for (listed_role, subjects) in strongest_first {
+        if subjects.contains(&subject) {
+            return;
+        }
+        if listed_role == role {
+            subjects.push(subject);
+            return;
+        }
+    }
+}
+
+/// Adds `deployment` to the rollout of the projection in `object`, and returns the same change as a patch. `None` if the
+/// rollout has it.
+pub(super) fn add_to_rollout(
+    input: &Input,
+    object: &mut ConfigNamespace,
+    deployment: &str,
+) -> Result<Option<JsonPatch>, Failure> {
+    let name = input.projection_name();
+    let mut projections = object.spec.projections.iter_mut().enumerate();
+    let Some((index, projection)) = projections.find(|(_, it)| it.config_map_name == name) else {
+        return Ok(None);
+    };
+    let workload = WorkloadRef {
+        kind: WorkloadKind::Deployment,
+        name: deployment.to_owned(),
+    };
+    let (path, stage_index) = (format!("/spec/projections/{index}"), stage_of(index, projection, &name));
+    let change = match &mut projection.rollout {
+        Some(rollout) if rollout.stages.iter().any(|stage| stage.workloads.contains(&workload)) => return Ok(None),
+        Some(rollout) => {
+            let stage = stage_index.and_then(|index| Some((index, rollout.stages.get_mut(index)?)));
+            let (stage_index, stage) =
+                stage.ok_or_else(|| unusable_projection(input, "has no stage that writes it"))?;
+            stage.workloads.push(workload.clone());
+            add(&format!("{path}/rollout/stages/{stage_index}/workloads/-"), workload)
+        }
+        None => {
+            let rollout = json!({"stages": [{"name": "main", "workloads": [workload]}]});
+            projection.rollout = Some(parse(rollout.clone())?);
+            add(&format!("{path}/rollout"), rollout)
+        }
+    };
+    let guard = test(&format!("{path}/configMapName"), name);
+    Ok(JsonPatch::new(object, vec![guard, change]))
+}
+
+/// Returns the index of the stage whose workloads use `config_map`.
+fn stage_of(index: usize, projection: &Projection, config_map: &str) -> Option<usize> {
+    let stages = resolve_stages(index, projection).ok()?;
+    stages.iter().position(|stage| stage.config_map == config_map)
+}
+
+fn unusable_projection(input: &Input, why: &str) -> Failure {
+    FailureKind::Rejected.with_message(format!(
+        "the projection {} of ConfigNamespace {} {why}.\nChange it, or onboard the Deployment under another path",
+        input.projection_name(),
+        input.name
+    ))
+}
+
+fn parse<T: DeserializeOwned>(value: Value) -> Result<T, Failure> {
+    serde_json::from_value(value)
+        .map_err(|error| FailureKind::Runtime.with_message(format!("the ConfigNamespace is not valid: {error}")))
+}

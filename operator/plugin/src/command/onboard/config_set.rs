@@ -1,0 +1,129 @@
+//! Plans the `ConfigSet`. It gains the keys that it lacks, and a value that it has is never changed.
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use confman_crds::{ConfigSet, ConfigSetSpec, NamespaceRef};
+use confman_formats::options::{CredentialPolicy, Options};
+use confman_formats::{Message, Severity};
+use confman_translate::config_set::desired_values;
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use super::input::Input;
+use super::observe::State;
+use super::sources::Sources;
+use crate::failure::{Failure, FailureKind};
+use crate::files::{LoadedFile, config_map_entries, format_message, import_files};
+
+pub(super) fn desired(
+    input: &Input,
+    state: &State,
+    sources: &Sources<'_>,
+    notes: &mut Vec<String>,
+) -> Result<ConfigSet, Failure> {
+    let name = &input.name;
+    let mut set = state.config_set.clone().unwrap_or_else(|| {
+        let spec = ConfigSetSpec {
+            namespace_ref: NamespaceRef { name: name.clone() },
+            ..ConfigSetSpec::default()
+        };
+        ConfigSet::new(name, spec)
+    });
+    set.metadata.namespace = Some(input.namespace.clone());
+    if set.spec.namespace_ref.name != *name {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "ConfigSet {name} belongs to ConfigNamespace {}.\nChoose another name with --name",
+            set.spec.namespace_ref.name
+        )));
+    }
+    let listed = listed_values(&set.spec)?;
+    require_same_values(input, state, sources, &listed)?;
+    let missing = sources.entries.iter().filter(|(key, _)| !listed.contains_key(**key));
+    let mut files = Vec::new();
+    // Values are copied verbatim. The importer only checks them, since it would strip a byte-order mark.
+    for (key, (bytes, map)) in missing {
+        files.push(LoadedFile::from_config_map(&map.name_any(), key, bytes));
+        if let Some(text) = map.data.as_ref().and_then(|data| data.get(*key)) {
+            set.spec.values.insert((*key).to_owned(), json!(text));
+        } else {
+            notes.push(format!(
+                "{key} is binaryData: it goes to spec.binaryValues, and reviewers cannot read it"
+            ));
+            set.spec.binary_values.insert((*key).to_owned(), STANDARD.encode(bytes));
+        }
+    }
+    if !files.is_empty() {
+        check_entries(input, &files, notes)?;
+        listed_values(&set.spec)?;
+        let deployment = input.args.deployment.as_deref().unwrap_or_default();
+        set.spec.reason = Some(format!("Move Deployment {deployment} from its ConfigMaps"));
+    }
+    Ok(set)
+}
+
+fn listed_values(spec: &ConfigSetSpec) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
+    let values = desired_values(spec).map_err(|error| {
+        FailureKind::Usage.with_message(format!(
+            "the values do not fit into a ConfigSet: {error}.\nChoose the ConfigMaps to move with --configmap"
+        ))
+    })?;
+    let values = values.iter();
+    Ok(values
+        .map(|(key, value)| (key.to_string(), value.canonical_bytes().to_vec()))
+        .collect())
+}
+
+/// Fails if moving would change a value, either for the Deployment or for those who already read the path.
+fn require_same_values(
+    input: &Input,
+    state: &State,
+    sources: &Sources<'_>,
+    listed: &BTreeMap<String, Vec<u8>>,
+) -> Result<(), Failure> {
+    let projected = state.config_maps.get(&input.projection_name());
+    let projected = projected.map(config_map_entries).unwrap_or_default();
+    let differing = sources.entries.iter().filter_map(|(key, (bytes, map))| {
+        let (other, place) = match listed.get(*key) {
+            Some(value) => (value.as_slice(), format!("ConfigSet {}", input.name)),
+            None => (*projected.get(key)?, input.args.path.to_string()),
+        };
+        (other != *bytes).then(|| format!("{key} differs between ConfigMap {} and {place}", map.name_any()))
+    });
+    let differing: Vec<_> = differing.collect();
+    if differing.is_empty() {
+        return Ok(());
+    }
+    Err(FailureKind::Rejected.with_message(format!(
+        "{}.\nOnboarding changes no value. Edit either side to match and run this again, or choose another path",
+        differing.join("; ")
+    )))
+}
+
+fn check_entries(input: &Input, files: &[LoadedFile], notes: &mut Vec<String>) -> Result<(), Failure> {
+    let options = Options {
+        credentials: input.args.allow_credentials.then_some(CredentialPolicy::Allow),
+        ..Options::default()
+    };
+    let messages = import_files(files, &options).messages;
+    let has_credential = |message: &Message| message.fixes.iter().any(|fix| fix.option == "credentials");
+    let (errors, others): (Vec<_>, Vec<_>) = messages.into_iter().partition(|it| it.severity == Severity::Error);
+    let advice = if errors.iter().any(has_credential) {
+        "Move credentials to a Secret first, or pass --allow-credentials. --configmap chooses the ConfigMaps to move"
+    } else {
+        "Change these entries, or choose the ConfigMaps to move with --configmap"
+    };
+    // The importer's fixes are flags of `import`, and the caller prints the severity.
+    let describe = |mut message: Message| {
+        message.fixes.clear();
+        let text = format_message(&message);
+        text.split_once(": ").map_or("", |(_, rest)| rest).to_owned()
+    };
+    if errors.is_empty() {
+        notes.extend(others.into_iter().map(describe));
+        return Ok(());
+    }
+    let lines: Vec<_> = errors.into_iter().map(describe).collect();
+    Err(FailureKind::Usage.with_message(format!("{}\n{advice}", lines.join("\n"))))
+}

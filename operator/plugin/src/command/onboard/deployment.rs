@@ -1,0 +1,108 @@
+//! Plans the change to the Deployment: it uses the projected `ConfigMap`, and opts in to the rollout.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_crds::ROLLOUT_OPT_IN_ANNOTATION;
+use k8s_openapi::api::apps::v1::Deployment;
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use super::input::Input;
+use super::sources::Sources;
+use crate::failure::{Failure, FailureKind};
+use crate::files::config_map_entries;
+use crate::json_patch::{JsonPatch, add, set_annotation, test};
+use crate::pod_template::{self, Reference, Usage};
+use crate::text::comma_separated;
+
+/// Labels and annotations by which Helm, Argo CD and Flux mark the objects that they apply.
+const GITOPS_MARKERS: [&str; 4] = [
+    "meta.helm.sh/release-name",
+    "argocd.argoproj.io/tracking-id",
+    "argocd.argoproj.io/instance",
+    "kustomize.toolkit.fluxcd.io/name",
+];
+
+/// `projected_keys` are all keys that the projected `ConfigMap` will have. Returns `None` if nothing is left to change.
+pub(super) fn patch(
+    input: &Input,
+    deployment: &Deployment,
+    sources: &Sources<'_>,
+    projected_keys: &BTreeSet<&str>,
+    notes: &mut Vec<String>,
+) -> Result<Option<JsonPatch>, Failure> {
+    let references = pod_template::config_maps(&json!(deployment));
+    let (target, mut operations) = (input.projection_name(), Vec::new());
+    check_variable_precedence(&references, sources)?;
+    let mut variables = BTreeMap::<&str, BTreeSet<&str>>::new();
+    for reference in &references {
+        let Some(map) = sources.maps.get(&reference.name) else {
+            continue;
+        };
+        let (name_path, keys) = (format!("{}/name", reference.pointer), config_map_entries(map));
+        operations.extend([test(&name_path, &reference.name), add(&name_path, &target)]);
+        match &reference.usage {
+            Usage::AllFiles { volume } if keys.len() < projected_keys.len() => {
+                let items: Vec<_> = keys.keys().map(|key| json!({"key": key, "path": key})).collect();
+                operations.push(add(&format!("{}/items", reference.pointer), items));
+                notes.push(format!(
+                    "volume {volume} gets `items`, so that it keeps exactly the files of ConfigMap {}; list new files there",
+                    reference.name
+                ));
+            }
+            Usage::AllVariables { container, .. } => variables.entry(container).or_default().extend(keys.keys()),
+            Usage::AllFiles { .. } | Usage::NamedKeys => {}
+        }
+    }
+    for (container, keys) in variables.iter().filter(|(_, keys)| keys.len() < projected_keys.len()) {
+        notes.push(format!(
+            "envFrom takes every text key, so container {container} may also get these variables: {}",
+            comma_separated(projected_keys.difference(keys))
+        ));
+    }
+    match deployment.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) {
+        None => operations.push(set_annotation(deployment, ROLLOUT_OPT_IN_ANNOTATION, &input.name)),
+        Some(owner) if *owner == input.name => {}
+        Some(owner) => {
+            return Err(FailureKind::Rejected.with_message(format!(
+                "the Deployment is already rolled out by ConfigNamespace {owner}, and can have only one.\nOnboard it under \
+                 that object's path, or remove its annotation {ROLLOUT_OPT_IN_ANNOTATION}"
+            )));
+        }
+    }
+    if !operations.is_empty() {
+        notes.extend(general_notes(deployment));
+    }
+    Ok(JsonPatch::new(deployment, operations))
+}
+
+/// Fails if `envFrom` has another source between two moved ones. The later of them would get the keys of the earlier,
+/// and so override that source.
+fn check_variable_precedence(references: &[Reference], sources: &Sources<'_>) -> Result<(), Failure> {
+    let mut last_positions = BTreeMap::new();
+    for reference in references.iter().filter(|it| sources.maps.contains_key(&it.name)) {
+        if let Usage::AllVariables { container, position } = &reference.usage
+            && let Some(last) = last_positions.insert(container, *position)
+            && last + 1 != *position
+        {
+            return Err(FailureKind::Rejected.with_message(format!(
+                "envFrom of container {container} has another source between the ConfigMaps to move, and merging them \
+                 could override its variables.\nList these ConfigMaps next to each other, or choose one with --configmap"
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn general_notes(deployment: &Deployment) -> impl Iterator<Item = String> {
+    let secrets = pod_template::secrets(&json!(deployment)).into_iter();
+    let secrets: BTreeSet<_> = secrets.map(|reference| reference.name).collect();
+    let secrets = (!secrets.is_empty()).then(|| format!("Secrets are not read or moved: {}", comma_separated(secrets)));
+    let is_marked =
+        |name: &&str| deployment.labels().contains_key(*name) || deployment.annotations().contains_key(*name);
+    let gitops = GITOPS_MARKERS.iter().any(is_marked).then(|| {
+        "Helm, Argo CD or Flux applies the Deployment, and reverts the switch unless you also make it in the manifest"
+            .to_owned()
+    });
+    secrets.into_iter().chain(gitops)
+}

@@ -1,0 +1,195 @@
+//! Reads what `onboard` plans from.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
+
+use confman_api::access::Role;
+use confman_api::ids::NamespacePath;
+use confman_api::whoami::CredentialKind;
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest};
+use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
+use k8s_openapi::api::rbac::v1::RoleBinding;
+use kube::api::ListParams;
+use kube::{Api, Resource, ResourceExt as _};
+use serde::de::DeserializeOwned;
+use serde_json::json;
+
+use super::bindings;
+use super::input::{ExistingPath, Input, Onboard, parse_name};
+use crate::cluster::refers_to;
+use crate::connection::Connection;
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::nodes::{NodeConnection, collect_pages};
+use crate::output::print_notice;
+use crate::suggestion::shell_quote;
+use crate::user::KubernetesUser;
+use crate::{installation, pod_template};
+
+/// The objects that change during an onboarding.
+pub(super) struct State {
+    pub(super) cluster: ConfmanCluster,
+    pub(super) bindings: Vec<RoleBinding>,
+    pub(super) config_namespace: Option<ConfigNamespace>,
+    pub(super) config_set: Option<ConfigSet>,
+    /// The request for the last edit of the `ConfigSet`.
+    pub(super) request: Option<PublishRequest>,
+    pub(super) deployment: Option<Deployment>,
+    /// The Deployment's `ConfigMap`s and the projected one, as far as they exist.
+    pub(super) config_maps: BTreeMap<String, ConfigMap>,
+}
+
+pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Input, Failure> {
+    require_namespace(connection).await?;
+    let user = KubernetesUser::current(connection).await?;
+    let cluster = connection.select_cluster(None).await?;
+    let all = Api::<ConfigNamespace>::all(connection.client.clone());
+    let objects = match all.list(&ListParams::default()).await {
+        Ok(list) => list.items,
+        Err(_) => connection.list().await?,
+    };
+    let objects = objects.iter().filter(|object| refers_to(object, &cluster));
+    let declared = objects.filter_map(|object| {
+        Some(ExistingPath {
+            path: NamespacePath::parse(&object.spec.path).ok()?,
+            owner: Some((object.namespace()?, object.name_any())),
+        })
+    });
+    let mut existing_paths: Vec<_> = declared.collect();
+    let name = choose_name(args, &connection.namespace, &existing_paths)?;
+    let mut admin_paths = Vec::from_iter(user.is_among(&cluster.spec.root_admins).then(NamespacePath::root));
+    match Box::pin(read_from_nodes(connection, &cluster)).await {
+        Ok((stored, administered)) => {
+            existing_paths.extend(stored);
+            admin_paths.extend(administered);
+        }
+        // Without this list, applying could replace the settings of a namespace that is managed over HTTP.
+        Err(failure) if args.apply => return Err(failure),
+        Err(_) if args.approve => {}
+        Err(_) => print_notice("note: the nodes cannot be read, so the path may already be in use over HTTP"),
+    }
+    Ok(Input {
+        args: args.clone(),
+        namespace: connection.namespace.clone(),
+        name,
+        cluster_name: cluster.name_any(),
+        cluster_namespace: cluster.namespace().unwrap_or_default(),
+        operator_namespace: operator_namespace(connection, args).await?,
+        user,
+        admin_paths,
+        existing_paths,
+    })
+}
+
+pub(super) async fn state(connection: &Connection, input: &Input) -> Result<State, Failure> {
+    let mut state = State {
+        cluster: connection.select_cluster(Some(&input.cluster_ref())).await?,
+        bindings: Vec::new(),
+        config_namespace: find(connection, &input.name).await?,
+        config_set: None,
+        request: None,
+        deployment: None,
+        config_maps: BTreeMap::new(),
+    };
+    for (role, _) in bindings::subjects_by_role(input) {
+        state.bindings.extend(find(connection, role).await?);
+    }
+    let Some(name) = &input.args.deployment else {
+        return Ok(state);
+    };
+    state.deployment = find(connection, name).await?;
+    state.config_set = find(connection, &input.name).await?;
+    if let Some(request) = state
+        .config_set
+        .as_ref()
+        .and_then(|set| set.status.as_ref()?.request.as_ref())
+    {
+        state.request = find(connection, request).await?;
+    }
+    let used = pod_template::config_maps(&json!(state.deployment)).into_iter();
+    let names: BTreeSet<_> = used.map(|it| it.name).chain([input.projection_name()]).collect();
+    // Kubernetes does not validate the name of a volume's ConfigMap, and an invalid one must not reach a URL.
+    for name in names.into_iter().filter(|name| parse_name(name).is_ok()) {
+        if let Some(found) = find(connection, &name).await? {
+            state.config_maps.insert(name, found);
+        }
+    }
+    Ok(state)
+}
+
+async fn find<K>(connection: &Connection, name: &str) -> Result<Option<K>, Failure>
+where
+    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
+{
+    let api = Api::<K>::namespaced(connection.client.clone(), &connection.namespace);
+    let found = api.get_opt(name).await;
+    found.map_err(|error| kube_failure(&format!("read {} {name}", K::kind(&())), &error))
+}
+
+async fn require_namespace(connection: &Connection) -> Result<(), Failure> {
+    let name = &connection.namespace;
+    parse_name(name).map_err(|why| FailureKind::Usage.with_message(format!("-n {}: {why}", shell_quote(name))))?;
+    match Api::<Namespace>::all(connection.client.clone()).get_opt(name).await {
+        Ok(None) => Err(FailureKind::NotFound.with_message(format!(
+            "there is no Kubernetes namespace {name}.\nChoose the team's with -n, or create it: kubectl create namespace {name}"
+        ))),
+        // Not everyone may read Namespaces.
+        Ok(Some(_)) | Err(_) => Ok(()),
+    }
+}
+
+fn choose_name(args: &Onboard, namespace: &str, existing: &[ExistingPath]) -> Result<String, Failure> {
+    let owners = existing.iter().filter(|it| it.path == args.path);
+    let own = owners.flat_map(|it| &it.owner).find(|(owner, _)| owner == namespace);
+    if let Some(name) = args.name.as_ref().or(own.map(|(_, name)| name)) {
+        return Ok(name.clone());
+    }
+    let derived = args.path.segments().last().unwrap_or_default().replace('_', "-");
+    parse_name(&derived)
+        .map_err(|_| FailureKind::Usage.with_message(format!("{derived} cannot name an object; give --name")))
+}
+
+/// Returns the config namespaces that the user may read, and the paths where they are an admin.
+async fn read_from_nodes(
+    connection: &Connection,
+    cluster: &ConfmanCluster,
+) -> Result<(Vec<ExistingPath>, Vec<NamespacePath>), Failure> {
+    let nodes = NodeConnection::for_cluster(connection, cluster, None).await?;
+    let caller = nodes.whoami().await?;
+    let listed = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await;
+    let listed = listed.map_err(|error| nodes.to_failure("list the config namespaces", &error))?;
+    let existing = listed.into_iter().map(|view| ExistingPath {
+        path: view.path,
+        owner: view.managed_by.map(|claim| (claim.kubernetes_namespace, claim.name)),
+    });
+    // Objects are stamped with the Kubernetes user, so the roles of an API key do not count.
+    let is_own = matches!(
+        caller.credential,
+        CredentialKind::KubernetesLogin | CredentialKind::BearerToken
+    );
+    let grants = caller.roles.into_iter().filter(|it| is_own && it.role == Role::Admin);
+    Ok((existing.collect(), grants.map(|it| it.namespace).collect()))
+}
+
+async fn operator_namespace(connection: &Connection, args: &Onboard) -> Result<String, Failure> {
+    if args.approve || args.operator_namespace.is_some() {
+        return Ok(args.operator_namespace.clone().unwrap_or_default());
+    }
+    // The operator's roles are bound to the result, so never choose between candidates.
+    match installation::operator_namespaces(connection).await.as_slice() {
+        [only] => Ok(only.clone()),
+        [] => {
+            let assumed = installation::DEFAULT_NAMESPACE;
+            print_notice(&format!(
+                "note: you see no operator, so it is assumed to run in {assumed}; --operator-namespace changes that"
+            ));
+            Ok(assumed.to_owned())
+        }
+        several => Err(FailureKind::Usage.with_message(format!(
+            "there is a Deployment {} in each of {}.\nName the real one with --operator-namespace",
+            installation::OPERATOR,
+            several.join(", ")
+        ))),
+    }
+}

@@ -1,0 +1,123 @@
+//! Computes everything that an onboarding still lacks. It does no I/O, and only ever adds to what exists.
+
+use std::collections::BTreeSet;
+
+use confman_crds::ConfigSet;
+use k8s_openapi::api::apps::v1::Deployment;
+use kube::ResourceExt as _;
+use serde_json::{Value, json};
+
+use super::input::Input;
+use super::observe::State;
+use super::sources::{self, Sources, is_own_projection};
+use super::write::{Write, manifest};
+use super::{bindings, config_namespace, config_set, deployment};
+use crate::failure::{Failure, FailureKind};
+use crate::files::config_map_entries;
+use crate::json_patch::JsonPatch;
+use crate::{delegation, pod_template};
+
+#[derive(Debug, Default)]
+pub(super) struct Plan {
+    /// The objects of the onboarding, as they are safe to apply now.
+    pub(super) manifests: Vec<Value>,
+    /// The writes that are safe now, in order.
+    pub(super) setup: Vec<Write>,
+    /// The patches of the Deployment and the rollout, in order. They must wait while `awaits_values`.
+    pub(super) switch: Vec<JsonPatch>,
+    /// Whether the projected `ConfigMap` still lacks something that the Deployment reads.
+    pub(super) awaits_values: bool,
+    /// The `ConfigMap`s that the Deployment still uses and will give up.
+    pub(super) sources: Vec<String>,
+    /// Whether the `ConfigNamespace` has settings that the arguments do not explain.
+    pub(super) has_other_settings: bool,
+    pub(super) notes: Vec<String>,
+}
+
+pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
+    let mut plan = Plan::default();
+    for (role, subjects) in bindings::subjects_by_role(input) {
+        let existing = state.bindings.iter().find(|binding| binding.name_any() == role);
+        let desired = bindings::desired(input, role, subjects, existing)?;
+        plan.setup.extend(Write::between(existing, &desired));
+        plan.manifests.push(manifest(&desired));
+    }
+    let delegation = delegation::patch(&state.cluster, &input.namespace, &input.args.path);
+    plan.setup.extend(delegation.map(Write::Patch));
+
+    let moving = find_move(input, state, &mut plan.notes)?;
+    let existing = state.config_namespace.as_ref();
+    let desired = config_namespace::desired(input, existing, moving.is_some())?;
+    plan.has_other_settings = desired.spec != config_namespace::desired(input, None, moving.is_some())?.spec;
+    plan.setup.extend(Write::between(existing, &desired));
+    let Some((workload, sources)) = moving else {
+        plan.manifests.push(manifest(&desired));
+        return Ok(plan);
+    };
+
+    let set = config_set::desired(input, state, &sources, &mut plan.notes)?;
+    let projected = state.config_maps.get(&input.projection_name());
+    let mut keys = listed_keys(&set);
+    keys.extend(projected.map(config_map_entries).unwrap_or_default().keys());
+    let mut with_rollout = desired.clone();
+    plan.switch
+        .extend(deployment::patch(input, workload, &sources, &keys, &mut plan.notes)?);
+    plan.switch.extend(config_namespace::add_to_rollout(
+        input,
+        &mut with_rollout,
+        &workload.name_any(),
+    )?);
+    plan.awaits_values = !projected.is_some_and(|map| sources.are_contained_in(map));
+    plan.sources = sources.names();
+    plan.manifests
+        .push(manifest(if plan.awaits_values { &desired } else { &with_rollout }));
+    // A ConfigSet that was deleted after the switch is not created again without values.
+    if state.config_set.is_some() || !plan.sources.is_empty() {
+        plan.setup.extend(Write::between(state.config_set.as_ref(), &set));
+        plan.manifests.push(manifest(&set));
+    }
+    Ok(plan)
+}
+
+/// Returns the Deployment and the `ConfigMap`s that it has yet to give up. `None` if there is no Deployment to switch.
+fn find_move<'s>(
+    input: &Input,
+    state: &'s State,
+    notes: &mut Vec<String>,
+) -> Result<Option<(&'s Deployment, Sources<'s>)>, Failure> {
+    let Some(name) = &input.args.deployment else {
+        return Ok(None);
+    };
+    let (namespace, target) = (&input.namespace, input.projection_name());
+    let deployment = state.deployment.as_ref().ok_or_else(|| {
+        FailureKind::NotFound.with_message(format!(
+            "there is no Deployment {name} in namespace {namespace}.\n`kubectl -n {namespace} get deployments` lists them; \
+             without --deployment, only the team is set up"
+        ))
+    })?;
+    if state.config_maps.contains_key(&target) && !is_own_projection(input, state, &target) {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "ConfigMap {target} exists, and the projection needs that name.\nRename the ConfigMap, or choose another name with --name"
+        )));
+    }
+    let references = pod_template::config_maps(&json!(deployment));
+    let sources = sources::select(input, state, &references, notes)?;
+    let mut used = references.iter().map(|reference| &reference.name);
+    if !sources.maps.is_empty() || (state.config_maps.contains_key(&target) && used.clone().any(|it| *it == target)) {
+        return Ok(Some((deployment, sources)));
+    }
+    if let Some(projection) = used.find(|it| is_own_projection(input, state, it)) {
+        notes.push(format!("Deployment {name} already uses the projection {projection}"));
+        return Ok(None);
+    }
+    Err(FailureKind::Usage.with_message(format!(
+        "Deployment {name} uses no ConfigMap with values that can move.\nLeave out --deployment to set up only the team"
+    )))
+}
+
+fn listed_keys(set: &ConfigSet) -> BTreeSet<&str> {
+    let spec = &set.spec;
+    let texts = [&spec.json_values, &spec.secret_refs, &spec.binary_values];
+    let keys = spec.values.keys().chain(texts.into_iter().flat_map(|map| map.keys()));
+    keys.map(String::as_str).collect()
+}

@@ -1,0 +1,90 @@
+//! Prints an onboarding for Git. The YAML documents are safe to apply at once. Changes to objects that are defined
+//! elsewhere are comments, because applying a partial manifest would remove their other fields.
+
+use confman_crds::ROLLOUT_OPT_IN_ANNOTATION;
+use confman_translate::text::escape_unprintable;
+use serde_json::{Value, json};
+
+use super::input::Input;
+use super::observe::State;
+use super::plan::Plan;
+use crate::connection::Connection;
+use crate::delegation;
+use crate::failure::Failure;
+use crate::governance::Governed;
+use crate::json_patch::JsonPatch;
+use crate::output::{Format, to_yaml_file, write_raw};
+
+pub(super) fn run(connection: &Connection, input: &Input, state: &State, plan: &Plan) -> Result<(), Failure> {
+    if connection.options.output == Format::Json {
+        return connection.print(&to_json(input, state, plan), String::new);
+    }
+    write_raw(to_yaml(input, state, plan)?.as_bytes())
+}
+
+pub(super) fn to_yaml(input: &Input, state: &State, plan: &Plan) -> Result<String, Failure> {
+    let steps = steps(input, state, plan).into_iter().zip(1..);
+    let lines = steps.flat_map(|((text, commands), number)| {
+        let commands = commands.into_iter().map(|command| format!("     {command}"));
+        std::iter::once(format!("{number}. {text}")).chain(commands)
+    });
+    let mut parts: Vec<_> = lines.map(|line| format!("# {}\n", escape_unprintable(&line))).collect();
+    for manifest in &plan.manifests {
+        parts.push(format!("---\n{}", to_yaml_file(manifest)?));
+    }
+    Ok(parts.concat())
+}
+
+fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
+    let describe = |patch: &JsonPatch, is_due: bool| {
+        json!({"kind": patch.resource.kind, "namespace": patch.namespace, "name": patch.name,
+            "operations": patch.operations, "due": is_due})
+    };
+    let delegation = delegation::patch(&state.cluster, &input.namespace, &input.args.path);
+    let delegation = delegation.iter().map(|patch| describe(patch, true));
+    let switch = remaining_switch(plan).map(|patch| describe(patch, !plan.awaits_values));
+    json!({"manifests": plan.manifests, "patches": delegation.chain(switch).collect::<Vec<_>>()})
+}
+
+/// Once the values are projected, the manifest of the `ConfigNamespace` includes the rollout.
+fn remaining_switch(plan: &Plan) -> impl Iterator<Item = &JsonPatch> {
+    let patches = plan.switch.iter();
+    patches.filter(|patch| plan.awaits_values || patch.resource.kind != "ConfigNamespace")
+}
+
+/// Returns who must do what, in order, each with its commands.
+fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)> {
+    let (namespace, name, path) = (&input.namespace, &input.name, &input.args.path);
+    let (cluster_namespace, cluster, target) = (&input.cluster_namespace, &input.cluster_name, input.projection_name());
+    let mut steps = Vec::new();
+    let delegation = delegation::patch(&state.cluster, namespace, path);
+    if let Some(patch) = &delegation {
+        let text = format!("A root admin delegates {path} to {namespace} in spec.delegations of the ConfmanCluster:");
+        steps.push((text, vec![patch.command()]));
+    }
+    let is_declared = state.config_namespace.as_ref().is_some_and(Governed::is_applied);
+    let may_be_pending =
+        !is_declared && namespace != cluster_namespace && state.cluster.governance_state().pending.is_some();
+    if delegation.is_some() || may_be_pending {
+        let approve = format!("kubectl confman -n {cluster_namespace} approve cluster/{cluster}");
+        steps.push(("Another root admin approves the delegation:".to_owned(), vec![approve]));
+    }
+    let text = format!("A root admin, or another admin above {path}, applies the objects below.");
+    steps.push((text, Vec::new()));
+    if plan.awaits_values {
+        let text = format!("A reviewer or another root admin approves the values of ConfigSet {name}:");
+        steps.push((text, vec![format!("kubectl confman -n {namespace} approve")]));
+    }
+    let commands: Vec<_> = remaining_switch(plan).map(JsonPatch::command).collect();
+    if let Some(deployment) = input.args.deployment.as_ref().filter(|_| !commands.is_empty()) {
+        let change =
+            format!("Deployment {deployment} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}");
+        let text = if plan.awaits_values {
+            format!("Only once {target} has the values, {change}, and the projection its rollout:")
+        } else {
+            format!("{change}:")
+        };
+        steps.push((text, commands));
+    }
+    steps
+}

@@ -1,0 +1,162 @@
+//! Decides from the objects' status what an onboarding waits for, once its setup is written.
+
+use confman_api::internal::RequestState;
+use confman_crds::{ConfigSet, ConfmanCluster, PendingGovernance, PublishRequest};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use kube::ResourceExt as _;
+
+use super::input::Input;
+use super::observe::State;
+use super::plan::Plan;
+use crate::conditions::{find, find_true};
+use crate::governance::Governed;
+use crate::request::{self, status_digest};
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    /// The operator has yet to do this.
+    Wait(String),
+    /// An object needs a fix, which the message gives.
+    Stalled(String),
+    Approve(Approval),
+    /// An approved change waits for a publisher, or for the end of a freeze.
+    Held(String),
+    Switch,
+    Done,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Approval {
+    /// The Kubernetes namespace and the argument for `kubectl confman approve`.
+    pub(super) namespace: String,
+    pub(super) target: String,
+    pub(super) digest: String,
+    /// Who must approve what.
+    pub(super) description: String,
+    pub(super) is_for_values: bool,
+}
+
+pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
+    let subject = format!("ConfigNamespace {}", input.name);
+    let current = state.config_namespace.as_ref().filter(|object| {
+        let status = object.status.as_ref();
+        status.is_some_and(|status| status.observed_generation == object.metadata.generation)
+    });
+    let Some(object) = current else {
+        return wait_for_operator(&subject);
+    };
+    let governance = object.governance_state();
+    if let Some(pending) = governance.pending {
+        return governance_step(object, pending, "another admin");
+    }
+    match find_true(governance.conditions, "Stalled") {
+        Some(stalled) if stalled.reason == "NotDelegated" => return delegation_step(&state.cluster),
+        Some(stalled) => return Step::Stalled(format!("{subject}: {}", stalled.message)),
+        None if find_true(governance.conditions, "Ready").is_none() => {
+            return wait_for(&subject, governance.conditions);
+        }
+        None => {}
+    }
+    if plan.awaits_values {
+        values_step(input, state.config_set.as_ref(), state.request.as_ref())
+    } else if plan.switch.is_empty() {
+        Step::Done
+    } else {
+        Step::Switch
+    }
+}
+
+fn delegation_step(cluster: &ConfmanCluster) -> Step {
+    let subject = format!("ConfmanCluster {}", cluster.name_any());
+    let status = cluster.status.as_ref();
+    if status.is_none_or(|status| status.observed_generation != cluster.metadata.generation) {
+        return wait_for_operator(&subject);
+    }
+    let governance = cluster.governance_state();
+    if let Some(pending) = governance.pending {
+        let is_person = |admin: &&String| admin.starts_with("user:") || admin.starts_with("group:");
+        let has_acted = |admin: &&String| **admin == pending.requested_by || pending.approved_by.contains(admin);
+        let others = cluster
+            .spec
+            .root_admins
+            .iter()
+            .filter(|it| is_person(it) && !has_acted(it));
+        let approvers = match others.cloned().collect::<Vec<_>>().join(", ").as_str() {
+            "" => "another root admin, but spec.rootAdmins has none".to_owned(),
+            others => format!("another root admin ({others})"),
+        };
+        return governance_step(cluster, pending, &approvers);
+    }
+    let obstacle = ["Stalled", "GovernanceDiffers"].map(|type_| find_true(governance.conditions, type_));
+    match obstacle.into_iter().flatten().next() {
+        Some(condition) => Step::Stalled(format!("{subject}: {}", condition.message)),
+        None => Step::Wait("the delegation is not in effect yet".to_owned()),
+    }
+}
+
+fn governance_step(object: &impl Governed, pending: &PendingGovernance, approvers: &str) -> Step {
+    let target = object.qualified_name();
+    if let Some(reason) = object.governance_state().hold_reason() {
+        return Step::Held(format!("{target}: {reason}"));
+    }
+    Step::Approve(Approval {
+        namespace: object.namespace().unwrap_or_default(),
+        description: format!("{target}, by {approvers}: {}", pending.loosens),
+        target,
+        digest: pending.digest.clone(),
+        is_for_values: false,
+    })
+}
+
+fn values_step(input: &Input, set: Option<&ConfigSet>, request: Option<&PublishRequest>) -> Step {
+    let subject = format!("ConfigSet {}", input.name);
+    let status = set.and_then(|set| {
+        let status = set.status.as_ref();
+        status.filter(|status| status.observed_generation == set.metadata.generation)
+    });
+    let Some(status) = status else {
+        return wait_for_operator(&subject);
+    };
+    if let Some(stalled) = find_true(&status.conditions, "Stalled") {
+        return Step::Stalled(format!("{subject}: {}", stalled.message));
+    }
+    let request = request.and_then(|object| Some((object, object.status.as_ref()?, request::state(object)?)));
+    match request {
+        Some((object, request_status, RequestState::PendingReview)) => Step::Approve(Approval {
+            namespace: input.namespace.clone(),
+            target: object.name_any(),
+            digest: status_digest(object),
+            description: format!(
+                "the values of {subject}, in {}",
+                request::pending_message(&object.name_any(), request_status)
+            ),
+            is_for_values: true,
+        }),
+        Some((object, request_status, RequestState::Approved)) => {
+            let name = object.name_any();
+            Step::Held(match request::hold_reason(request_status) {
+                Some(reason) => format!("{name} is {reason}"),
+                None => format!(
+                    "{name} is approved. A publisher can publish it: kubectl confman -n {} publish {name}",
+                    input.namespace
+                ),
+            })
+        }
+        Some((.., RequestState::Published)) => Step::Wait(format!(
+            "ConfigMap {} does not have all values yet",
+            input.projection_name()
+        )),
+        Some(_) | None => wait_for(&subject, &status.conditions),
+    }
+}
+
+fn wait_for(subject: &str, conditions: &[Condition]) -> Step {
+    match find(conditions, "Ready") {
+        Some(ready) => Step::Wait(format!("{subject}: {}", ready.message)),
+        None => wait_for_operator(subject),
+    }
+}
+
+fn wait_for_operator(subject: &str) -> Step {
+    Step::Wait(format!("{subject} is waiting for the operator"))
+}

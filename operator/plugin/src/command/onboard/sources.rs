@@ -1,0 +1,117 @@
+//! Chooses which of the Deployment's `ConfigMap`s move to Confman, and merges their entries.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_crds::PROJECTION_OWNER_ANNOTATION;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+
+use super::input::Input;
+use super::observe::State;
+use crate::failure::{Failure, FailureKind};
+use crate::files::config_map_entries;
+use crate::pod_template::Reference;
+
+/// Kubernetes keeps its CA in this `ConfigMap`, in every namespace.
+const ROOT_CA: &str = "kube-root-ca.crt";
+
+/// The `ConfigMap`s to move, sorted by name.
+#[derive(Default)]
+pub(super) struct Sources<'s> {
+    pub(super) maps: BTreeMap<String, &'s ConfigMap>,
+    /// Each key with its bytes, and the first `ConfigMap` that has it.
+    pub(super) entries: BTreeMap<&'s str, (&'s [u8], &'s ConfigMap)>,
+}
+
+impl Sources<'_> {
+    pub(super) fn names(&self) -> Vec<String> {
+        self.maps.keys().cloned().collect()
+    }
+
+    /// Returns whether `map` has every entry, byte for byte.
+    pub(super) fn are_contained_in(&self, map: &ConfigMap) -> bool {
+        let found = config_map_entries(map);
+        let mut entries = self.entries.iter();
+        entries.all(|(key, (bytes, _))| found.get(key) == Some(bytes))
+    }
+}
+
+pub(super) fn select<'s>(
+    input: &Input,
+    state: &'s State,
+    references: &[Reference],
+    notes: &mut Vec<String>,
+) -> Result<Sources<'s>, Failure> {
+    let used: BTreeSet<_> = references.iter().map(|reference| &reference.name).collect();
+    let chosen = &input.args.config_maps;
+    // After the switch, the Deployment uses the projection instead of the chosen ones.
+    if let Some(unused) = chosen.iter().find(|name| !used.contains(name))
+        && !used.iter().any(|name| is_own_projection(input, state, name))
+    {
+        return Err(FailureKind::Usage.with_message(format!(
+            "the Deployment does not use ConfigMap {unused}.\nLeave out --configmap to move all that it uses"
+        )));
+    }
+    let mut sources = Sources::default();
+    for name in used
+        .into_iter()
+        .filter(|name| chosen.is_empty() || chosen.contains(name))
+    {
+        let Some(map) = state.config_maps.get(name) else {
+            if references.iter().any(|it| it.name == *name && !it.is_optional) {
+                return Err(FailureKind::NotFound.with_message(format!(
+                    "the Deployment needs ConfigMap {name}, which does not exist.\nCreate it, or name the others with --configmap"
+                )));
+            }
+            notes.push(format!("the optional ConfigMap {name} does not exist, and is left out"));
+            continue;
+        };
+        match reason_to_keep(map) {
+            Some(_) if is_own_projection(input, state, name) => {}
+            Some(why) => notes.push(format!("ConfigMap {name} stays as it is: {why}")),
+            None => add_entries(&mut sources, map)?,
+        }
+    }
+    Ok(sources)
+}
+
+pub(super) fn is_own_projection(input: &Input, state: &State, name: &str) -> bool {
+    let map = state.config_maps.get(name);
+    map.is_some_and(|map| map.annotations().get(PROJECTION_OWNER_ANNOTATION) == Some(&input.name))
+}
+
+fn reason_to_keep(map: &ConfigMap) -> Option<String> {
+    if let Some(owner) = map.annotations().get(PROJECTION_OWNER_ANNOTATION) {
+        return Some(format!("it is a projection of ConfigNamespace {owner}"));
+    }
+    if let Some(owner) = map.owner_references().iter().find(|it| it.controller == Some(true)) {
+        return Some(format!("{} {} manages it", owner.kind, owner.name));
+    }
+    if map.name_any() == ROOT_CA {
+        return Some("Kubernetes manages it".to_owned());
+    }
+    config_map_entries(map).is_empty().then(|| "it is empty".to_owned())
+}
+
+fn add_entries<'s>(sources: &mut Sources<'s>, map: &'s ConfigMap) -> Result<(), Failure> {
+    let name = map.name_any();
+    let mut collisions = Vec::new();
+    for (key, bytes) in config_map_entries(map) {
+        let (first_bytes, first) = sources.entries.entry(key).or_insert((bytes, map));
+        if *first_bytes != bytes {
+            collisions.push(format!(
+                "{key} differs between ConfigMaps {} and {name}",
+                first.name_any()
+            ));
+        }
+    }
+    if !collisions.is_empty() {
+        return Err(FailureKind::Usage.with_message(format!(
+            "{}.\nA config namespace has one value for each key. Rename the key, or choose the ConfigMaps to move with \
+             --configmap",
+            collisions.join("; ")
+        )));
+    }
+    sources.maps.insert(name, map);
+    Ok(())
+}

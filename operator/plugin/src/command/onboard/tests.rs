@@ -1,0 +1,484 @@
+//! Tests of the plan, against objects held as JSON.
+
+use clap::Parser;
+use confman_api::ids::NamespacePath;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::input::{ExistingPath, Input, Onboard};
+use super::observe::State;
+use super::plan::{Plan, plan};
+use super::progress::{Step, next_step};
+use super::write::Write;
+use super::{checks, print};
+use crate::failure::{Failure, FailureKind};
+use crate::user::KubernetesUser;
+
+const ARGS: &str = "/teams/shop --editors devs --reviewers leads --admins owners --deployment web";
+const POD: &str = "/spec/template/spec";
+
+#[derive(Parser)]
+struct CommandLine {
+    #[command(flatten)]
+    args: Onboard,
+}
+
+fn input(line: &str) -> Input {
+    let parsed = CommandLine::try_parse_from(format!("onboard {line}").split(' '));
+    Input {
+        args: parsed.expect("valid arguments").args,
+        namespace: "shop".to_owned(),
+        name: "shop".to_owned(),
+        cluster_name: "demo".to_owned(),
+        cluster_namespace: "config".to_owned(),
+        operator_namespace: "confman-system".to_owned(),
+        user: KubernetesUser {
+            name: "ann".to_owned(),
+            groups: Vec::new(),
+        },
+        admin_paths: vec![NamespacePath::root()],
+        existing_paths: Vec::new(),
+    }
+}
+
+/// Stands in for the API server.
+struct Objects(Vec<Value>);
+
+impl Objects {
+    /// A Deployment that takes its variables from one `ConfigMap`, and mounts another.
+    fn new() -> Self {
+        let pod = json!({
+            "containers": [{"name": "app", "envFrom": [{"secretRef": {"name": "db"}}, {"configMapRef": {"name": "env"}}],
+                "env": [{"name": "L", "valueFrom": {"configMapKeyRef": {"name": "env", "key": "LEVEL"}}}]}],
+            "volumes": [{"name": "etc", "configMap": {"name": "files"}}]});
+        let mut objects = Self(vec![
+            json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanCluster",
+                "metadata": {"name": "demo", "namespace": "config"},
+                "spec": {"image": "node", "rootAdmins": ["user:ann", "user:bob", "key:ops"],
+                    "delegations": [{"kubernetesNamespace": "bank", "paths": ["/teams/bank"]}]}}),
+            json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web", "namespace": "shop"},
+                "spec": {"selector": {}, "template": {"spec": pod}}}),
+        ]);
+        objects.add_config_map("env", json!({"data": {"LEVEL": "info", "ZIP": "01234"}}));
+        objects.add_config_map(
+            "files",
+            json!({"data": {"app.yaml": "\u{feff}a: 1\n"}, "binaryData": {"logo": "AP8="}}),
+        );
+        objects
+    }
+
+    fn add_config_map(&mut self, name: &str, mut map: Value) {
+        (map["apiVersion"], map["kind"], map["metadata"]["name"]) = (json!("v1"), json!("ConfigMap"), json!(name));
+        self.0.push(map);
+    }
+
+    /// Writes the `ConfigMap` as the operator would once the `ConfigSet` is approved.
+    fn project(&mut self) {
+        let spec = self.get("ConfigSet", "shop")["spec"].clone();
+        let map = json!({"metadata": {"annotations": {"confman.io/config-namespace": "shop"}},
+            "data": spec["values"], "binaryData": spec["binaryValues"]});
+        self.add_config_map("shop-live", map);
+    }
+
+    fn get(&mut self, kind: &str, name: &str) -> &mut Value {
+        let mut objects = self.0.iter_mut();
+        let found = objects.find(|it| it["kind"] == kind && it["metadata"]["name"] == name);
+        found.expect("the object exists")
+    }
+
+    fn pod(&mut self) -> &mut Value {
+        self.get("Deployment", "web").pointer_mut(POD).expect("a pod template")
+    }
+
+    fn all<K: DeserializeOwned>(&self, kind: &str) -> Vec<K> {
+        let objects = self.0.iter().filter(|it| it["kind"] == kind);
+        let parse = |object: &Value| serde_json::from_value(object.clone()).expect("a valid object");
+        objects.map(parse).collect()
+    }
+
+    fn state(&self) -> State {
+        let maps = self.all("ConfigMap").into_iter();
+        State {
+            cluster: self.all("ConfmanCluster").remove(0),
+            bindings: self.all("RoleBinding"),
+            config_namespace: self.all("ConfigNamespace").pop(),
+            config_set: self.all("ConfigSet").pop(),
+            request: self.all("PublishRequest").pop(),
+            deployment: self.all("Deployment").pop(),
+            config_maps: maps.map(|map| (kube::ResourceExt::name_any(&map), map)).collect(),
+        }
+    }
+
+    fn try_plan(&self, input: &Input) -> Result<Plan, Failure> {
+        checks::check_input(input, &self.state())?;
+        plan(input, &self.state())
+    }
+
+    fn plan(&self, line: &str) -> Plan {
+        self.try_plan(&input(line)).expect("a plan")
+    }
+
+    fn write(&mut self, writes: impl IntoIterator<Item = Write>) {
+        for write in writes {
+            match write {
+                Write::Create(_, object) => self.0.push(object),
+                Write::Patch(patch) => {
+                    let object = self.get(&patch.resource.kind, &patch.name);
+                    for operation in &patch.operations {
+                        apply_operation(object, operation);
+                    }
+                }
+            }
+        }
+    }
+
+    fn after_setup() -> Self {
+        let mut objects = Self::new();
+        objects.write(objects.plan(ARGS).setup);
+        objects
+    }
+
+    fn after_switch() -> Self {
+        let mut objects = Self::after_setup();
+        objects.project();
+        objects.write(objects.plan(ARGS).switch.into_iter().map(Write::Patch));
+        objects
+    }
+
+    fn set_condition(&mut self, kind: &str, name: &str, type_: &str, reason: &str) {
+        self.get(kind, name)["status"]["conditions"] = json!([{"type": type_, "status": "True", "reason": reason,
+            "message": "why", "lastTransitionTime": "2026-01-01T00:00:00Z"}]);
+    }
+
+    fn stamp_as(&mut self, username: &str) {
+        let stamp = json!({"keyId": "k", "signature": "", "statement": {"clusterId": "c", "kubernetesNamespace": "shop",
+            "name": "shop", "path": "/teams/shop", "governanceDigest": format!("sha256:{}", "0".repeat(64)), "previous": null,
+            "user": {"username": username, "uid": null, "groups": []}, "time": "2026-01-02T03:04:05.000Z"}});
+        self.get("ConfigNamespace", "shop")["metadata"]["annotations"] =
+            json!({"confman.io/governance-stamp": stamp.to_string()});
+    }
+
+    #[track_caller]
+    fn assert_refused(&self, input: &Input, fragment: &str) {
+        let message = self.try_plan(input).expect_err("it is refused").message;
+        assert!(message.contains(fragment), "{fragment:?} is not in: {message}");
+    }
+}
+
+fn apply_operation(object: &mut Value, operation: &Value) {
+    let (path, value) = (operation["path"].as_str().expect("a path"), &operation["value"]);
+    if operation["op"] == "test" {
+        return assert_eq!(object.pointer(path).unwrap_or(&Value::Null), value, "{path}");
+    }
+    let (parent, last) = path.rsplit_once('/').expect("a pointer");
+    let parent = object.pointer_mut(parent).expect("the parent exists");
+    match last {
+        "-" => parent.as_array_mut().expect("an array").push(value.clone()),
+        member => parent[member.replace("~1", "/")] = value.clone(),
+    }
+}
+
+fn targets(writes: &[Write]) -> Vec<String> {
+    writes.iter().map(Write::target).collect()
+}
+
+#[test]
+fn setup_creates_everything_but_leaves_the_deployment_and_rollout_alone() {
+    let plan = Objects::new().plan(ARGS);
+    let bindings =
+        ["edit", "reviewer", "governor", "projector", "rollout"].map(|it| format!("rolebinding/confman-{it}"));
+    assert_eq!(targets(&plan.setup)[..5], bindings);
+    let rest = ["confmancluster/demo", "confignamespace/shop", "configset/shop"];
+    assert_eq!(targets(&plan.setup)[5..], rest);
+    assert!(plan.awaits_values);
+    let notes = plan.notes.join("\n");
+    for fragment in [
+        "logo is binaryData",
+        "not read or moved: db",
+        "these variables: app.yaml, logo",
+    ] {
+        assert!(notes.contains(fragment), "{notes}");
+    }
+
+    let mut objects = Objects::after_setup();
+    let spec = &objects.get("ConfigNamespace", "shop")["spec"];
+    let roles = json!({"editor": ["group:devs"], "publisher": ["group:leads"], "admin": ["group:owners"]});
+    assert_eq!(spec["roles"], roles);
+    assert_eq!(
+        spec["projections"],
+        json!([{"configMapName": "shop-live", "format": "keys"}])
+    );
+    let spec = &objects.get("ConfigSet", "shop")["spec"];
+    let values = json!({"LEVEL": "info", "ZIP": "01234", "app.yaml": "\u{feff}a: 1\n"});
+    assert_eq!(
+        (&spec["values"], &spec["binaryValues"]),
+        (&values, &json!({"logo": "AP8="}))
+    );
+    assert_eq!(objects.plan(ARGS).setup, []);
+}
+
+#[test]
+fn switch_waits_until_the_projection_has_every_byte() {
+    let mut objects = Objects::after_setup();
+    objects.set_condition("ConfigNamespace", "shop", "Ready", "Declared");
+    let step = |objects: &Objects| next_step(&input(ARGS), &objects.state(), &objects.plan(ARGS));
+    assert!(matches!(step(&objects), Step::Wait(_)), "there is no ConfigMap");
+    objects.project();
+    assert_eq!(step(&objects), Step::Switch);
+    for (field, content) in [("binaryData", json!({"logo": "AP4="})), ("data", json!({}))] {
+        let complete = std::mem::replace(&mut objects.get("ConfigMap", "shop-live")[field], content);
+        assert!(matches!(step(&objects), Step::Wait(_)), "{field}");
+        objects.get("ConfigMap", "shop-live")[field] = complete;
+    }
+}
+
+#[test]
+fn switch_renames_every_reference_and_keeps_the_files_of_a_volume() {
+    let mut objects = Objects::after_switch();
+    let pod = objects.pod().clone();
+    let container = &pod["containers"][0];
+    assert_eq!(container["envFrom"][0]["secretRef"]["name"], "db");
+    assert_eq!(container["envFrom"][1]["configMapRef"]["name"], "shop-live");
+    assert_eq!(container["env"][0]["valueFrom"]["configMapKeyRef"]["name"], "shop-live");
+    let items = json!([{"key": "app.yaml", "path": "app.yaml"}, {"key": "logo", "path": "logo"}]);
+    assert_eq!(
+        pod["volumes"][0]["configMap"],
+        json!({"name": "shop-live", "items": items})
+    );
+    let annotations = &objects.get("Deployment", "web")["metadata"]["annotations"];
+    assert_eq!(annotations["confman.io/rollout"], "shop");
+    let rollout = &objects.get("ConfigNamespace", "shop")["spec"]["projections"][0]["rollout"];
+    assert_eq!(
+        rollout["stages"][0]["workloads"],
+        json!([{"kind": "Deployment", "name": "web"}])
+    );
+}
+
+#[test]
+fn second_run_writes_nothing_after_later_edits() {
+    let mut objects = Objects::after_switch();
+    objects.0.retain(|it| it["metadata"]["name"] != "env");
+    objects.get("ConfigSet", "shop")["spec"]["values"] = json!({"LEVEL": "debug"});
+    let spec = &mut objects.get("ConfigNamespace", "shop")["spec"];
+    spec["roles"] =
+        json!({"viewer": ["user:eve"], "publisher": ["group:devs", "group:leads"], "admin": ["group:owners"]});
+    spec["projections"][0]["rollout"]["bake"] = json!("1h");
+    for line in [
+        ARGS,
+        &format!("{ARGS} --configmap env"),
+        "/teams/shop --deployment web --approve",
+    ] {
+        let plan = objects.plan(line);
+        assert_eq!((plan.setup, plan.switch, plan.notes), Default::default(), "{line}");
+    }
+}
+
+#[test]
+fn other_subjects_and_delegations_are_kept() {
+    let mut objects = Objects::after_switch();
+    objects.write(objects.plan("/teams/shop --editors interns").setup);
+    let subjects = objects.get("RoleBinding", "confman-edit")["subjects"].clone();
+    let names: Vec<_> = subjects
+        .as_array()
+        .expect("a list")
+        .iter()
+        .map(|it| &it["name"])
+        .collect();
+    assert_eq!(names, ["owners", "leads", "devs", "interns"]);
+    let spec = &objects.get("ConfigNamespace", "shop")["spec"];
+    assert_eq!(spec["roles"]["editor"], json!(["group:devs", "group:interns"]));
+    assert!(spec["projections"][0]["rollout"].is_object());
+
+    objects.0.retain(|it| it["kind"] != "ConfigNamespace");
+    objects.write(objects.plan("/tools --editors devs").setup);
+    let expected = json!([{"kubernetesNamespace": "bank", "paths": ["/teams/bank"]},
+        {"kubernetesNamespace": "shop", "paths": ["/teams/shop", "/tools"]}]);
+    assert_eq!(objects.get("ConfmanCluster", "demo")["spec"]["delegations"], expected);
+}
+
+#[test]
+fn second_deployment_adds_its_keys_and_joins_the_rollout() {
+    let mut objects = Objects::after_switch();
+    objects.add_config_map("jobs", json!({"data": {"LEVEL": "info", "QUEUE": "mail"}}));
+    objects.0.push(
+        json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "worker"}, "spec": {"selector": {},
+        "template": {"spec": {"containers": [{"name": "app", "envFrom": [{"configMapRef": {"name": "jobs"}}]}]}}}}),
+    );
+    let plan = objects.plan("/teams/shop --deployment worker");
+    assert!(plan.awaits_values && targets(&plan.setup) == ["configset/shop"]);
+    objects.write(plan.setup.into_iter().chain(plan.switch.into_iter().map(Write::Patch)));
+    let values = &objects.get("ConfigSet", "shop")["spec"]["values"];
+    assert_eq!((&values["QUEUE"], &values["ZIP"]), (&json!("mail"), &json!("01234")));
+    let rollout = &objects.get("ConfigNamespace", "shop")["spec"]["projections"][0]["rollout"];
+    assert_eq!(rollout["stages"][0]["workloads"][1]["name"], "worker");
+}
+
+#[test]
+fn printed_manifests_have_no_server_fields_and_get_the_rollout_only_with_the_values() {
+    let print = |objects: &Objects| print::to_yaml(&input(ARGS), &objects.state(), &objects.plan(ARGS)).expect("YAML");
+    let documents = |text: String| text.split_once("---\n").expect("documents").1.to_owned();
+    let first = print(&Objects::new());
+    assert!(
+        first.contains("approve cluster/demo") && first.contains("patch deployment web"),
+        "{first}"
+    );
+    let first = documents(first);
+    assert!(
+        !first.contains("stages") && !first.contains("kind: Deployment"),
+        "{first}"
+    );
+
+    let mut objects = Objects::after_setup();
+    objects.stamp_as("ann");
+    objects.set_condition("ConfigNamespace", "shop", "Ready", "Declared");
+    objects.get("ConfigSet", "shop")["metadata"]["resourceVersion"] = json!("7");
+    assert_eq!(documents(print(&objects)), first);
+    objects.project();
+    assert!(documents(print(&objects)).contains("stages"));
+}
+
+#[test]
+fn unusable_deployment_is_refused_with_its_fix() {
+    type Edit = fn(&mut Objects);
+    let cases: [(Edit, &str); 9] = [
+        (
+            |it| it.0.retain(|it| it["kind"] != "Deployment"),
+            "there is no Deployment web",
+        ),
+        (
+            |it| it.0.retain(|it| it["metadata"]["name"] != "env"),
+            "needs ConfigMap env",
+        ),
+        (|it| *it.pod() = json!({"containers": []}), "Leave out --deployment"),
+        (
+            |it| it.add_config_map("shop-live", json!({})),
+            "the projection needs that name",
+        ),
+        (
+            |it| it.get("ConfigMap", "files")["data"]["LEVEL"] = json!("debug"),
+            "LEVEL differs between ConfigMaps env and files",
+        ),
+        (
+            |it| it.get("ConfigMap", "env")["data"]["DB_PASSWORD"] = json!("hunter2"),
+            "--allow-credentials",
+        ),
+        (
+            |it| it.get("ConfigMap", "env")["data"]["big"] = json!("x".repeat(200_000)),
+            "do not fit into a ConfigSet",
+        ),
+        (
+            |it| it.get("Deployment", "web")["metadata"]["annotations"] = json!({"confman.io/rollout": "bank"}),
+            "already rolled out by ConfigNamespace bank",
+        ),
+        (
+            |it| {
+                it.pod()["containers"][0]["envFrom"] = json!([{"configMapRef": {"name": "env"}},
+                    {"secretRef": {"name": "db"}}, {"configMapRef": {"name": "files"}}]);
+            },
+            "could override its variables",
+        ),
+    ];
+    for (edit, fragment) in cases {
+        let mut objects = Objects::new();
+        edit(&mut objects);
+        objects.assert_refused(&input(ARGS), fragment);
+    }
+    Objects::new().assert_refused(
+        &input(&format!("{ARGS} --configmap other")),
+        "does not use ConfigMap other",
+    );
+    let mut objects = Objects::after_setup();
+    objects.get("ConfigMap", "env")["data"]["LEVEL"] = json!("debug");
+    objects.assert_refused(&input(ARGS), "LEVEL differs between ConfigMap env and ConfigSet shop");
+}
+
+#[test]
+fn only_chosen_and_unmanaged_config_maps_move() {
+    let mut objects = Objects::new();
+    objects.get("ConfigMap", "files")["data"]["LEVEL"] = json!("debug");
+    objects.get("ConfigMap", "env")["data"]["DB_PASSWORD"] = json!("hunter2");
+    assert_eq!(
+        objects
+            .plan(&format!("{ARGS} --configmap env --allow-credentials"))
+            .sources,
+        ["env"]
+    );
+
+    let mut objects = Objects::new();
+    objects.add_config_map("kube-root-ca.crt", json!({"data": {"ca.crt": "pem"}}));
+    objects.pod()["volumes"] = json!([{"name": "all", "projected": {"sources": [{"configMap": {"name": "files"}},
+        {"configMap": {"name": "kube-root-ca.crt"}}, {"configMap": {"name": "extra", "optional": true}}]}}]);
+    assert_eq!(objects.plan(ARGS).sources, ["env", "files"]);
+}
+
+#[test]
+fn path_of_others_and_ignored_groups_are_refused() {
+    let objects = Objects::new();
+    for (line, fragment) in [
+        (
+            "/teams/bank --editors devs",
+            "already delegated to Kubernetes namespace bank",
+        ),
+        ("/teams --editors devs", "/teams/bank is already delegated"),
+        ("/teams/shop --editors system:authenticated", "ignores the group"),
+        ("/teams/shop", "--editors, --reviewers or --admins"),
+        ("/teams/shop --approve", "not fully submitted"),
+    ] {
+        objects.assert_refused(&input(line), fragment);
+    }
+    let owner = Some(("config".to_owned(), "old".to_owned()));
+    for (path, owner, fragment) in [
+        ("/teams/shop", owner.clone(), "belongs to ConfigNamespace old"),
+        ("/teams/shop/eu", owner, "exists below /teams/shop"),
+        ("/teams/shop", None, "would replace its settings"),
+    ] {
+        let (mut input, path) = (input(ARGS), NamespacePath::parse(path).expect("a path"));
+        input.existing_paths.push(ExistingPath { path, owner });
+        objects.assert_refused(&input, fragment);
+    }
+    let mut objects = Objects::new();
+    objects.set_condition("ConfmanCluster", "demo", "GovernanceDiffers", "ChangedElsewhere");
+    objects.assert_refused(&input(ARGS), "submits its whole spec");
+}
+
+#[test]
+fn only_a_root_admin_writes_the_delegation() {
+    let mut input = input(ARGS);
+    input.admin_paths = vec![NamespacePath::parse("/teams").expect("a path")];
+    let mut writes = Objects::new().plan(ARGS).setup;
+    let refusal = checks::check_authority(&input, &writes).expect_err("ann is no root admin");
+    assert!(refusal.kind == FailureKind::Rejected && refusal.message.contains("needs an admin of /,"));
+    writes.retain(|write| write.kind() != "ConfmanCluster");
+    assert_eq!(checks::check_authority(&input, &writes), Ok(()));
+}
+
+#[test]
+fn stamp_of_a_non_admin_is_renewed_unless_it_covers_other_settings() {
+    let mut objects = Objects::after_setup();
+    objects.set_condition("ConfigNamespace", "shop", "Stalled", "NotDelegated");
+    let renew = |objects: &Objects| checks::renew_stamp(&input(ARGS), &objects.state(), &objects.plan(ARGS));
+    for (author, is_renewed) in [("ann", false), ("bob", false), ("lead", true)] {
+        objects.stamp_as(author);
+        assert_eq!(renew(&objects).map(|patch| patch.is_some()), Ok(is_renewed), "{author}");
+    }
+    objects.get("ConfigNamespace", "shop")["spec"]["roles"]["admin"] = json!(["group:owners", "user:mallory"]);
+    let message = renew(&objects).expect_err("ann has not seen mallory's role").message;
+    assert!(
+        message.ends_with("confman.io/governance-stamp=again --overwrite"),
+        "{message}"
+    );
+}
+
+#[test]
+fn pending_delegation_names_the_other_root_admins() {
+    let mut objects = Objects::after_setup();
+    objects.set_condition("ConfigNamespace", "shop", "Stalled", "NotDelegated");
+    objects.get("ConfmanCluster", "demo")["status"] =
+        json!({"governance": {"requestId": "pr-1", "digest": "d", "requestedBy": "user:ann", "loosens": "more"}});
+    let step = next_step(&input(ARGS), &objects.state(), &objects.plan(ARGS));
+    let expected = "cluster/demo, by another root admin (user:bob): more";
+    assert!(
+        matches!(&step, Step::Approve(it) if it.namespace == "config" && it.description == expected),
+        "{step:?}"
+    );
+}

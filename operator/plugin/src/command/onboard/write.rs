@@ -1,0 +1,76 @@
+//! One write to the API server, and the manifests from which writes are derived.
+
+use kube::api::{ApiResource, DynamicObject, PostParams};
+use kube::{Api, Client, Resource, ResourceExt as _};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::json_patch::{JsonPatch, add};
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Write {
+    Create(ApiResource, Value),
+    Patch(JsonPatch),
+}
+
+impl Write {
+    /// Returns the write that turns `existing` into `desired`, which only adds to it. `None` if they are the same.
+    pub(super) fn between<K>(existing: Option<&K>, desired: &K) -> Option<Self>
+    where
+        K: Resource<DynamicType = ()> + Serialize,
+    {
+        let new = manifest(desired);
+        let Some(existing) = existing else {
+            return Some(Self::Create(ApiResource::erase::<K>(&()), new));
+        };
+        let old = manifest(existing);
+        let fields = new["spec"].as_object().into_iter().flatten();
+        let paths = fields.map(|(field, _)| format!("/spec/{field}"));
+        let paths = paths.chain(["/subjects".to_owned()]);
+        let changed = paths.filter(|path| old.pointer(path) != new.pointer(path));
+        let operations = changed.map(|path| add(&path, new.pointer(&path)));
+        JsonPatch::new(existing, operations.collect()).map(Self::Patch)
+    }
+
+    pub(super) fn kind(&self) -> &str {
+        match self {
+            Self::Create(resource, _) | Self::Patch(JsonPatch { resource, .. }) => &resource.kind,
+        }
+    }
+
+    /// Returns the object as kubectl names it, such as `rolebinding/confman-edit`.
+    pub(super) fn target(&self) -> String {
+        let name = match self {
+            Self::Create(_, object) => object["metadata"]["name"].as_str().unwrap_or_default(),
+            Self::Patch(patch) => &patch.name,
+        };
+        format!("{}/{name}", self.kind().to_lowercase())
+    }
+
+    pub(super) async fn send(&self, client: &Client, dry_run: bool) -> kube::Result<()> {
+        let (resource, object) = match self {
+            Self::Create(resource, object) => (resource, object),
+            Self::Patch(patch) => return patch.send(client, dry_run).await,
+        };
+        let object: DynamicObject = serde_json::from_value(object.clone()).map_err(kube::Error::SerdeError)?;
+        let api = Api::namespaced_with(client.clone(), &object.namespace().unwrap_or_default(), resource);
+        let params = PostParams {
+            dry_run,
+            ..PostParams::default()
+        };
+        api.create(&params, &object).await.map(drop)
+    }
+}
+
+/// Returns `object` as it belongs in Git: without its status, and without what the API server and admission add.
+pub(super) fn manifest(object: &(impl Resource + Serialize)) -> Value {
+    let mut manifest = json!(object);
+    manifest["metadata"] = json!({"name": object.name_any(), "namespace": object.namespace()});
+    if let Some(fields) = manifest.as_object_mut() {
+        fields.remove("status");
+    }
+    if let Some(spec) = manifest.get_mut("spec").and_then(Value::as_object_mut) {
+        spec.remove("edit");
+    }
+    manifest
+}

@@ -1,0 +1,113 @@
+//! `onboard` and `doctor` in a team's own Kubernetes namespace.
+
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::kubernetes;
+use confman_operator_testing::world::World;
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::json;
+
+use crate::cluster::Cluster;
+use crate::reviews::{assert_shows, screen_and_code};
+use crate::terminal::Terminal;
+
+const ONBOARD: &str = "kubectl confman --context platform onboard";
+const SHOP: &str = "/teams/shop --editors devs --reviewers leads --admins owners --deployment web";
+
+async fn create_application(team: &World) {
+    let maps = team.api::<ConfigMap>("admin").await;
+    maps.must_create(json!({"metadata": {"name": "env"}, "data": {"LEVEL": "info", "ZIP": "01234", "EMPTY": ""}}))
+        .await;
+    maps.must_create(
+        json!({"metadata": {"name": "files"}, "data": {"app.yaml": "a: no\n"}, "binaryData": {"logo": "AP8="}}),
+    )
+    .await;
+    let labels = json!({"app": "web"});
+    let pod = json!({"containers": [{"name": "app", "image": "web", "envFrom": [{"configMapRef": {"name": "env"}}]}],
+        "volumes": [{"name": "etc", "configMap": {"name": "files"}}]});
+    let deployment = json!({"metadata": {"name": "web"}, "spec": {"replicas": 0, "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels}, "spec": pod}}});
+    team.api::<Deployment>("admin").await.must_create(deployment).await;
+}
+
+/// Runs the command that `screen` suggests as bob, and confirms up to two prompts.
+fn run_suggestion_as_bob(terminal: &Terminal, screen: &str) -> (String, Option<i32>) {
+    let command = screen
+        .lines()
+        .find(|line| line.ends_with("--approve"))
+        .expect("a command");
+    let line = format!("{command} --context bob");
+    tokio::task::block_in_place(|| screen_and_code(&terminal.run_with_input(&line, "y\ny")))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
+    let cluster = Cluster::serving().await;
+    let namespace = kubernetes::create_namespace(&kubernetes::client("admin").await).await;
+    let team = World { namespace };
+    team.bind_role("cluster-admin", &["bob"]).await;
+    let _operator = team.run_operator_for(&cluster.world, &cluster.nodes, true).await;
+    create_application(&team).await;
+    let terminal = Terminal::new(&team.namespace, cluster.nodes.http_url(0));
+    // Other tests have clusters on this API server.
+    let onboard = format!("{ONBOARD} --confman {}/demo", cluster.world.namespace);
+    let run = |line: &str| terminal.capture(line);
+    let uses = "kubectl --context admin get deployment web -o jsonpath='{..configMapRef.name} {..configMap.name}'";
+
+    let printed = run(&format!(
+        "{onboard} {SHOP} > shop.yaml && kubectl config use-context platform && kubectl apply --dry-run=server -f shop.yaml && \
+         sed -En 's/^# +(kubectl .* patch (confmancluster|deployment) .*)/\\1 --dry-run=server/p' shop.yaml | bash -e && \
+         kubectl config use-context ada"
+    ));
+    let accepted = ["configset.confman.io/shop created", "demo patched", "web patched"];
+    assert_shows(&printed, 0, &accepted);
+
+    let applied = run(&format!("{onboard} {SHOP} --apply"));
+    assert_shows(&applied, 0, &["cluster/demo, by another root admin (user:bob)"]);
+    assert_eq!(run(uses).0, "env files");
+    let approved = run_suggestion_as_bob(&terminal, &applied.0);
+    assert_shows(&approved, 0, &["published 5 keys", "/teams/shop is onboarded"]);
+    assert_eq!(run(uses).0, "shop-live shop-live");
+    let projected = json!(team.api::<ConfigMap>("admin").await.must_get("shop-live").await);
+    let data = json!({"LEVEL": "info", "ZIP": "01234", "EMPTY": "", "app.yaml": "a: no\n"});
+    assert_eq!(
+        (&projected["data"], &projected["binaryData"]),
+        (&data, &json!({"logo": "AP8="}))
+    );
+
+    let again = run(&format!("{onboard} {SHOP} --apply"));
+    assert_shows(&again, 0, &["nothing was changed"]);
+    let doctor = "kubectl confman --context platform doctor";
+    let healthy = [
+        "have their Kubernetes roles",
+        "every workload of a rollout has opted in",
+    ];
+    // It fails only because the operator and admission run without pods here.
+    assert_shows(&run(doctor), 1, &healthy);
+
+    // A team lead, who is no admin of Confman, declares another path on their own.
+    let lead = "--context admin --as lead --as-group owners";
+    let spec = json!({"clusterRef": {"name": "demo", "namespace": cluster.world.namespace}, "path": "/teams/tools",
+        "roles": {"editor": ["group:interns"]}});
+    let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"name": "tools"}, "spec": spec});
+    let stalled = run(&format!(
+        "echo '{object}' | kubectl {lead} create -f - && kubectl {lead} wait --for condition=Stalled confignamespace/tools && \
+         kubectl --context admin annotate deployment web confman.io/rollout- && \
+         kubectl --context admin delete rolebinding confman-rollout && {doctor}"
+    ));
+    let fixes = [
+        "patch confmancluster demo",
+        "annotate confignamespace tools confman.io/governance-stamp=again",
+        "--clusterrole=confman-edit --group=interns",
+        "--clusterrole=confman-rollout --serviceaccount=confman-system:confman-operator",
+        "annotate deployment web confman.io/rollout=shop",
+    ];
+    assert_shows(&stalled, 1, &fixes);
+    let applied = run(&format!("{onboard} /teams/tools --editors interns --apply"));
+    assert_shows(&applied, 0, &["confignamespace/tools patched"]);
+    assert_shows(
+        &run_suggestion_as_bob(&terminal, &applied.0),
+        0,
+        &["/teams/tools is onboarded"],
+    );
+}
