@@ -215,10 +215,8 @@ async fn rollout_added_during_reconcile_is_not_bypassed() {
     assert_next_publish_is_staged(&world, held).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn rollout_approved_during_reconcile_is_not_bypassed() {
-    let (mut world, proxy) = world_with_child().await;
-    let mut looser = two_projections(true);
+/// Has the spec `looser` approved just as a reconcile begins, and checks that `second` is then left to its rollout.
+async fn assert_approved_rollout_is_not_bypassed(mut world: World, proxy: Proxy, mut looser: Value) {
     looser["roles"] = json!({"publisher": ["user:bob", "user:cleo", "user:dan"]});
     world.change_namespace("child", "platform", looser).await;
     world.wait_namespace("child", "GovernancePending").await;
@@ -232,4 +230,25 @@ async fn rollout_approved_during_reconcile_is_not_bypassed() {
     world.set_operator(world.start_operator_with_config(proxy.config(), "again"));
     wait_call(&proxy, skipped, "GET configmaps/first").await;
     assert_next_publish_is_staged(&world, held).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rollout_approved_during_reconcile_is_not_bypassed() {
+    let (world, proxy) = world_with_child().await;
+    assert_approved_rollout_is_not_bypassed(world, proxy, two_projections(true)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stage_approved_during_reconcile_is_not_bypassed() {
+    let (world, proxy) = world_with_child().await;
+    let mut third = two_projections(true)["projections"][1].clone();
+    third["configMapName"] = json!("third");
+    let mut spec = two_projections(false);
+    spec["projections"].as_array_mut().expect("a list").push(third.clone());
+    world.change_namespace("child", "platform", spec.clone()).await;
+    wait_data(&world, "third", "config.env", "initial").await;
+
+    third["rollout"]["stages"][1]["configMapName"] = json!("second");
+    let looser = json!({"projections": [spec["projections"][0], third]});
+    assert_approved_rollout_is_not_bypassed(world, proxy, looser).await;
 }

@@ -35,8 +35,7 @@ pub(super) async fn sync_projections(
     // A rollout that awaits approval can take effect at any time, which only a reconcile checks for.
     let latest = context.stores().namespaces.get(&ObjectRef::from_obj(object));
     let is_unstaged = |projection: &&Spec| {
-        projection.rollout.is_none()
-            && find_rollout(latest.as_deref().unwrap_or(object), &projection.config_map_name).is_none()
+        projection.rollout.is_none() && !has_stage(latest.as_deref().unwrap_or(object), &projection.config_map_name)
     };
     let active = ActiveProjections {
         cluster_id: cluster_id.to_owned(),
@@ -141,16 +140,11 @@ async fn write_projections(
     })
 }
 
-/// Returns the projection in the spec of `object` whose rollout writes the `ConfigMap` `name`.
-fn find_rollout<'a>(object: &'a ConfigNamespace, name: &str) -> Option<&'a Spec> {
-    let mut projections = object.spec.projections.iter().enumerate();
-    projections.find_map(|(index, projection)| {
-        let stages = resolve_stages(index, projection).ok()?;
-        stages
-            .iter()
-            .any(|stage| stage.config_map == name)
-            .then_some(projection)
-    })
+/// Whether a stage of a rollout in the spec of `object` writes the `ConfigMap` `name`.
+fn has_stage(object: &ConfigNamespace, name: &str) -> bool {
+    let projections = object.spec.projections.iter().enumerate();
+    let mut stages = projections.flat_map(|(index, projection)| resolve_stages(index, projection).unwrap_or_default());
+    stages.any(|stage| stage.config_map == name)
 }
 
 /// Whether a rollout of the `ConfigMap` `name` was added to the spec, or approved, since this reconcile began. Call this
@@ -164,25 +158,20 @@ async fn has_new_rollout(
     let Some(latest) = context.stores().namespaces.get(&ObjectRef::from_obj(object)) else {
         return Ok(false);
     };
-    let Some(projection) = find_rollout(&latest, name) else {
+    if !has_stage(&latest, name) {
         return Ok(false);
-    };
+    }
     if latest.metadata.generation != object.metadata.generation {
         return Ok(true);
     }
-    // The same spec has the rollout, so the nodes had not accepted it when this reconcile began. An earlier rollout of
-    // that projection must not be mistaken for it, or a rejected spec could keep `name` from being updated.
-    let mut in_effect = object.spec.projections.iter();
-    if in_effect.any(|it| it.config_map_name == projection.config_map_name && it.rollout.is_some()) {
-        return Ok(false);
-    }
+    // The same spec has the stage, so the nodes had not accepted it when this reconcile began. Ask them, because a
+    // rejected spec must not keep `name` from being updated.
     let path = confman_translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?;
     let declared = source::fetch_namespace(object, &path, client).await?;
-    Ok(declared.is_some_and(|it| {
-        it.settings
-            .safeguards()
-            .rollouts
-            .contains_key(&projection.config_map_name)
+    Ok(declared.is_some_and(|declared| {
+        let safeguards = declared.settings.safeguards();
+        let mut stages = safeguards.rollouts.values().flat_map(|rollout| &rollout.stages);
+        stages.any(|stage| stage.config_map == name)
     }))
 }
 
