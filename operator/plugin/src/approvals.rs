@@ -8,6 +8,8 @@ use confman_crds::{PULL_REQUEST_VERIFIED, PublishRequestStatus, PullRequestStatu
 use confman_translate::pull_requests::{describe, to_status};
 use confman_translate::text::escape_unprintable;
 
+use crate::conditions;
+
 /// Every line is escaped, line breaks included, so that a forge's text cannot pass for a line of its own.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct ApprovalDetails {
@@ -19,7 +21,7 @@ pub(crate) struct ApprovalDetails {
 
 impl ApprovalDetails {
     pub(crate) fn from_status(status: &PublishRequestStatus) -> Self {
-        let condition = status.conditions.iter().find(|it| it.type_ == PULL_REQUEST_VERIFIED);
+        let condition = conditions::find(&status.conditions, PULL_REQUEST_VERIFIED);
         let check = condition.and_then(|it| {
             Some((
                 serde_json::from_value(it.reason.as_str().into()).ok()?,

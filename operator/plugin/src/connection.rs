@@ -110,6 +110,9 @@ impl NamespacedObject for ConfigNamespace {}
 impl NamespacedObject for confman_crds::ConfigSet {}
 impl NamespacedObject for ConfmanCluster {}
 impl NamespacedObject for PublishRequest {}
+impl NamespacedObject for k8s_openapi::api::apps::v1::Deployment {}
+impl NamespacedObject for k8s_openapi::api::core::v1::ConfigMap {}
+impl NamespacedObject for k8s_openapi::api::rbac::v1::RoleBinding {}
 
 #[derive(Clone)]
 pub(crate) struct Connection {
@@ -220,11 +223,14 @@ impl Connection {
         self.get(name).await
     }
 
+    pub(crate) async fn find<K: NamespacedObject>(&self, name: &str) -> Result<Option<K>, Failure> {
+        let found = self.api::<K>().get_opt(name).await;
+        found.map_err(|error| kube_failure(&format!("read {} {name}", K::kind(&())), &error))
+    }
+
     pub(crate) async fn get<K: NamespacedObject>(&self, name: &str) -> Result<K, Failure> {
         let kind = K::kind(&());
-        let found = self.api::<K>().get_opt(name).await;
-        let found = found.map_err(|error| kube_failure(&format!("read {kind} {name}"), &error))?;
-        found.ok_or_else(|| {
+        self.find(name).await?.ok_or_else(|| {
             FailureKind::NotFound.with_message(format!(
                 "there is no {kind} {name} in namespace {}.\n`{KUBECTL_CONFMAN} status` lists them; -n chooses another namespace",
                 self.namespace

@@ -6,6 +6,7 @@ use confman_crds::{DELIVERED, Delivery, DeliveryState, PublishRequest, PublishRe
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
+use crate::conditions;
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::outcome::{self, WaitStep, was_already_live};
@@ -25,7 +26,7 @@ pub(crate) async fn require_rollout_or_watch(connection: &Connection, request: &
 }
 
 pub(crate) fn delivered_condition(status: &PublishRequestStatus) -> Option<&Condition> {
-    status.conditions.iter().find(|condition| condition.type_ == DELIVERED)
+    conditions::find(&status.conditions, DELIVERED)
 }
 
 /// Returns `Break` once the request is delivered or can no longer be; otherwise `Continue` with a progress message.

@@ -4,9 +4,9 @@ use confman_api::access::Role;
 use confman_api::principal::Principal;
 use confman_translate::kubectl::bind_role_command;
 
-const VIEW_ROLE: &str = "confman-view";
-const EDIT_ROLE: &str = "confman-edit";
-const REVIEWER_ROLE: &str = "confman-reviewer";
+pub(crate) const VIEW_ROLE: &str = "confman-view";
+pub(crate) const EDIT_ROLE: &str = "confman-edit";
+pub(crate) const REVIEWER_ROLE: &str = "confman-reviewer";
 const GOVERNOR_ROLE: &str = "confman-governor";
 pub(crate) const PROJECTOR_ROLE: &str = "confman-projector";
 pub(crate) const ROLLOUT_ROLE: &str = "confman-rollout";

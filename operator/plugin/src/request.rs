@@ -17,6 +17,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use crate::approvals::ApprovalDetails;
+use crate::conditions;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::suggestion::KUBECTL_CONFMAN;
@@ -245,8 +246,7 @@ pub(crate) fn example(status: &serde_json::Value) -> (PublishRequest, ConfigName
 
 /// Returns the message of the `Stalled` condition, followed by any schema violations.
 pub(crate) fn stalled_message(status: &PublishRequestStatus) -> Option<String> {
-    let mut conditions = status.conditions.iter();
-    let stalled = conditions.find(|condition| condition.type_ == "Stalled" && condition.status == "True")?;
+    let stalled = conditions::find_true(&status.conditions, "Stalled")?;
     let violations = status.violations.iter();
     let violations = violations.map(|violation| format!("\n  {}: {}", violation.pointer, violation.message));
     Some(stalled.message.clone() + &violations.collect::<String>())

@@ -12,6 +12,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use crate::approvals::ApprovalDetails;
+use crate::conditions;
 use crate::connection::Connection;
 use crate::difference::{RequestDiff, format_impact};
 use crate::failure::Failure;
@@ -203,7 +204,7 @@ pub(crate) fn format_object_table(objects: &[PublishRequest], now: Timestamp) ->
         format_approvals(status) + if status.needs_admin { ", with an admin" } else { "" } + &unmet
     };
     let pull_requests = |status: &PublishRequestStatus| {
-        let check = status.conditions.iter().find(|it| it.type_ == PULL_REQUEST_VERIFIED);
+        let check = conditions::find(&status.conditions, PULL_REQUEST_VERIFIED);
         match check.filter(|check| check.status != "True") {
             Some(check) => check.reason.clone(),
             None => comma_separated(status.pull_requests.iter().map(|pull| &pull.url)),

@@ -9,6 +9,7 @@ use kube::ResourceExt as _;
 use serde::Serialize;
 
 use crate::approvals::ApprovalDetails;
+use crate::conditions;
 use crate::connection::Connection;
 use crate::failure::Failure;
 use crate::outcome::{published_message, was_already_live};
@@ -139,11 +140,7 @@ fn explain_pending(object: &PublishRequest, status: &PublishRequestStatus) -> (S
 }
 
 fn explain_not_accepted(name: &str, status: &PublishRequestStatus) -> String {
-    let reconciling = status
-        .conditions
-        .iter()
-        .find(|condition| condition.type_ == "Reconciling");
-    match reconciling {
+    match conditions::find(&status.conditions, "Reconciling") {
         Some(reconciling) => format!("The cluster does not have {name} yet: {}.", reconciling.message),
         None => format!("The cluster does not have {name} yet, and the operator has not said why. Is it running?"),
     }

@@ -9,6 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde::Serialize;
 
+use crate::conditions;
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::location::ConfigLocation;
@@ -124,13 +125,10 @@ fn cluster_table(cluster: &ConfmanCluster) -> String {
 
 /// Returns the READY and REASON cells. For a ready object, REASON mentions a freeze or pending governance change.
 fn ready_cells(conditions: &[Condition]) -> [Cell; 2] {
-    let found = conditions.iter().find(|condition| condition.type_ == "Ready");
-    let is_pending = |condition: &&Condition| condition.type_ == "GovernancePending" && condition.status == "True";
-    let pending = conditions.iter().find(is_pending).map(|it| it.message.as_str());
-    match found {
+    let pending = conditions::find_true(conditions, "GovernancePending").map(|it| it.message.as_str());
+    match conditions::find(conditions, "Ready") {
         Some(condition) if condition.status == "True" => {
-            let frozen = conditions.iter().find(|it| it.type_ == "Frozen");
-            let frozen = frozen.map(|it| it.message.as_str());
+            let frozen = conditions::find(conditions, "Frozen").map(|it| it.message.as_str());
             let notes: Vec<_> = frozen.into_iter().chain(pending).collect();
             [Cell::styled("True", SUCCESS), notes.join("; ").into()]
         }

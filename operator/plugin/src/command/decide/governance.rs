@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 use confman_crds::{PendingGovernance, Review};
 
 use super::{DecisionInput, write_review};
+use crate::conditions;
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::{GovernanceDiff, GovernanceState, Governed, nothing_pending_error};
@@ -90,10 +91,7 @@ fn review_outcome<K: Governed>(object: &K, user: &KubernetesUser, decision: Deci
             "{qualified_name}: a different change is now pending.\nRead it: {KUBECTL_CONFMAN} review {qualified_name}"
         ))));
     }
-    let stalled = state
-        .conditions
-        .iter()
-        .find(|found| found.type_ == "Stalled" && found.status == "True");
+    let stalled = conditions::find_true(state.conditions, "Stalled");
     match (decision, object.is_applied()) {
         (Decision::Approve, true) => ControlFlow::Break(Ok(format!("{qualified_name}: its spec is applied"))),
         (Decision::Approve, false) => match stalled {

@@ -20,8 +20,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::connection::{Connection, NamespacedObject, Options};
-use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::connection::{Connection, Options};
+use crate::failure::{Failure, FailureKind};
 use crate::manifests;
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::text::code_span;
@@ -96,11 +96,6 @@ pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Resu
     Ok(plans)
 }
 
-async fn get_stored<K: NamespacedObject>(connection: &Connection, name: &str) -> Result<Option<K>, Failure> {
-    let found = connection.api::<K>().get_opt(name).await;
-    found.map_err(|error| kube_failure(&format!("read {} {name}", K::kind(&())), &error))
-}
-
 /// Parses a manifest. A spec field that the API server would reject as unknown is an error, because its values would
 /// otherwise be missing from the plan.
 fn parse_strict<K: DeserializeOwned + Serialize>(object: &Value) -> Result<K, String> {
@@ -126,7 +121,7 @@ async fn request_for_manifest(
     let now = crate::terms::now();
     let to_request_spec = |spec: &PublishRequestSpec| translate::request_spec(spec).map_err(|error| error.to_string());
     if planned.kind == "PublishRequest" {
-        let stored = get_stored::<PublishRequest>(connection, &planned.name).await?;
+        let stored = connection.find::<PublishRequest>(&planned.name).await?;
         let spec = parse_strict::<PublishRequest>(object).and_then(|request| to_request_spec(&request.spec));
         return Ok(spec.and_then(|spec| match stored {
             None => match translate::terms::check_schedule(spec.terms, now) {
@@ -139,7 +134,7 @@ async fn request_for_manifest(
             }
         }));
     }
-    let stored = get_stored::<ConfigSet>(connection, &planned.name).await?;
+    let stored = connection.find::<ConfigSet>(&planned.name).await?;
     Ok(parse_strict::<ConfigSet>(object).and_then(|set| {
         let written = config_set::classify_write(stored.as_ref(), &set, "", now).map_err(|error| error.to_string())?;
         let spec = match written {
@@ -177,7 +172,7 @@ async fn dry_run(
     planned: &mut ObjectPlan,
 ) -> Result<(), Failure> {
     let name = &spec.namespace_ref;
-    let Some(namespace) = get_stored::<ConfigNamespace>(connection, name).await? else {
+    let Some(namespace) = connection.find::<ConfigNamespace>(name).await? else {
         let mut objects = objects.iter();
         if objects.any(|object| object["kind"] == "ConfigNamespace" && object["metadata"]["name"] == **name) {
             let added = |change: KeyChange| {

@@ -10,6 +10,7 @@ use kube::{Api, ResourceExt as _};
 use super::finding::{Finding, Status};
 use crate::connection::Connection;
 use crate::failure::{Failure, kube_failure};
+use crate::rbac::{EDIT_ROLE, REVIEWER_ROLE, VIEW_ROLE};
 use crate::user::KubernetesUser;
 
 /// An RBAC permission: a verb, and a resource written as `RESOURCE[.GROUP][/SUBRESOURCE]`.
@@ -33,14 +34,14 @@ const NAMESPACE_REQUIREMENTS: [Requirement; 3] = [
             ("list", "confignamespaces.confman.io"),
             ("list", "publishrequests.confman.io"),
         ],
-        role: "confman-view",
+        role: VIEW_ROLE,
         status_if_missing: Status::Failed,
     },
     Requirement {
         check: "submit",
         task: "submit requests",
         permissions: &[("create", "publishrequests.confman.io")],
-        role: "confman-edit",
+        role: EDIT_ROLE,
         status_if_missing: Status::Warning,
     },
     Requirement {
@@ -50,7 +51,7 @@ const NAMESPACE_REQUIREMENTS: [Requirement; 3] = [
             ("approve", "confignamespaces.confman.io"),
             ("patch", "publishrequests.confman.io/status"),
         ],
-        role: "confman-reviewer",
+        role: REVIEWER_ROLE,
         status_if_missing: Status::Warning,
     },
 ];

@@ -1,26 +1,23 @@
 //! Reads what `onboard` plans from.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Debug;
 
 use confman_api::access::Role;
 use confman_api::ids::NamespacePath;
 use confman_api::whoami::CredentialKind;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest};
-use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::ListParams;
-use kube::{Api, Resource, ResourceExt as _};
-use serde::de::DeserializeOwned;
+use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
 use super::bindings;
 use super::input::{ExistingPath, Input, Onboard, parse_name};
 use crate::cluster::refers_to;
 use crate::connection::Connection;
-use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::failure::{Failure, FailureKind};
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::output::print_notice;
 use crate::suggestion::shell_quote;
@@ -86,45 +83,36 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     let mut state = State {
         cluster: connection.select_cluster(Some(&input.cluster_ref())).await?,
         bindings: Vec::new(),
-        config_namespace: find(connection, &input.name).await?,
+        config_namespace: connection.find(&input.name).await?,
         config_set: None,
         request: None,
         deployment: None,
         config_maps: BTreeMap::new(),
     };
     for (role, _) in bindings::subjects_by_role(input) {
-        state.bindings.extend(find(connection, role).await?);
+        state.bindings.extend(connection.find(role).await?);
     }
     let Some(name) = &input.args.deployment else {
         return Ok(state);
     };
-    state.deployment = find(connection, name).await?;
-    state.config_set = find(connection, &input.name).await?;
+    state.deployment = connection.find(name).await?;
+    state.config_set = connection.find(&input.name).await?;
     if let Some(request) = state
         .config_set
         .as_ref()
         .and_then(|set| set.status.as_ref()?.request.as_ref())
     {
-        state.request = find(connection, request).await?;
+        state.request = connection.find(request).await?;
     }
     let used = pod_template::config_maps(&json!(state.deployment)).into_iter();
     let names: BTreeSet<_> = used.map(|it| it.name).chain([input.projection_name()]).collect();
     // Kubernetes does not validate the name of a volume's ConfigMap, and an invalid one must not reach a URL.
     for name in names.into_iter().filter(|name| parse_name(name).is_ok()) {
-        if let Some(found) = find(connection, &name).await? {
+        if let Some(found) = connection.find(&name).await? {
             state.config_maps.insert(name, found);
         }
     }
     Ok(state)
-}
-
-async fn find<K>(connection: &Connection, name: &str) -> Result<Option<K>, Failure>
-where
-    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
-{
-    let api = Api::<K>::namespaced(connection.client.clone(), &connection.namespace);
-    let found = api.get_opt(name).await;
-    found.map_err(|error| kube_failure(&format!("read {} {name}", K::kind(&())), &error))
 }
 
 async fn require_namespace(connection: &Connection) -> Result<(), Failure> {
