@@ -197,7 +197,7 @@ spec:
     - expression: >-
         authorizer.group('confman.io').resource('confignamespaces').namespace(object.metadata.namespace).name(object.metadata.name).check('govern').allowed()
       reason: Forbidden
-      messageExpression: "request.userInfo.username + ' may not govern config namespace ' + object.metadata.name + ': the verb `govern` is missing'"
+      messageExpression: "request.userInfo.username + ' may not govern config namespace ' + object.metadata.name + ': the verb `govern` is missing. The ClusterRole confman-governor grants it'"
     - expression: "has(object.metadata.annotations) && 'confman.io/governance-stamp' in object.metadata.annotations"
       reason: Forbidden
       message: "the annotation confman.io/governance-stamp is missing; is the admission webhook installed?"
@@ -311,7 +311,7 @@ spec:
       message: "the uid or groups in the review's stamp are not yours; admission writes them"
     - expression: "variables.fresh.size() == 0 || variables.right.check('govern').allowed()"
       reason: Forbidden
-      messageExpression: "request.userInfo.username + ' may not govern ' + oldObject.metadata.name + ': the verb `govern` on ' + request.resource.resource + ' is missing'"
+      messageExpression: "request.userInfo.username + ' may not govern ' + oldObject.metadata.name + ': the verb `govern` on ' + request.resource.resource + ' is missing. The ClusterRole confman-governor grants it'"
     # What was said about something else may be cleared away.
     - expression: >-
         variables.before.all(o, variables.reviews.exists(r, r.reviewer == o.reviewer)
@@ -457,7 +457,7 @@ spec:
     - expression: >-
         authorizer.group('confman.io').resource('confignamespaces').namespace(oldObject.metadata.namespace).name(oldObject.metadata.name).check('govern').allowed()
       reason: Forbidden
-      messageExpression: "request.userInfo.username + ' may not delete config namespace ' + oldObject.metadata.name + ': the verb `govern` is missing'"
+      messageExpression: "request.userInfo.username + ' may not delete config namespace ' + oldObject.metadata.name + ': the verb `govern` is missing. The ClusterRole confman-governor grants it'"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -497,7 +497,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         request.userInfo.username + ' may not change auth, rootAdmins, identity, delegations, defaults or restoreFrom of cluster '
-        + object.metadata.name + ': the verb `govern` is missing'
+        + object.metadata.name + ': the verb `govern` is missing. The ClusterRole confman-governor grants it'
     # The nodes take the first three from nobody but a present admin of `/`.
     - expression: >-
         (has(object.metadata.annotations) && 'confman.io/governance-stamp' in object.metadata.annotations)

@@ -37,7 +37,10 @@ async fn deleting_config_namespace_requires_govern_verb() {
     let params = DeleteParams::default();
     let dan = world.api::<ConfigNamespace>("dan").await;
     let result = dan.delete("payments", &params).await;
-    assert_denied(result, "dan may not delete config namespace payments");
+    assert_denied(
+        result,
+        "dan may not delete config namespace payments: the verb `govern` is missing. The ClusterRole confman-governor",
+    );
     let platform = world.api::<ConfigNamespace>("platform").await;
     platform.delete("payments", &params).await.expect("platform governs");
 }
