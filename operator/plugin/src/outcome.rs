@@ -304,12 +304,16 @@ mod tests {
             let stamp = json!({"username": "bob", "clusterId": "", "objectUid": "", "requester": "ada", "time": time, "keyId": "",
                 "signature": ""});
             let review = json!({"reviewer": "bob", "decision": "Approve", "reviewedDigest": "", "stamp": stamp});
-            let refused = json!({"reviewer": "bob", "decision": "Approve", "reason": "NotHuman",
-                "message": "bob is a machine", "reviewedAt": "2026-01-02T03:04:05Z"});
+            let refused = json!({"reviewer": "bob", "decision": "Approve", "reason": "Forbidden",
+                "message": "bob is no publisher", "reviewedAt": "2026-01-02T03:04:05Z"});
             example(&json!({"state": "PendingReview", "reviews": [review], "refusedReviews": [refused]})).0
         };
         let outcome_at = |time: &str| review_outcome(&at(time), "bob", Decision::Approve, 0);
-        let rejection = FailureKind::Rejected.with_message("the cluster does not count it: bob is a machine");
+        let rejection = FailureKind::Rejected.with_message(
+            "the cluster does not count it: bob is no publisher.\nReviewing values needs the Confman role publisher, and \
+             reviewing governance the role admin. Ask an admin to add you to spec.roles of the ConfigNamespace, then run \
+             this again",
+        );
         assert_eq!(outcome_at("2026-01-02T03:04:05Z"), ControlFlow::Break(Err(rejection)));
         assert!(
             outcome_at("2026-01-02T03:04:06Z").is_continue(),

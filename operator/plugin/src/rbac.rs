@@ -1,17 +1,9 @@
-//! The `ClusterRole`s that the chart installs, and which of them answers a refusal by the API server.
+//! Which `ClusterRole`s a team needs, and which of them answers a refusal by the API server.
 
 use confman_api::access::Role;
 use confman_api::principal::Principal;
+use confman_translate::cluster_roles::{CLUSTER_ADMIN_ROLE, EDIT_ROLE, GOVERNOR_ROLE, REVIEWER_ROLE, VIEW_ROLE};
 use confman_translate::kubectl::bind_role_command;
-
-pub(crate) const VIEW_ROLE: &str = "confman-view";
-pub(crate) const EDIT_ROLE: &str = "confman-edit";
-pub(crate) const REVIEWER_ROLE: &str = "confman-reviewer";
-const GOVERNOR_ROLE: &str = "confman-governor";
-pub(crate) const PROJECTOR_ROLE: &str = "confman-projector";
-pub(crate) const ROLLOUT_ROLE: &str = "confman-rollout";
-pub(crate) const SECRET_READER_ROLE: &str = "confman-secret-reader";
-const CLUSTER_ADMIN_ROLE: &str = "confman-cluster-admin";
 
 /// The `ClusterRole`s of a team, each with the weakest Confman role that needs it.
 pub(crate) const TEAM_ROLES: [(Role, &str); 3] = [

@@ -151,7 +151,7 @@ pub(super) async fn stamp_reviews(
             let message = format!(
                 "{username} may not govern {name}: the verb `govern` on {resource} is missing. The ClusterRole \
                  confman-governor has it; a Kubernetes cluster admin grants that with: {}",
-                translate::kubectl::bind_role_command(namespace, "confman-governor", &subject)
+                translate::kubectl::bind_role_command(namespace, translate::cluster_roles::GOVERNOR_ROLE, &subject)
             );
             return Err(Denial::forbidden(message));
         }

@@ -173,7 +173,11 @@ async fn check_review(
              confignamespaces/{config_namespace} is missing. The ClusterRole confman-reviewer has it; a Kubernetes cluster \
              admin grants that with: {}",
             user.username,
-            confman_translate::kubectl::bind_role_command(namespace, "confman-reviewer", &subject)
+            confman_translate::kubectl::bind_role_command(
+                namespace,
+                confman_translate::cluster_roles::REVIEWER_ROLE,
+                &subject
+            )
         )));
     }
     Ok(decision)

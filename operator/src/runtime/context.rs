@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_crds::PublishRequest;
+pub use confman_translate::cluster_roles::{CLUSTER_HOST_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE};
 use confman_translate::text::truncate;
 use k8s_openapi::NamespaceResourceScope;
 use kube::runtime::controller::Error as ControllerError;
@@ -318,15 +319,6 @@ impl Context {
         self.publish_event(object, event).await;
     }
 }
-
-/// `ClusterRole` that the operator needs in a Kubernetes namespace that hosts a cluster.
-pub const CLUSTER_HOST_ROLE: &str = "confman-cluster-host";
-/// `ClusterRole` that the operator needs to write projections and read schema `ConfigMap`s.
-pub const PROJECTOR_ROLE: &str = "confman-projector";
-/// `ClusterRole` that the operator needs to restart workloads in rollouts.
-pub const ROLLOUT_ROLE: &str = "confman-rollout";
-/// `ClusterRole` that the operator needs to read webhook Secrets.
-pub const SECRET_READER_ROLE: &str = "confman-secret-reader";
 
 /// Returns a condition message saying that the operator lacks `role` in `namespace`, with the command to grant it.
 pub fn missing_rbac_message(namespace: &str, operator_namespace: &str, role: &str) -> String {

@@ -8,6 +8,7 @@
 mod compat;
 pub mod changes;
 mod cluster;
+pub mod cluster_roles;
 pub mod config_set;
 mod identity;
 pub mod inheritance;

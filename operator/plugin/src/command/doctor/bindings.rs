@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use confman_api::access::Role;
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 use confman_crds::ConfigNamespace;
+use confman_translate::cluster_roles::{PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE};
 use confman_translate::kubectl::bind_role_command;
 use futures::{StreamExt as _, TryStreamExt as _};
 use k8s_openapi::api::authorization::v1::{LocalSubjectAccessReview, SubjectAccessReviewSpec};
@@ -17,7 +18,7 @@ use super::rbac::{Permission, resource_attributes};
 use crate::connection::Connection;
 use crate::failure::kube_failure;
 use crate::installation;
-use crate::rbac::{PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE, TEAM_ROLES};
+use crate::rbac::TEAM_ROLES;
 
 const CONCURRENT_REVIEWS: usize = 8;
 

@@ -2,6 +2,7 @@
 
 use confman_api::principal::Principal;
 use confman_crds::ConfmanCluster;
+use confman_translate::cluster_roles::{EDIT_ROLE, REVIEWER_ROLE, VIEW_ROLE};
 use confman_translate::kubectl::bind_role_command;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
 use kube::api::PostParams;
@@ -10,7 +11,6 @@ use kube::{Api, ResourceExt as _};
 use super::finding::{Finding, Status};
 use crate::connection::Connection;
 use crate::failure::{Failure, kube_failure};
-use crate::rbac::{EDIT_ROLE, REVIEWER_ROLE, VIEW_ROLE};
 use crate::user::KubernetesUser;
 
 /// An RBAC permission: a verb, and a resource written as `RESOURCE[.GROUP][/SUBRESOURCE]`.

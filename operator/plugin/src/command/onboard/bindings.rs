@@ -1,13 +1,14 @@
 //! Plans the `RoleBinding`s of the team and the operator. Each is named after its `ClusterRole`.
 
 use confman_api::access::Role;
+use confman_translate::cluster_roles::{PROJECTOR_ROLE, ROLLOUT_ROLE};
 use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
 use kube::api::ObjectMeta;
 
 use super::input::Input;
 use crate::failure::{Failure, FailureKind};
 use crate::installation::OPERATOR;
-use crate::rbac::{PROJECTOR_ROLE, ROLLOUT_ROLE, TEAM_ROLES};
+use crate::rbac::TEAM_ROLES;
 
 const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
 
