@@ -1,5 +1,4 @@
-//! Microbenchmarks of the node's CPU work, each compared with its performance goal. `docs/reference/benchmarks.md`
-//! explains the figures.
+//! Microbenchmarks of the node's CPU work, each compared with its time budget. `make bench-node` runs them.
 
 mod applying;
 mod descendants;
