@@ -36,7 +36,34 @@ const MAX_QUEUED_BYTES: u64 = 128 << 20;
 /// Transfers leadership to the best eligible voter, and returns the new leader. Returns `None` if this node does not
 /// lead, there is no candidate, or the transfer times out.
 pub async fn transfer_leadership(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
-    transfer_leadership_to(raft, best_successor(raft, is_eligible)?).await
+    transfer_leadership_to(raft, find_successor(raft, is_eligible).await?).await
+}
+
+/// Returns the best eligible voter that still responds.
+pub(crate) async fn find_successor(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+    let preferred = best_successor(raft, &is_eligible)?;
+    if responds_to_heartbeat(raft, preferred).await {
+        return Some(preferred);
+    }
+    // That wait outlasted the liveness window, so any candidate has responded meanwhile.
+    best_successor(raft, |id| id != preferred && is_eligible(id))
+}
+
+/// Waits until voter `id` acknowledges a message sent after this call, since an earlier response may come from a node
+/// that has just died. This node accepts writes meanwhile.
+pub(crate) async fn responds_to_heartbeat(raft: &Raft, id: NodeId) -> bool {
+    let started = Instant::now();
+    // openraft skips the heartbeat if it has just sent one, so allow for the next regular one.
+    let timeout = LIVENESS_WINDOW.max(Duration::from_millis(2 * raft.config().heartbeat_interval));
+    if raft.trigger().heartbeat().await.is_err() {
+        return false;
+    }
+    let has_responded = move |metrics: &RaftMetrics<TypeConfig>| {
+        let waited = started.elapsed();
+        time_since_last_response(metrics, id).is_some_and(|ago| ago <= waited)
+    };
+    let wait = raft.wait(Some(timeout));
+    wait.metrics(has_responded, "a response of the successor").await.is_ok()
 }
 
 /// Transfers leadership to `successor`, and returns the node that actually became leader.
@@ -101,7 +128,7 @@ pub(crate) async fn transfer_on_low_disk_space(
             continue;
         }
         let successors = disk_space.eligible_successors(&reporter.fetch_other_voter_reports().await);
-        if let Some(successor) = best_successor(&raft, |id| successors.contains(&id)) {
+        if let Some(successor) = find_successor(&raft, |id| successors.contains(&id)).await {
             tracing::warn!(successor, "the leader is short of disk space, and a majority is not");
             transfer_leadership_to(&raft, successor).await;
             stop.run_until_cancelled(sleep(TRANSFER_COOLDOWN)).await;

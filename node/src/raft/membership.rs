@@ -203,11 +203,12 @@ impl MembershipManager {
             return Err(MembershipError::NotFound(to));
         }
         // A transfer cannot be cancelled, and writes stop until it completes, so check the target first.
-        if !leader_transfer::can_lead(&self.inner.raft, to) {
+        let raft = &self.inner.raft;
+        if !(leader_transfer::responds_to_heartbeat(raft, to).await && leader_transfer::can_lead(raft, to)) {
             let detail = format!("node {to} does not answer, or lacks entries; the leadership stays");
             return Err(MembershipError::Refused(detail));
         }
-        match leader_transfer::transfer_leadership_to(&self.inner.raft, to).await {
+        match leader_transfer::transfer_leadership_to(raft, to).await {
             Some(new_leader) if new_leader == to => Ok(MembershipOutcome::Leads(to)),
             Some(new_leader) => Err(MembershipError::Refused(format!("node {new_leader} leads instead"))),
             None => Err(incomplete_transfer_error()),
@@ -215,7 +216,7 @@ impl MembershipManager {
     }
 
     async fn transfer_to_best_voter(&self) -> Result<NodeId, MembershipError> {
-        let Some(successor) = leader_transfer::best_successor(&self.inner.raft, |_| true) else {
+        let Some(successor) = leader_transfer::find_successor(&self.inner.raft, |_| true).await else {
             let detail = "no other voter that answers could lead".to_owned();
             return Err(MembershipError::Refused(detail));
         };

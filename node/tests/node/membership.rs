@@ -307,6 +307,32 @@ async fn invalid_or_unsafe_membership_change_is_rejected() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn leadership_is_not_transferred_to_voter_that_just_died() {
+    for names_dead_voter in [false, true] {
+        let mut cluster = start_admin_cluster(Settings::nodes(3)).await;
+        let leader = cluster.leader().await;
+        let mut followers = Vec::new();
+        for node in (0..3).filter(|node| *node != leader) {
+            let id: u64 = member_id(&cluster, leader, node).await.parse().expect("a number");
+            followers.push((id, node));
+        }
+        // Of two voters with equal logs, the leader prefers the higher ID.
+        followers.sort_unstable();
+        let ((alive_id, _), (dead_id, dead)) = (followers[0], followers[1]);
+        cluster.kill(dead);
+        let body = json!({"to": names_dead_voter.then(|| dead_id.to_string())});
+        let transfer = post(&cluster, leader, "/admin/transfer-leader", &body).await;
+        if names_dead_voter {
+            transfer.assert_status(409);
+            assert_eq!(cluster.leader().await, leader);
+        } else {
+            transfer.assert_status(200);
+            assert_eq!(transfer.json()["leader"], alive_id.to_string());
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn admin_can_trigger_snapshot() {
     let cluster = start_admin_cluster(Settings::nodes(1)).await;
     let taken = post(&cluster, 0, "/admin/snapshot", &json!({})).await;

@@ -68,10 +68,7 @@ async fn old_volume_is_rejected_by_new_leader() {
     let (leader, node) = (cluster.leader().await, cluster.follower().await);
     copy_volume_then_write(&mut cluster, node).await;
     cluster.kill(node);
-    // Name the successor, or the leader may choose the node that was killed a moment ago.
-    let successor = cluster.status(remaining_node(leader, node)).await;
-    let id = successor.expect("it answers").node_id;
-    let transferred = post(&cluster, leader, "/admin/transfer-leader", &json!({"to": id})).await;
+    let transferred = post(&cluster, leader, "/admin/transfer-leader", &json!({})).await;
     transferred.assert_status(200);
     start_with_copy(&mut cluster, node);
     assert_old_volume_rejected(&mut cluster, node).await;
