@@ -182,6 +182,10 @@ async fn pending_delivery_survives_node_restart() {
     })
     .await;
     node.stop().await;
+    // Raft's workers drop the store a moment later. A real restart needs no wait, since the process has exited.
+    let lock = std::fs::File::open(dir.path().join("data/node/LOCK")).expect("the lock file exists");
+    eventually("the data directory is unlocked", async || lock.try_lock()).await;
+    lock.unlock().expect("this test holds the lock");
 
     receiver.set_behaviour(Behaviour::status(200, ""));
     let node = start(dir.path()).await;
