@@ -6,7 +6,7 @@ use anyhow::Context as _;
 
 use super::availability::FaultSpan;
 use super::background_fault::{ActiveBackgroundFault, MIN_CLOCK_STEP_SECS, SLOW_SYNC_DELAY, random_clock_step};
-use super::cluster::Cluster;
+use super::cluster::{Cluster, eventually};
 use super::fault::{FaultKind, FaultTally};
 use super::history::{Operation, Outcome, Recorder};
 use super::monitor::Monitor;
@@ -78,6 +78,9 @@ impl FaultInjector<'_> {
         if matches!(kind, FaultKind::LostVolume) {
             // The other nodes must have a quorum while one node is replaced.
             self.cluster.wait_ready().await?;
+        }
+        if matches!(kind, FaultKind::PowerCutOfLeader | FaultKind::PowerCutOfAll) {
+            self.wait_for_acknowledged_write().await?;
         }
         let (leader, term) = self.cluster.leader().await?;
         let term = term.max(self.monitor.term());
@@ -310,6 +313,18 @@ impl FaultInjector<'_> {
         self.prolong_fault().await;
         self.cluster.volume(node).free_space()?;
         Ok(is_observed)
+    }
+
+    /// Waits for a write since the last fault, so that a power cut has something to lose, and retries get an answer.
+    async fn wait_for_acknowledged_write(&self) -> anyhow::Result<()> {
+        let since = self.spans.last().map(|(_, _, to)| *to).unwrap_or_default();
+        let is_new_write =
+            |operation: &Operation| operation.invoked >= since && matches!(operation.outcome, Outcome::Written { .. });
+        eventually("a write since the last fault", async || {
+            anyhow::ensure!(self.recorder.count(is_new_write) > 0, "none is acknowledged");
+            Ok(())
+        })
+        .await
     }
 
     /// Cuts the power of `nodes` at once and restarts them from disk. Returns whether unsynced data was lost.

@@ -10,7 +10,7 @@ use anyhow::Context as _;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, eventually};
 use super::random::Random;
 use super::requests;
 use crate::harness::http::{Connection, post};
@@ -38,10 +38,11 @@ struct Publisher {
 }
 
 impl Publishers {
-    /// Creates the governed namespace and starts the publishers.
+    /// Creates the governed namespace, starts the publishers, and waits for their first publication, so that even a short
+    /// run has one to check.
     ///
     /// # Errors
-    /// If the namespace cannot be created.
+    /// If the namespace cannot be created, or nothing is published.
     pub async fn start(cluster: &Cluster, random: &Random) -> anyhow::Result<Self> {
         let people = USERS.map(|name| format!("user:{}/{name}", TokenIssuer::REALM));
         // Other clients write directly in `/`, which is refused if a reviewed namespace inherits the keys.
@@ -55,14 +56,20 @@ impl Publishers {
         let status = requests::post(&nodes[0], cluster.api_key(), "/api/v1/namespaces", &body).await?;
         anyhow::ensure!(status == 201, "create {NAMESPACE}: status {status}");
         let (stop, mut tasks) = (Arc::new(AtomicBool::new(false)), JoinSet::new());
+        let has_published = Arc::new(AtomicBool::new(false));
         for number in 0..CONCURRENT_REQUESTS {
             let publisher = Publisher {
                 random: random.fork(20_000 + number),
                 nodes: nodes.clone(),
                 tokens: USERS.map(|name| cluster.token_issuer().token(name)).to_vec(),
             };
-            tasks.spawn(publisher.run(Arc::clone(&stop)));
+            tasks.spawn(publisher.run(Arc::clone(&stop), Arc::clone(&has_published)));
         }
+        eventually("the first publication", async || {
+            anyhow::ensure!(has_published.load(Ordering::Relaxed), "no request is published");
+            Ok(())
+        })
+        .await?;
         Ok(Self { stop, tasks })
     }
 
@@ -81,13 +88,14 @@ impl Publishers {
 }
 
 impl Publisher {
-    async fn run(mut self, stop: Arc<AtomicBool>) -> BTreeSet<String> {
+    async fn run(mut self, stop: Arc<AtomicBool>, has_published: Arc<AtomicBool>) -> BTreeSet<String> {
         let mut published = BTreeSet::new();
         let mut number = 0_u64;
         while !stop.load(Ordering::Relaxed) {
             number += 1;
             if let Some(id) = self.publish(number).await {
                 published.insert(id);
+                has_published.store(true, Ordering::Relaxed);
             }
             tokio::time::sleep(Duration::from_millis(self.random.below(MAX_DELAY_MS))).await;
         }
