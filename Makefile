@@ -324,6 +324,8 @@ PACKAGED = $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/$(if $(filter debug,$(PR
 
 .PHONY: packaged-binaries
 packaged-binaries:
+	@# Packaging needs Go, so fail before the long build.
+	@e2e/scripts/go version >/dev/null
 ifeq ($(CONFMAN_BINARIES),)
 	@e2e/scripts/prepare node
 	@$(STEP) "build" $(if $(filter debug,$(PROFILE)),cargo build,e2e/scripts/release build --release) --workspace --locked \
