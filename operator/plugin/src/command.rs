@@ -100,7 +100,7 @@ pub(crate) enum Command {
     /// Set up a Kubernetes namespace for a team, and move a Deployment from its `ConfigMap`s to Confman.
     Onboard(onboard::Onboard),
     /// Check the installation, your access and the objects in the Kubernetes namespace, and suggest fixes.
-    Doctor,
+    Doctor(doctor::Doctor),
 }
 
 pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failure> {
@@ -123,7 +123,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Watch(args) => watch::run(&connection()?, &args).await,
         Command::Ui(args) => Box::pin(ui::run(connection()?, &args)).await,
         Command::Onboard(args) => Box::pin(onboard::run(&connection()?, &args)).await,
-        Command::Doctor => Box::pin(doctor::run(&connection()?)).await,
+        Command::Doctor(args) => Box::pin(doctor::run(&connection()?, &args)).await,
         // These commands can use several contexts.
         Command::Compare(args) => Box::pin(compare::run(&options, &args)).await,
         Command::Promote(args) => Box::pin(promote::run(&options, &args)).await,

@@ -15,12 +15,16 @@ pub(crate) struct Reference {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Usage {
-    /// Every key becomes a variable, through entry `position` of the container's `envFrom`.
-    AllVariables { container: String, position: usize },
+    /// Every key becomes a variable after `prefix`, through entry `position` of the container's `envFrom`.
+    AllVariables {
+        container: String,
+        position: usize,
+        prefix: String,
+    },
     /// Every key becomes a file.
     AllFiles { volume: String },
-    /// Only keys that the template names are used.
-    NamedKeys,
+    /// Only these keys are used.
+    NamedKeys(Vec<String>),
 }
 
 pub(crate) fn config_maps(workload: &Value) -> Vec<Reference> {
@@ -42,18 +46,29 @@ fn references(workload: &Value, kind: &str) -> Vec<Reference> {
     for item in items(format!("{POD_SPEC}/initContainers")).chain(items(format!("{POD_SPEC}/containers"))) {
         for (position, source) in items(format!("{item}/envFrom")).enumerate() {
             let container = text(format!("{item}/name")).unwrap_or_default();
-            let usage = Usage::AllVariables { container, position };
+            let prefix = text(format!("{source}/prefix")).unwrap_or_default();
+            let usage = Usage::AllVariables {
+                container,
+                position,
+                prefix,
+            };
             candidates.push((format!("{source}/{kind}Ref"), usage));
         }
-        let variables = items(format!("{item}/env"));
-        candidates.extend(variables.map(|variable| (format!("{variable}/valueFrom/{kind}KeyRef"), Usage::NamedKeys)));
+        for variable in items(format!("{item}/env")) {
+            let pointer = format!("{variable}/valueFrom/{kind}KeyRef");
+            let usage = Usage::NamedKeys(Vec::from_iter(text(format!("{pointer}/key"))));
+            candidates.push((pointer, usage));
+        }
     }
     for item in items(format!("{POD_SPEC}/volumes")) {
         for source in items(format!("{item}/projected/sources")).chain([item.clone()]) {
             let volume = text(format!("{item}/name")).unwrap_or_default();
-            let usage = match items(format!("{source}/{kind}/items")).next() {
-                Some(_) => Usage::NamedKeys,
-                None => Usage::AllFiles { volume },
+            let files = items(format!("{source}/{kind}/items"));
+            let keys: Vec<_> = files.filter_map(|file| text(format!("{file}/key"))).collect();
+            let usage = if keys.is_empty() {
+                Usage::AllFiles { volume }
+            } else {
+                Usage::NamedKeys(keys)
             };
             candidates.push((format!("{source}/{kind}"), usage));
         }

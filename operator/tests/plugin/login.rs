@@ -91,6 +91,8 @@ async fn certificates_exec_plugins_and_tokens_authenticate_their_user() {
         "WARNING  user:dan has no Confman role",
     ];
     assert_shows(&output, 0, &parts);
+    let output = run("kubectl confman doctor --strict --context dan");
+    assert_shows(&output, 1, &["there are warnings"]);
     let output = run("kubectl confman doctor --context mallory");
     assert_shows(&output, 1, &["FAILED   you may not list", "--clusterrole=confman-view"]);
 }

@@ -103,6 +103,8 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
         "annotate deployment web confman.io/rollout=shop",
     ];
     assert_shows(&stalled, 1, &fixes);
+    let (_, objects) = stalled.0.split_once("\nNamespace").expect("the last section");
+    assert!(!objects.contains("FAILED"), "missing pieces only warn: {objects}");
     let applied = run(&format!("{onboard} /teams/tools --editors interns --apply"));
     assert_shows(&applied, 0, &["confignamespace/tools patched"]);
     assert_shows(

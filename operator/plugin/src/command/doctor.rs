@@ -20,7 +20,15 @@ use crate::failure::{Failure, FailureKind};
 use crate::nodes::NodeConnection;
 use crate::user::KubernetesUser;
 
-pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
+/// Arguments of `doctor`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Doctor {
+    /// Also exit with 1 if there is a warning, such as for a missing delegation or role.
+    #[arg(long)]
+    strict: bool,
+}
+
+pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Failure> {
     // Without the API server nothing else can be checked.
     let user = KubernetesUser::current(connection).await?;
     let cluster = connection.select_cluster(None).await;
@@ -41,11 +49,14 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
         ("Namespace", namespace),
     ]
     .map(|(name, checks)| Section { name, checks });
-    let findings = sections.iter().flat_map(|section| &section.checks);
-    let failed = findings.filter(|finding| finding.status == Status::Failed).count();
+    let findings = || sections.iter().flat_map(|section| &section.checks);
+    let failed = findings().filter(|finding| finding.status == Status::Failed).count();
     let text = || sections.each_ref().map(Section::render).join("\n");
     connection.print(&json!({"failed": failed, "sections": sections}), text)?;
     match failed {
+        0 if args.strict && findings().any(|finding| finding.status == Status::Warning) => {
+            Err(FailureKind::Runtime.with_message("there are warnings, and --strict is set"))
+        }
         0 => Ok(()),
         1 => Err(FailureKind::Runtime.with_message("1 check failed")),
         _ => Err(FailureKind::Runtime.with_message(format!("{failed} checks failed"))),

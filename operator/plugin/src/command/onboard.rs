@@ -20,6 +20,7 @@ mod checks;
 mod config_namespace;
 mod config_set;
 mod deployment;
+mod extra_keys;
 mod input;
 mod observe;
 mod plan;
@@ -30,7 +31,7 @@ mod sources;
 mod tests;
 mod write;
 
-pub(crate) use self::input::Onboard;
+pub(crate) use self::input::{Onboard, projection_name};
 use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;

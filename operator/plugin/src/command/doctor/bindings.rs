@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use confman_api::access::Role;
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
-use confman_crds::ConfigNamespace;
+use confman_crds::{ConfigNamespace, WorkloadKind, WorkloadRef};
 use confman_translate::cluster_roles::{PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE};
 use confman_translate::kubectl::bind_role_command;
 use futures::{StreamExt as _, TryStreamExt as _};
@@ -13,7 +13,7 @@ use k8s_openapi::api::authorization::v1::{LocalSubjectAccessReview, SubjectAcces
 use kube::api::PostParams;
 use kube::{Api, ResourceExt as _};
 
-use super::finding::{Finding, Status};
+use super::finding::Finding;
 use super::rbac::{Permission, resource_attributes};
 use crate::connection::Connection;
 use crate::failure::kube_failure;
@@ -53,21 +53,17 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
             return vec![Finding::skipped("bindings", why)];
         }
         Err(error) => {
-            return vec![Finding::from_failure(
-                "bindings",
-                &kube_failure("check the roles", &error),
-            )];
+            return vec![Finding::from_failure("bindings", &kube_failure("check the roles", &error)).into_warning()];
         }
     };
     let findings = missing.into_iter().flatten().map(|(subject, role)| {
-        let (status, caveat) = match (subject == operator, operator_namespace) {
-            (true, Some(_)) => (Status::Failed, ""),
-            (true, None) => (Status::Warning, ", if that is the operator"),
-            (false, _) if subject.kind == PrincipalKind::User => (Status::Warning, ", unless a group of theirs has it"),
-            (false, _) => (Status::Warning, ""),
+        let caveat = match subject.kind {
+            _ if subject == operator && operator_namespace.is_none() => ", if that is the operator",
+            PrincipalKind::User => ", unless a group of theirs has it",
+            _ => "",
         };
         let command = bind_role_command(&connection.namespace, role, &subject);
-        Finding::new("bindings", status, format!("{subject} lacks {role}{caveat}"))
+        Finding::warning("bindings", format!("{subject} lacks {role}{caveat}"))
             .with_fix(format!("a Kubernetes cluster admin runs: {command}"))
     });
     let mut findings: Vec<_> = findings.collect();
@@ -93,11 +89,20 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal) -> Needs {
         if let Some(reference) = spec.schema.as_ref().and_then(|it| it.config_map_ref.as_ref()) {
             need(PROJECTOR_ROLE, ("get", "configmaps"), Some(reference.name.clone()));
         }
-        if spec.projections.iter().any(|it| it.rollout.is_some()) {
-            need(ROLLOUT_ROLE, ("patch", "deployments.apps"), None);
+        let rollouts = spec.projections.iter().flat_map(|it| &it.rollout);
+        for workload in rollouts.flat_map(|it| &it.stages).flat_map(|it| &it.workloads) {
+            need(
+                ROLLOUT_ROLE,
+                ("patch", resource_of(workload)),
+                Some(workload.name.clone()),
+            );
         }
-        if spec.watch.as_ref().is_some_and(|it| !it.workloads.is_empty()) {
-            need(ROLLOUT_ROLE, ("get", "deployments.apps"), None);
+        for workload in spec.watch.iter().flat_map(|it| &it.workloads) {
+            need(
+                ROLLOUT_ROLE,
+                ("get", resource_of(workload)),
+                Some(workload.name.clone()),
+            );
         }
         for webhook in &spec.webhooks {
             need(
@@ -121,6 +126,14 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal) -> Needs {
         }
     }
     needs
+}
+
+fn resource_of(workload: &WorkloadRef) -> &'static str {
+    match workload.kind {
+        WorkloadKind::Deployment => "deployments.apps",
+        WorkloadKind::StatefulSet => "statefulsets.apps",
+        WorkloadKind::DaemonSet => "daemonsets.apps",
+    }
 }
 
 /// Returns the subjects of `spec.roles` that write through Kubernetes. Viewers may read over HTTP alone.
@@ -153,7 +166,14 @@ async fn is_allowed(
             groups.push(subject.name.clone());
             None
         }
-        PrincipalKind::ServiceAccount => Some(format!("system:serviceaccount:{}", subject.name.replacen('/', ":", 1))),
+        PrincipalKind::ServiceAccount => {
+            let (namespace, name) = subject.name.split_once('/').unwrap_or_default();
+            groups.extend([
+                "system:serviceaccounts".to_owned(),
+                format!("system:serviceaccounts:{namespace}"),
+            ]);
+            Some(format!("system:serviceaccount:{namespace}:{name}"))
+        }
         PrincipalKind::User | PrincipalKind::ApiKey => Some(subject.name.clone()),
     };
     let mut review = LocalSubjectAccessReview {

@@ -9,7 +9,7 @@ use crate::failure::Failure;
 use crate::table::{BOLD, DIM, ERROR, SUCCESS, WARNING};
 use crate::text::sanitize;
 
-/// How a check ended. Only `Failed` changes the exit code.
+/// How a check ended. Only `Failed` changes the exit code, or also `Warning` with `--strict`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Status {
@@ -71,6 +71,13 @@ impl Finding {
         let (type_, reason, message) = (&condition.type_, &condition.reason, &condition.message);
         let message = format!("{type_} is {} ({reason}): {message}", condition.status);
         Self::new(check, status, message)
+    }
+
+    pub(super) fn into_warning(self) -> Self {
+        Self {
+            status: Status::Warning,
+            ..self
+        }
     }
 
     pub(super) fn with_fix(self, fix: impl Into<String>) -> Self {

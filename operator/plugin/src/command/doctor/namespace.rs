@@ -1,5 +1,7 @@
 //! Checks that the `ConfigNamespace`s and `ConfigSet`s of the Kubernetes namespace have all that they need. An object's
 //! conditions report one obstacle at a time, so these checks also look for those that would come next.
+//!
+//! They only warn: scripts take the exit code of `doctor` to mean that the installation works.
 
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster};
@@ -8,9 +10,11 @@ use kube::ResourceExt as _;
 use super::finding::Finding;
 use super::{bindings, workloads};
 use crate::cluster::refers_to;
+use crate::command::onboard::projection_name;
 use crate::conditions::find_true;
 use crate::connection::Connection;
 use crate::governance::Governed as _;
+use crate::suggestion::shell_quote;
 use crate::{delegation, stamp};
 
 pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Vec<Finding> {
@@ -36,6 +40,7 @@ pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanClust
         findings.extend(check_delegation(object, cluster));
         findings.extend(check_stamp(object, cluster));
         findings.extend(check_status(object));
+        findings.extend(check_switch(object));
     }
     if findings.is_empty() {
         let message = format!("no ConfigNamespace in {namespace} is stalled or awaits approval");
@@ -75,13 +80,7 @@ fn check_delegation(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) 
             format!("a root admin runs: kubectl confman -n {namespace} --confman {home}/{name} onboard {path} --apply")
         }
     };
-    // A revoked delegation leaves a declared namespace working, and only blocks its next change.
-    let finding = if is_refused || !object.is_applied() {
-        Finding::failed
-    } else {
-        Finding::warning
-    };
-    Some(finding("delegation", format!("{path} is not delegated to {namespace}")).with_fix(fix))
+    Some(Finding::warning("delegation", format!("{path} is not delegated to {namespace}")).with_fix(fix))
 }
 
 fn check_stamp(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Option<Finding> {
@@ -92,7 +91,7 @@ fn check_stamp(object: &ConfigNamespace, cluster: Option<&ConfmanCluster>) -> Op
     let finding = if let Some(stalled) = stalled.filter(|_| stamp::is_refused(object)) {
         // The rest of the message repeats the fix.
         let cause = stalled.message.split(". ").next().unwrap_or_default();
-        Finding::failed("stamp", format!("ConfigNamespace {name}: {cause}"))
+        Finding::warning("stamp", format!("ConfigNamespace {name}: {cause}"))
     } else {
         // The nodes check the delegation first, so a stamp that they will refuse does not show yet.
         let author =
@@ -123,6 +122,18 @@ fn check_status(object: &ConfigNamespace) -> Option<Finding> {
         stalled.reason, stalled.message
     );
     (!is_reported).then(|| Finding::warning("config-namespaces", message))
+}
+
+/// `onboard` adds the rollout last, so its projection lacks one while the Deployment may still use its old `ConfigMap`s.
+fn check_switch(object: &ConfigNamespace) -> Option<Finding> {
+    let (namespace, name) = (object.namespace()?, projection_name(&object.name_any()));
+    let mut projections = object.spec.projections.iter();
+    projections.find(|it| it.config_map_name == name && it.rollout.is_none())?;
+    let message = format!("the projection {name} has no rollout, so its onboarding may be unfinished");
+    Some(Finding::warning("onboarding", message).with_fix(format!(
+        "a root admin runs: kubectl confman -n {namespace} onboard {} --deployment NAME --apply",
+        shell_quote(&object.spec.path)
+    )))
 }
 
 fn check_config_set(set: &ConfigSet) -> Option<Finding> {

@@ -28,7 +28,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
                     }
                     Err(error) => {
                         let failure = kube_failure(&format!("read {workload}"), &error);
-                        findings.push(Finding::from_failure(CHECK_NAME, &failure));
+                        findings.push(Finding::from_failure(CHECK_NAME, &failure).into_warning());
                     }
                 }
             }
@@ -74,7 +74,7 @@ fn check_workload(
             "add the annotation to its manifest, or run: kubectl -n {namespace} annotate {target} \
              {ROLLOUT_OPT_IN_ANNOTATION}={owner} --overwrite"
         );
-        findings.push(Finding::failed(CHECK_NAME, message).with_fix(fix));
+        findings.push(Finding::warning(CHECK_NAME, message).with_fix(fix));
     }
     if !pod_template::config_maps(&found.data)
         .iter()
@@ -82,8 +82,9 @@ fn check_workload(
     {
         let fix =
             format!("once it has the values, name it in envFrom, env or volumes: kubectl -n {namespace} edit {target}");
-        findings
-            .push(Finding::failed(CHECK_NAME, format!("{workload} does not use ConfigMap {config_map}")).with_fix(fix));
+        findings.push(
+            Finding::warning(CHECK_NAME, format!("{workload} does not use ConfigMap {config_map}")).with_fix(fix),
+        );
     }
     findings
 }

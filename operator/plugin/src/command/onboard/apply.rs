@@ -110,7 +110,13 @@ async fn approve(connection: &Connection, input: &Input, approval: &Approval) ->
         timeout: input.args.wait.timeout,
     };
     let deciding = Box::pin(decide::run_in_kubernetes(&connection, &decision));
-    with_namespace(approval.namespace.clone(), deciding).await
+    let result = with_namespace(approval.namespace.clone(), deciding).await;
+    result.map_err(|Failure { kind, message }| {
+        let command = input.command("--approve");
+        kind.with_message(format!(
+            "{message}\nThe onboarding is not finished. Continue it with:\n  {command}"
+        ))
+    })
 }
 
 fn say(progress: &mut Progress, text: &str) -> Result<(), Failure> {
@@ -123,7 +129,7 @@ fn approvals_message(input: &Input, plan: &Plan, approval: &Approval) -> String 
         "Waiting for approval:".to_owned(),
         format!("  {}", approval.description),
     ];
-    if plan.awaits_values && !approval.is_for_values {
+    if plan.awaits_values() && !approval.is_for_values {
         lines.push(format!(
             "  then the values of ConfigSet {}, by another root admin or one of the team's reviewers",
             input.name

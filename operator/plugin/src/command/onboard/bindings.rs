@@ -12,7 +12,7 @@ use crate::rbac::TEAM_ROLES;
 
 const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
 
-/// Returns the `ClusterRole`s to bind, each with at least one subject. The second admin binds nothing.
+/// Returns the `ClusterRole`s to bind, each with the subjects to add. The second admin binds nothing.
 pub(super) fn subjects_by_role(input: &Input) -> Vec<(&'static str, Vec<Subject>)> {
     if input.args.approve {
         return Vec::new();
@@ -34,8 +34,7 @@ pub(super) fn subjects_by_role(input: &Input) -> Vec<(&'static str, Vec<Subject>
     };
     let team = TEAM_ROLES.map(|(minimum, role)| (role, groups(minimum).collect::<Vec<_>>()));
     let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE].map(|role| (role, vec![operator.clone()]));
-    let all = team.into_iter().chain(operator);
-    all.filter(|(_, subjects)| !subjects.is_empty()).collect()
+    team.into_iter().chain(operator).collect()
 }
 
 /// Returns the binding of `role` with `subjects` added to those that it has.

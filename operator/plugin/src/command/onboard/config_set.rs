@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, ConfigSetSpec, NamespaceRef};
 use confman_formats::options::{CredentialPolicy, Options};
 use confman_formats::{Message, Severity};
@@ -16,6 +17,8 @@ use super::observe::State;
 use super::sources::Sources;
 use crate::failure::{Failure, FailureKind};
 use crate::files::{LoadedFile, config_map_entries, format_message, import_files};
+use crate::suggestion::KUBECTL_CONFMAN;
+use crate::text::comma_separated;
 
 pub(super) fn desired(
     input: &Input,
@@ -56,23 +59,34 @@ pub(super) fn desired(
     }
     if !files.is_empty() {
         check_entries(input, &files, notes)?;
-        listed_values(&set.spec)?;
+        let added: Vec<_> = sources
+            .entries
+            .keys()
+            .filter(|key| !listed.contains_key(**key))
+            .collect();
+        require_no_other_change(input, &set)?;
+        require_same_live_values(input, &set.spec, &listed)?;
+        if state.config_set.is_some() && state.config_maps.contains_key(&input.projection_name()) {
+            notes.push(format!(
+                "workloads that already take all of ConfigMap {}, through envFrom or a volume without `items`, also get: {}",
+                input.projection_name(),
+                comma_separated(added)
+            ));
+        }
         let deployment = input.args.deployment.as_deref().unwrap_or_default();
         set.spec.reason = Some(format!("Move Deployment {deployment} from its ConfigMaps"));
     }
     Ok(set)
 }
 
-fn listed_values(spec: &ConfigSetSpec) -> Result<BTreeMap<String, Vec<u8>>, Failure> {
+fn listed_values(spec: &ConfigSetSpec) -> Result<BTreeMap<String, ConfigValue>, Failure> {
     let values = desired_values(spec).map_err(|error| {
         FailureKind::Usage.with_message(format!(
             "the values do not fit into a ConfigSet: {error}.\nChoose the ConfigMaps to move with --configmap"
         ))
     })?;
     let values = values.iter();
-    Ok(values
-        .map(|(key, value)| (key.to_string(), value.canonical_bytes().to_vec()))
-        .collect())
+    Ok(values.map(|(key, value)| (key.to_string(), value.clone())).collect())
 }
 
 /// Fails if moving would change a value, either for the Deployment or for those who already read the path.
@@ -80,17 +94,59 @@ fn require_same_values(
     input: &Input,
     state: &State,
     sources: &Sources<'_>,
-    listed: &BTreeMap<String, Vec<u8>>,
+    listed: &BTreeMap<String, ConfigValue>,
 ) -> Result<(), Failure> {
     let projected = state.config_maps.get(&input.projection_name());
     let projected = projected.map(config_map_entries).unwrap_or_default();
     let differing = sources.entries.iter().filter_map(|(key, (bytes, map))| {
         let (other, place) = match listed.get(*key) {
-            Some(value) => (value.as_slice(), format!("ConfigSet {}", input.name)),
+            Some(value) => (value.canonical_bytes(), format!("ConfigSet {}", input.name)),
             None => (*projected.get(key)?, input.args.path.to_string()),
         };
         (other != *bytes).then(|| format!("{key} differs between ConfigMap {} and {place}", map.name_any()))
     });
+    refuse_differences(differing)
+}
+
+/// Fails if a key that `spec` gains is already live with another value or type, which no projection may show yet.
+fn require_same_live_values(
+    input: &Input,
+    spec: &ConfigSetSpec,
+    listed: &BTreeMap<String, ConfigValue>,
+) -> Result<(), Failure> {
+    let added = listed_values(spec)?
+        .into_iter()
+        .filter(|(key, _)| !listed.contains_key(key));
+    let differing =
+        added.filter(|(key, value)| input.live_digests.get(key).is_some_and(|live| *live != value.digest()));
+    refuse_differences(differing.map(|(key, _)| format!("{key} has another value or type in {}", input.args.path)))
+}
+
+/// Fails if an edit would also request something else, since every edit requests the whole spec.
+fn require_no_other_change(input: &Input, set: &ConfigSet) -> Result<(), Failure> {
+    let (name, Some(status)) = (&input.name, &set.status) else {
+        return Ok(());
+    };
+    if !status.drifted_keys.is_empty() {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "adding keys to ConfigSet {name} would also revert these, which were undone or changed elsewhere: {}.\nCopy \
+             their live values into its spec first; `{KUBECTL_CONFMAN} get {name}` shows them",
+            comma_separated(&status.drifted_keys)
+        )));
+    }
+    let edit = set.spec.edit.as_ref().map(|edit| &edit.requested_by);
+    match edit.filter(|it| status.published_edit.as_ref() != Some(&it.nonce) && !input.user.is_same_user(&it.username))
+    {
+        Some(edit) => Err(FailureKind::Rejected.with_message(format!(
+            "ConfigSet {name} has an unpublished edit by {}, and adding keys would request it in your name.\nHave it \
+             published or reverted first; `kubectl get publishrequests` lists the requests",
+            edit.username
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn refuse_differences(differing: impl Iterator<Item = String>) -> Result<(), Failure> {
     let differing: Vec<_> = differing.collect();
     if differing.is_empty() {
         return Ok(());

@@ -1,6 +1,6 @@
 //! Plans the change to the Deployment: it uses the projected `ConfigMap`, and opts in to the rollout.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use confman_crds::ROLLOUT_OPT_IN_ANNOTATION;
 use k8s_openapi::api::apps::v1::Deployment;
@@ -12,7 +12,7 @@ use super::sources::Sources;
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
 use crate::json_patch::{JsonPatch, add, set_annotation, test};
-use crate::pod_template::{self, Reference, Usage};
+use crate::pod_template::{self, Usage};
 use crate::text::comma_separated;
 
 /// Labels and annotations by which Helm, Argo CD and Flux mark the objects that they apply.
@@ -33,8 +33,6 @@ pub(super) fn patch(
 ) -> Result<Option<JsonPatch>, Failure> {
     let references = pod_template::config_maps(&json!(deployment));
     let (target, mut operations) = (input.projection_name(), Vec::new());
-    check_variable_precedence(&references, sources)?;
-    let mut variables = BTreeMap::<&str, BTreeSet<&str>>::new();
     for reference in &references {
         let Some(map) = sources.maps.get(&reference.name) else {
             continue;
@@ -50,15 +48,8 @@ pub(super) fn patch(
                     reference.name
                 ));
             }
-            Usage::AllVariables { container, .. } => variables.entry(container).or_default().extend(keys.keys()),
-            Usage::AllFiles { .. } | Usage::NamedKeys => {}
+            Usage::AllFiles { .. } | Usage::AllVariables { .. } | Usage::NamedKeys(_) => {}
         }
-    }
-    for (container, keys) in variables.iter().filter(|(_, keys)| keys.len() < projected_keys.len()) {
-        notes.push(format!(
-            "envFrom takes every text key, so container {container} may also get these variables: {}",
-            comma_separated(projected_keys.difference(keys))
-        ));
     }
     match deployment.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) {
         None => operations.push(set_annotation(deployment, ROLLOUT_OPT_IN_ANNOTATION, &input.name)),
@@ -74,24 +65,6 @@ pub(super) fn patch(
         notes.extend(general_notes(deployment));
     }
     Ok(JsonPatch::new(deployment, operations))
-}
-
-/// Fails if `envFrom` has another source between two moved ones. The later of them would get the keys of the earlier,
-/// and so override that source.
-fn check_variable_precedence(references: &[Reference], sources: &Sources<'_>) -> Result<(), Failure> {
-    let mut last_positions = BTreeMap::new();
-    for reference in references.iter().filter(|it| sources.maps.contains_key(&it.name)) {
-        if let Usage::AllVariables { container, position } = &reference.usage
-            && let Some(last) = last_positions.insert(container, *position)
-            && last + 1 != *position
-        {
-            return Err(FailureKind::Rejected.with_message(format!(
-                "envFrom of container {container} has another source between the ConfigMaps to move, and merging them \
-                 could override its variables.\nList these ConfigMaps next to each other, or choose one with --configmap"
-            )));
-        }
-    }
-    Ok(())
 }
 
 fn general_notes(deployment: &Deployment) -> impl Iterator<Item = String> {

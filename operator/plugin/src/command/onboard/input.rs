@@ -1,6 +1,9 @@
 //! The arguments of `onboard`, and the facts that stay the same during a run.
 
+use std::collections::BTreeMap;
+
 use confman_api::access::Role;
+use confman_api::digest::Digest;
 use confman_api::ids::NamespacePath;
 use confman_api::principal::Principal;
 use confman_crds::ClusterRef;
@@ -76,6 +79,8 @@ pub(super) struct Input {
     pub(super) admin_paths: Vec<NamespacePath>,
     /// The cluster's config namespaces, as far as the user can see them.
     pub(super) existing_paths: Vec<ExistingPath>,
+    /// The digests of the path's own values, by key.
+    pub(super) live_digests: BTreeMap<String, Digest>,
 }
 
 pub(super) struct ExistingPath {
@@ -92,9 +97,8 @@ impl Input {
         }
     }
 
-    /// Name of the projected `ConfigMap`. It must be a new one, because the operator adopts none.
     pub(super) fn projection_name(&self) -> String {
-        format!("{}-live", self.name)
+        projection_name(&self.name)
     }
 
     /// Returns the command that continues this onboarding with `flag`, whatever the context of the user who runs it.
@@ -110,6 +114,11 @@ impl Input {
             deployment.chain(config_maps).collect::<Vec<_>>().concat()
         )
     }
+}
+
+/// Returns the name of the projected `ConfigMap`. It must be a new one, because the operator adopts none.
+pub(crate) fn projection_name(config_namespace: &str) -> String {
+    format!("{config_namespace}-live")
 }
 
 fn parse_path(text: &str) -> Result<NamespacePath, String> {

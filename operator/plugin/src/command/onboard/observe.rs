@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::access::Role;
+use confman_api::digest::Digest;
 use confman_api::ids::NamespacePath;
 use confman_api::whoami::CredentialKind;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest};
@@ -22,6 +23,7 @@ use crate::nodes::{NodeConnection, collect_pages};
 use crate::output::print_notice;
 use crate::suggestion::shell_quote;
 use crate::user::KubernetesUser;
+use crate::view::EffectiveView;
 use crate::{installation, pod_template};
 
 /// The objects that change during an onboarding.
@@ -56,10 +58,12 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     let mut existing_paths: Vec<_> = declared.collect();
     let name = choose_name(args, &connection.namespace, &existing_paths)?;
     let mut admin_paths = Vec::from_iter(user.is_among(&cluster.spec.root_admins).then(NamespacePath::root));
-    match Box::pin(read_from_nodes(connection, &cluster)).await {
-        Ok((stored, administered)) => {
-            existing_paths.extend(stored);
-            admin_paths.extend(administered);
+    let mut live_digests = BTreeMap::new();
+    match Box::pin(read_from_nodes(connection, &cluster, args)).await {
+        Ok(stored) => {
+            existing_paths.extend(stored.paths);
+            admin_paths.extend(stored.admin_paths);
+            live_digests = stored.live_digests;
         }
         // Without this list, applying could replace the settings of a namespace that is managed over HTTP.
         Err(failure) if args.apply => return Err(failure),
@@ -76,6 +80,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         user,
         admin_paths,
         existing_paths,
+        live_digests,
     })
 }
 
@@ -138,15 +143,23 @@ fn choose_name(args: &Onboard, namespace: &str, existing: &[ExistingPath]) -> Re
         .map_err(|_| FailureKind::Usage.with_message(format!("{derived} cannot name an object; give --name")))
 }
 
-/// Returns the config namespaces that the user may read, and the paths where they are an admin.
-async fn read_from_nodes(
-    connection: &Connection,
-    cluster: &ConfmanCluster,
-) -> Result<(Vec<ExistingPath>, Vec<NamespacePath>), Failure> {
+/// What only the nodes know. The fields are those of `Input`.
+struct Stored {
+    paths: Vec<ExistingPath>,
+    admin_paths: Vec<NamespacePath>,
+    live_digests: BTreeMap<String, Digest>,
+}
+
+async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args: &Onboard) -> Result<Stored, Failure> {
     let nodes = NodeConnection::for_cluster(connection, cluster, None).await?;
     let caller = nodes.whoami().await?;
     let listed = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await;
     let listed = listed.map_err(|error| nodes.to_failure("list the config namespaces", &error))?;
+    let mut live_digests = BTreeMap::new();
+    if args.deployment.is_some() && listed.iter().any(|view| view.path == args.path) {
+        let view = EffectiveView::from_nodes(&nodes, args.path.clone()).await?;
+        live_digests.extend(view.own_values().map(|live| (live.key.to_string(), live.digest)));
+    }
     let existing = listed.into_iter().map(|view| ExistingPath {
         path: view.path,
         owner: view.managed_by.map(|claim| (claim.kubernetes_namespace, claim.name)),
@@ -157,7 +170,11 @@ async fn read_from_nodes(
         CredentialKind::KubernetesLogin | CredentialKind::BearerToken
     );
     let grants = caller.roles.into_iter().filter(|it| is_own && it.role == Role::Admin);
-    Ok((existing.collect(), grants.map(|it| it.namespace).collect()))
+    Ok(Stored {
+        paths: existing.collect(),
+        admin_paths: grants.map(|it| it.namespace).collect(),
+        live_digests,
+    })
 }
 
 async fn operator_namespace(connection: &Connection, args: &Onboard) -> Result<String, Failure> {

@@ -11,7 +11,7 @@ use super::input::Input;
 use super::observe::State;
 use super::sources::{self, Sources, is_own_projection};
 use super::write::{Write, manifest};
-use super::{bindings, config_namespace, config_set, deployment};
+use super::{bindings, config_namespace, config_set, deployment, extra_keys};
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
 use crate::json_patch::JsonPatch;
@@ -23,10 +23,10 @@ pub(super) struct Plan {
     pub(super) manifests: Vec<Value>,
     /// The writes that are safe now, in order.
     pub(super) setup: Vec<Write>,
-    /// The patches of the Deployment and the rollout, in order. They must wait while `awaits_values`.
+    /// The patches of the Deployment and the rollout, in order. They must wait for `awaited_keys`.
     pub(super) switch: Vec<JsonPatch>,
-    /// Whether the projected `ConfigMap` still lacks something that the Deployment reads.
-    pub(super) awaits_values: bool,
+    /// The keys that the Deployment reads, and for which the projected `ConfigMap` lacks the same value.
+    pub(super) awaited_keys: Vec<String>,
     /// The `ConfigMap`s that the Deployment still uses and will give up.
     pub(super) sources: Vec<String>,
     /// Whether the `ConfigNamespace` has settings that the arguments do not explain.
@@ -34,10 +34,20 @@ pub(super) struct Plan {
     pub(super) notes: Vec<String>,
 }
 
+impl Plan {
+    pub(super) fn awaits_values(&self) -> bool {
+        !self.awaited_keys.is_empty()
+    }
+}
+
 pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     let mut plan = Plan::default();
     for (role, subjects) in bindings::subjects_by_role(input) {
         let existing = state.bindings.iter().find(|binding| binding.name_any() == role);
+        // Without new subjects, a binding is only printed, so that the manifests stay complete.
+        if subjects.is_empty() && existing.is_none_or(|it| it.role_ref.name != role) {
+            continue;
+        }
         let desired = bindings::desired(input, role, subjects, existing)?;
         plan.setup.extend(Write::between(existing, &desired));
         plan.manifests.push(manifest(&desired));
@@ -59,6 +69,7 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     let projected = state.config_maps.get(&input.projection_name());
     let mut keys = listed_keys(&set);
     keys.extend(projected.map(config_map_entries).unwrap_or_default().keys());
+    plan.notes.extend(extra_keys::check(state, workload, &sources, &keys)?);
     let mut with_rollout = desired.clone();
     plan.switch
         .extend(deployment::patch(input, workload, &sources, &keys, &mut plan.notes)?);
@@ -67,10 +78,10 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
         &mut with_rollout,
         &workload.name_any(),
     )?);
-    plan.awaits_values = !projected.is_some_and(|map| sources.are_contained_in(map));
+    plan.awaited_keys = sources.keys_missing_from(projected);
     plan.sources = sources.names();
     plan.manifests
-        .push(manifest(if plan.awaits_values { &desired } else { &with_rollout }));
+        .push(manifest(if plan.awaits_values() { &desired } else { &with_rollout }));
     // A ConfigSet that was deleted after the switch is not created again without values.
     if state.config_set.is_some() || !plan.sources.is_empty() {
         plan.setup.extend(Write::between(state.config_set.as_ref(), &set));

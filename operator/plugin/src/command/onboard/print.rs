@@ -42,14 +42,14 @@ fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
     };
     let delegation = delegation::patch(&state.cluster, &input.namespace, &input.args.path);
     let delegation = delegation.iter().map(|patch| describe(patch, true));
-    let switch = remaining_switch(plan).map(|patch| describe(patch, !plan.awaits_values));
+    let switch = remaining_switch(plan).map(|patch| describe(patch, !plan.awaits_values()));
     json!({"manifests": plan.manifests, "patches": delegation.chain(switch).collect::<Vec<_>>()})
 }
 
 /// Once the values are projected, the manifest of the `ConfigNamespace` includes the rollout.
 fn remaining_switch(plan: &Plan) -> impl Iterator<Item = &JsonPatch> {
     let patches = plan.switch.iter();
-    patches.filter(|patch| plan.awaits_values || patch.resource.kind != "ConfigNamespace")
+    patches.filter(|patch| plan.awaits_values() || patch.resource.kind != "ConfigNamespace")
 }
 
 /// Returns who must do what, in order, each with its commands.
@@ -71,7 +71,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
     }
     let text = format!("A root admin, or another admin above {path}, applies the objects below.");
     steps.push((text, Vec::new()));
-    if plan.awaits_values {
+    if plan.awaits_values() {
         let text = format!("A reviewer or another root admin approves the values of ConfigSet {name}:");
         steps.push((text, vec![format!("kubectl confman -n {namespace} approve")]));
     }
@@ -79,7 +79,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
     if let Some(deployment) = input.args.deployment.as_ref().filter(|_| !commands.is_empty()) {
         let change =
             format!("Deployment {deployment} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}");
-        let text = if plan.awaits_values {
+        let text = if plan.awaits_values() {
             format!("Only once {target} has the values, {change}, and the projection its rollout:")
         } else {
             format!("{change}:")

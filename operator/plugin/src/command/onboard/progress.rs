@@ -11,6 +11,7 @@ use super::plan::Plan;
 use crate::conditions::{find, find_true};
 use crate::governance::Governed;
 use crate::request::{self, status_digest};
+use crate::text::comma_separated;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Step {
@@ -57,8 +58,8 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
         }
         None => {}
     }
-    if plan.awaits_values {
-        values_step(input, state.config_set.as_ref(), state.request.as_ref())
+    if plan.awaits_values() {
+        values_step(input, plan, state.config_set.as_ref(), state.request.as_ref())
     } else if plan.switch.is_empty() {
         Step::Done
     } else {
@@ -108,7 +109,7 @@ fn governance_step(object: &impl Governed, pending: &PendingGovernance, approver
     })
 }
 
-fn values_step(input: &Input, set: Option<&ConfigSet>, request: Option<&PublishRequest>) -> Step {
+fn values_step(input: &Input, plan: &Plan, set: Option<&ConfigSet>, request: Option<&PublishRequest>) -> Step {
     let subject = format!("ConfigSet {}", input.name);
     let status = set.and_then(|set| {
         let status = set.status.as_ref();
@@ -118,7 +119,11 @@ fn values_step(input: &Input, set: Option<&ConfigSet>, request: Option<&PublishR
         return wait_for_operator(&subject);
     };
     if let Some(stalled) = find_true(&status.conditions, "Stalled") {
-        return Step::Stalled(format!("{subject}: {}", stalled.message));
+        return Step::Stalled(format!(
+            "{subject}: {}.\nTo leave a key behind, move it to a ConfigMap that --configmap does not name, and remove it \
+             from {subject}",
+            stalled.message.trim_end_matches('.')
+        ));
     }
     let request = request.and_then(|object| Some((object, object.status.as_ref()?, request::state(object)?)));
     match request {
@@ -143,8 +148,9 @@ fn values_step(input: &Input, set: Option<&ConfigSet>, request: Option<&PublishR
             })
         }
         Some((.., RequestState::Published)) => Step::Wait(format!(
-            "ConfigMap {} does not have all values yet",
-            input.projection_name()
+            "ConfigMap {} still lacks {}; a sensitive key is never projected, and belongs in a Secret",
+            input.projection_name(),
+            comma_separated(&plan.awaited_keys)
         )),
         Some(_) | None => wait_for(&subject, &status.conditions),
     }

@@ -28,11 +28,14 @@ impl Sources<'_> {
         self.maps.keys().cloned().collect()
     }
 
-    /// Returns whether `map` has every entry, byte for byte.
-    pub(super) fn are_contained_in(&self, map: &ConfigMap) -> bool {
-        let found = config_map_entries(map);
-        let mut entries = self.entries.iter();
-        entries.all(|(key, (bytes, _))| found.get(key) == Some(bytes))
+    /// Returns the keys whose value `map` lacks, byte for byte.
+    pub(super) fn keys_missing_from(&self, map: Option<&ConfigMap>) -> Vec<String> {
+        let found = map.map(config_map_entries).unwrap_or_default();
+        let missing = self
+            .entries
+            .iter()
+            .filter(|(key, (bytes, _))| found.get(*key) != Some(bytes));
+        missing.map(|(key, _)| (*key).to_owned()).collect()
     }
 }
 

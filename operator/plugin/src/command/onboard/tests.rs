@@ -1,7 +1,10 @@
 //! Tests of the plan, against objects held as JSON.
 
+use std::collections::BTreeMap;
+
 use clap::Parser;
 use confman_api::ids::NamespacePath;
+use confman_api::value::ConfigValue;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -38,6 +41,7 @@ fn input(line: &str) -> Input {
         },
         admin_paths: vec![NamespacePath::root()],
         existing_paths: Vec::new(),
+        live_digests: BTreeMap::new(),
     }
 }
 
@@ -190,12 +194,12 @@ fn setup_creates_everything_but_leaves_the_deployment_and_rollout_alone() {
     assert_eq!(targets(&plan.setup)[..5], bindings);
     let rest = ["confmancluster/demo", "confignamespace/shop", "configset/shop"];
     assert_eq!(targets(&plan.setup)[5..], rest);
-    assert!(plan.awaits_values);
+    assert!(plan.awaits_values());
     let notes = plan.notes.join("\n");
     for fragment in [
         "logo is binaryData",
         "not read or moved: db",
-        "these variables: app.yaml, logo",
+        "these variables: app.yaml, logo; they override any of the same name in Secret db",
     ] {
         assert!(notes.contains(fragment), "{notes}");
     }
@@ -296,21 +300,91 @@ fn other_subjects_and_delegations_are_kept() {
     assert_eq!(objects.get("ConfmanCluster", "demo")["spec"]["delegations"], expected);
 }
 
-#[test]
-fn second_deployment_adds_its_keys_and_joins_the_rollout() {
+fn with_second_deployment() -> Objects {
     let mut objects = Objects::after_switch();
     objects.add_config_map("jobs", json!({"data": {"LEVEL": "info", "QUEUE": "mail"}}));
     objects.0.push(
         json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "worker"}, "spec": {"selector": {},
         "template": {"spec": {"containers": [{"name": "app", "envFrom": [{"configMapRef": {"name": "jobs"}}]}]}}}}),
     );
+    objects
+}
+
+#[test]
+fn second_deployment_adds_its_keys_and_joins_the_rollout() {
+    let mut objects = with_second_deployment();
     let plan = objects.plan("/teams/shop --deployment worker");
-    assert!(plan.awaits_values && targets(&plan.setup) == ["configset/shop"]);
+    assert!(
+        plan.notes.iter().any(|note| note.ends_with("also get: QUEUE")),
+        "{:?}",
+        plan.notes
+    );
+    assert!(plan.awaits_values() && targets(&plan.setup) == ["configset/shop"]);
     objects.write(plan.setup.into_iter().chain(plan.switch.into_iter().map(Write::Patch)));
     let values = &objects.get("ConfigSet", "shop")["spec"]["values"];
     assert_eq!((&values["QUEUE"], &values["ZIP"]), (&json!("mail"), &json!("01234")));
     let rollout = &objects.get("ConfigNamespace", "shop")["spec"]["projections"][0]["rollout"];
     assert_eq!(rollout["stages"][0]["workloads"][1]["name"], "worker");
+}
+
+#[test]
+fn new_keys_do_not_resubmit_an_undone_value_or_the_edit_of_another_user() {
+    let input = input("/teams/shop --deployment worker");
+    let mut objects = with_second_deployment();
+    objects.get("ConfigSet", "shop")["status"] = json!({"driftedKeys": ["ZIP"]});
+    objects.assert_refused(&input, "undone or changed elsewhere: ZIP");
+
+    for (author, published, is_refused) in [("eve", "old", true), ("eve", "new", false), ("ann", "old", false)] {
+        let set = objects.get("ConfigSet", "shop");
+        set["status"] = json!({"publishedEdit": published});
+        set["spec"]["edit"] = json!({"requestedBy": {"username": author, "groups": [], "clusterId": "c", "specDigest": "d",
+            "nonce": "new", "time": "2026-01-02T03:04:05Z", "keyId": "k", "signature": ""}});
+        assert_eq!(objects.try_plan(&input).is_err(), is_refused, "{author} {published}");
+    }
+}
+
+#[test]
+fn live_value_without_a_projection_is_not_changed() {
+    let digest = |text: &str| ConfigValue::from_text(text).expect("a value").digest();
+    let mut input = input(ARGS);
+    input.live_digests.insert("LEVEL".to_owned(), digest("info"));
+    assert!(Objects::new().try_plan(&input).is_ok());
+    input.live_digests.insert("LEVEL".to_owned(), digest("warn"));
+    Objects::new().assert_refused(&input, "LEVEL has another value or type in /teams/shop");
+}
+
+#[test]
+fn merged_keys_do_not_change_a_variable() {
+    let mut objects = Objects::new();
+    objects.pod()["containers"][0]["envFrom"] =
+        json!([{"configMapRef": {"name": "env"}, "prefix": "A_"}, {"configMapRef": {"name": "files"}, "prefix": "B_"}]);
+    let notes = objects.plan(ARGS).notes.join("\n");
+    assert!(
+        notes.contains("variables: A_app.yaml, A_logo, B_LEVEL, B_ZIP\n"),
+        "{notes}"
+    );
+
+    objects.add_config_map("kept", json!({"data": {"ZIP": "99999"}}));
+    objects.pod()["containers"][0]["envFrom"] =
+        json!([{"configMapRef": {"name": "kept"}}, {"configMapRef": {"name": "files"}}]);
+    let chosen = input(&format!("{ARGS} --configmap env --configmap files"));
+    objects.assert_refused(&chosen, "takes ZIP from ConfigMap kept");
+
+    let mut objects = Objects::new();
+    objects.pod()["containers"][0]["env"][0]["valueFrom"]["configMapKeyRef"] =
+        json!({"name": "files", "key": "ZIP", "optional": true});
+    objects.assert_refused(&input(ARGS), "optional key ZIP is absent from ConfigMap files");
+}
+
+#[test]
+fn printing_again_keeps_labels_and_the_bindings_of_the_team() {
+    let mut objects = Objects::after_setup();
+    let metadata =
+        json!({"name": "shop", "namespace": "shop", "labels": {"team": "shop"}, "annotations": {"owner": "leads"}});
+    objects.get("ConfigSet", "shop")["metadata"] = metadata.clone();
+    let manifests = objects.plan("/teams/shop --deployment web").manifests;
+    assert_eq!(manifests, objects.plan(ARGS).manifests);
+    assert_eq!(manifests.last().expect("the ConfigSet")["metadata"], metadata);
 }
 
 #[test]

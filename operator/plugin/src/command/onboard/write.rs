@@ -1,11 +1,17 @@
 //! One write to the API server, and the manifests from which writes are derived.
 
-use kube::api::{ApiResource, DynamicObject, PostParams};
+use confman_crds::GOVERNANCE_STAMP_ANNOTATION;
+use kube::api::{ApiResource, DynamicObject, ObjectMeta, PostParams};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::json_patch::{JsonPatch, add};
+
+const GENERATED_ANNOTATIONS: [&str; 2] = [
+    GOVERNANCE_STAMP_ANNOTATION,
+    "kubectl.kubernetes.io/last-applied-configuration",
+];
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Write {
@@ -65,7 +71,15 @@ impl Write {
 /// Returns `object` as it belongs in Git: without its status, and without what the API server and admission add.
 pub(super) fn manifest(object: &(impl Resource + Serialize)) -> Value {
     let mut manifest = json!(object);
-    manifest["metadata"] = json!({"name": object.name_any(), "namespace": object.namespace()});
+    let mut annotations = object.annotations().clone();
+    annotations.retain(|name, _| !GENERATED_ANNOTATIONS.contains(&name.as_str()));
+    manifest["metadata"] = json!(ObjectMeta {
+        name: Some(object.name_any()),
+        namespace: object.namespace(),
+        labels: object.meta().labels.clone(),
+        annotations: (!annotations.is_empty()).then_some(annotations),
+        ..ObjectMeta::default()
+    });
     if let Some(fields) = manifest.as_object_mut() {
         fields.remove("status");
     }
