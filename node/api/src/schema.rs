@@ -17,8 +17,8 @@ pub struct SchemaView {
     pub path: NamespacePath,
     /// Revision of the schema, counted from 1.
     pub revision: u64,
-    /// The JSON Schema itself.
-    #[schema(value_type = Object)]
+    /// The JSON Schema itself: an object, `true` or `false`.
+    #[schema(value_type = Value)]
     pub schema: Box<RawValue>,
     /// The principal that stored this revision.
     #[schema(value_type = String)]
