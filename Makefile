@@ -93,7 +93,7 @@ verify: prepare lint ## Check format, lints, links, dependencies, imports and ge
 
 .PHONY: rustdoc
 rustdoc: prepare ## Build the Rust documentation, and fail on a broken link in a doc comment
-	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --quiet
+	@$(STEP) "documentation" env RUSTDOCFLAGS="-D warnings" cargo doc --workspace --keep-going --no-deps --document-private-items --locked --quiet
 
 .PHONY: fix
 fix: prepare ## Apply formatting and clippy's suggestions, and regenerate files

@@ -35,7 +35,7 @@ impl CompiledSchema {
     ///
     /// # Errors
     /// If the schema is invalid, would loop or exceed a resource limit, or has a keyword that would be silently
-    /// ignored; see [`SchemaErrorKind`].
+    /// ignored; see [`SchemaErrorKind`](crate::SchemaErrorKind).
     pub fn compile(text: &str) -> Result<Self, SchemaError> {
         Self::compile_with_stored(text, &StoredSchemaTexts::new())
     }
