@@ -104,7 +104,10 @@ pub(super) async fn add_to_set_status(
             if let Some((path, status)) = namespace.as_ref().filter(|_| stored_report.is_none())
                 && has_unprocessed_publish(path, status, client).await?
             {
-                current = Some(DeliveryReport::new(DeliveryReason::Queued, "waiting for its turn"));
+                current = Some(DeliveryReport::new(
+                    DeliveryReason::Queued,
+                    "waiting for the operator to start its rollout",
+                ));
             }
             prefer_final(stored_report, current)
         }

@@ -205,7 +205,7 @@ impl ReportBuilder {
                 self.add_message(DeliveryReason::Delivered, "no check has failed");
             }
             (false, true) => self.add_message(DeliveryReason::Baking, "watching until the bake ends"),
-            (false, false) => self.add_message(DeliveryReason::Queued, "waiting for its turn"),
+            (false, false) => self.add_message(DeliveryReason::Queued, "waiting for the bake of an earlier change"),
             (true, _) => {}
         }
     }
@@ -235,7 +235,10 @@ impl ReportBuilder {
         self.add(monitoring_reason, monitoring_prefix, in_state(State::Soaking));
         self.add(DeliveryReason::Delivered, "delivered to ", in_state(State::Delivered));
         if in_state(State::Waiting).next().is_some() {
-            self.add_message(DeliveryReason::Queued, "waiting for its turn");
+            self.add_message(
+                DeliveryReason::Queued,
+                "waiting for an earlier stage, or for the bake of an earlier change",
+            );
         }
         self.workloads
             .extend(workloads.into_iter().map(|(stage, workload)| Delivery {

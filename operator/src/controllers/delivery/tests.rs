@@ -87,7 +87,7 @@ fn change_reports_only_its_own_rollout() {
             9,
             "Failed",
             Some("pod p"),
-            Some("Queued [Waiting, Waiting]: waiting for its turn"),
+            Some("Queued [Waiting, Waiting]: waiting for an earlier stage, or for the bake of an earlier change"),
         ),
     ] {
         let summary = report(revision, ValueOrigin::Own, &status_in_canary(state, message)).map(|report| {

@@ -63,9 +63,10 @@ pub(super) fn select_undos<'a>(
     let ids: Vec<_> = undoable
         .filter_map(|publication| Some(publication.request_id.as_ref()?.to_string()))
         .collect();
-    let nothing_to_undo = ids
-        .is_empty()
-        .then_some("this config namespace has no change with autoUndo in this rollout");
+    let nothing_to_undo = ids.is_empty().then_some(
+        "this config namespace has no change with autoUndo in this rollout. The values stay published until you \
+ revert them: kubectl confman revert REQUEST",
+    );
     match skip_reason.or(nothing_to_undo) {
         Some(skip_reason) => (format!("{cause}. Nothing is undone: {skip_reason}"), Vec::new()),
         None => (cause, ids),
