@@ -53,6 +53,9 @@ async fn one_user_undoes_change_within_undo_window() {
     assert_shows(&confirm(&format!("undo {first}")), 3, &["limit has changed since"]);
     let undone = confirm(&format!("undo {second} --context bob -m 'too high'"));
     assert_shows(&undone, 0, &["-2\r\n+1", "undone by user:bob", "too high"]);
+    let history = run("kubectl confman history payments/limit --context bob");
+    assert_shows(&history, 0, &["3 (live, undo)"]);
+    assert_eq!(history.0.matches("undo").count(), 1, "{}", history.0);
     assert_eq!(run("kubectl confman get payments/limit").0, "1");
     assert_shows(&confirm(&format!("undo {second}")), 3, &["undone already"]);
     eventually("there is an Event", async || {

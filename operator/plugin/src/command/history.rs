@@ -134,6 +134,12 @@ async fn query_events(
     collect_pages(async |paging| client.list_audit_events(namespace, query, order, &paging).await).await
 }
 
+/// A request writes a key once, and its undo writes it again under the same ID.
+fn is_undo(version: &VersionView, versions: &[VersionView]) -> bool {
+    let mut earlier = versions.iter().filter(|other| other.version < version.version);
+    version.request_id.is_some() && earlier.any(|other| other.request_id == version.request_id)
+}
+
 fn format_table(
     versions: &[VersionView],
     requesters: &BTreeMap<RequestId, Principal>,
@@ -146,10 +152,11 @@ fn format_table(
     headings.extend(versions.iter().find_map(links_of).map(|_| "PULL REQUESTS"));
     let mut table = Table::new(&headings);
     for version in versions {
-        let number = if version.live {
-            Cell::styled(format!("{} (live)", version.version), SUCCESS)
-        } else {
-            version.version.to_string().into()
+        let number = match (version.live, is_undo(version, versions)) {
+            (true, true) => Cell::styled(format!("{} (live, undo)", version.version), SUCCESS),
+            (true, false) => Cell::styled(format!("{} (live)", version.version), SUCCESS),
+            (false, true) => format!("{} (undo)", version.version).into(),
+            (false, false) => version.version.to_string().into(),
         };
         let value = match (&version.value, version.deleted) {
             (_, true) => "(deleted)".to_owned(),
