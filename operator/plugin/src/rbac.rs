@@ -41,7 +41,8 @@ pub(crate) fn refusal_advice(message: &str) -> Option<String> {
     };
     let command = bind_role_command(namespace, role, &Principal::from_kubernetes_username(user));
     Some(format!(
-        "Ask for the role {role}. A Kubernetes cluster admin grants it with:\n  {command}"
+        "If your team's group has access, check that `kubectl auth whoami` lists it.\nAsk for the role {role} otherwise. \
+         A Kubernetes cluster admin grants it with:\n  {command}"
     ))
 }
 

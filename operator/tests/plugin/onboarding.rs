@@ -65,9 +65,15 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let applied = run(&format!("{onboard} {SHOP} --apply"));
     assert_shows(&applied, 0, &["cluster/demo, by another root admin (user:bob)"]);
     assert_eq!(run(uses).0, "env files");
+    let own = run(&format!("{onboard} /teams/shop --deployment web --approve"));
+    assert!(own.1 != Some(0) && own.0.contains("you submitted this"), "{own:?}");
+    let outsider = run(&format!("{} {SHOP} --apply", onboard.replace("platform", "mallory")));
+    assert!(outsider.0.contains("Ask a root admin"), "{outsider:?}");
     let approved = run_suggestion_as_bob(&terminal, &applied.0);
     assert_shows(&approved, 0, &["published 5 keys", "/teams/shop is onboarded"]);
     assert_eq!(run(uses).0, "shop-live shop-live");
+    let terms = "kubectl --context admin get configset shop -o jsonpath='{.spec.autoUndo} {.spec.edit.autoUndo}'";
+    assert_eq!(run(terms).0.trim(), "true", "the move itself is never undone");
     let projected = json!(team.api::<ConfigMap>("admin").await.must_get("shop-live").await);
     let data = json!({"LEVEL": "info", "ZIP": "01234", "EMPTY": "", "app.yaml": "a: no\n"});
     assert_eq!(

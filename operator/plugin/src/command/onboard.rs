@@ -7,8 +7,8 @@
 //! ```text
 //! setup                 approvals                   switch
 //! RoleBindings          1. the delegation           1. the Deployment uses the projected ConfigMap
-//! delegation       ──▶  2. the roles, rarely   ──▶  2. the projection gets its rollout
-//! ConfigNamespace       3. the values, which
+//! delegation       ──▶  2. the roles, rarely   ──▶  2. the ConfigSet gets automatic undo
+//! ConfigNamespace       3. the values, which        3. the projection gets its rollout
 //! ConfigSet                are then projected
 //! ```
 //!
@@ -42,8 +42,12 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     if writes && connection.options.output.is_machine_readable() {
         return Err(FailureKind::Usage.with_message("--apply and --approve print text only; leave out -o"));
     }
-    let input = Box::pin(observe::input(connection, args)).await?;
-    let state = Box::pin(observe::state(connection, &input)).await?;
+    let input = Box::pin(observe::input(connection, args))
+        .await
+        .map_err(name_required_user)?;
+    let state = Box::pin(observe::state(connection, &input))
+        .await
+        .map_err(name_required_user)?;
     let mut notes = checks::check_input(&input, &state)?;
     let plan = plan::plan(&input, &state)?;
     notes.extend(plan.notes.iter().cloned());
@@ -54,5 +58,15 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
         Box::pin(apply::run(connection, &input)).await
     } else {
         print::run(connection, &input, &state, &plan)
+    }
+}
+
+/// The role that a refused read asks for would not get the user much further.
+fn name_required_user(failure: Failure) -> Failure {
+    match failure.message.split_once('\n') {
+        Some((refusal, _)) if refusal.contains(" is forbidden: ") => failure.kind.with_message(format!(
+            "{refusal}\nAsk a root admin of the ConfmanCluster who is also a Kubernetes cluster admin to run this"
+        )),
+        Some(_) | None => failure,
     }
 }

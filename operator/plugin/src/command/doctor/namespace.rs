@@ -131,7 +131,7 @@ fn check_switch(object: &ConfigNamespace) -> Option<Finding> {
     projections.find(|it| it.config_map_name == name && it.rollout.is_none())?;
     let message = format!("the projection {name} has no rollout, so its onboarding may be unfinished");
     Some(Finding::warning("onboarding", message).with_fix(format!(
-        "a root admin runs: kubectl confman -n {namespace} onboard {} --deployment NAME --apply",
+        "the second root admin runs: kubectl confman -n {namespace} onboard {} --deployment NAME --approve",
         shell_quote(&object.spec.path)
     )))
 }

@@ -136,7 +136,10 @@ impl Requirement {
         let Self { check, task, role, .. } = *self;
         for permission in self.permissions {
             if !is_allowed(connection, *permission, Some(namespace), name).await? {
-                let fix = bind_role_command(namespace, role, caller);
+                let mut fix = bind_role_command(namespace, role, caller);
+                if self.status_if_missing == Status::Warning {
+                    fix.insert_str(0, "only if that is your task: ");
+                }
                 let message = format!("you may not {task} in {namespace}");
                 return Ok(Finding::new(check, self.status_if_missing, message).with_fix(fix));
             }

@@ -37,6 +37,11 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
             match next_step(input, &state, &plan) {
                 Step::Done => return say(&mut progress, &done_message(input, has_written, &replaced)),
                 Step::Held(why) => return say(&mut progress, &held_message(input, &why)),
+                Step::Approve(approval) if input.args.approve && approval.is_own => {
+                    let waiting = approvals_message(input, &plan, &approval);
+                    let message = format!("you submitted this, so you cannot approve it.\n{}", waiting.trim_end());
+                    return Err(FailureKind::Rejected.with_message(message));
+                }
                 Step::Approve(approval) if input.args.approve && approved_digests.insert(approval.digest.clone()) => {
                     progress = Progress::default();
                     Box::pin(approve(connection, input, &approval)).await?;
@@ -46,7 +51,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                 Step::Approve(approval) => return say(&mut progress, &approvals_message(input, &plan, &approval)),
                 Step::Switch => {
                     writes.extend(plan.switch.iter().cloned().map(Write::Patch));
-                    replaced.extend(plan.sources);
+                    replaced.extend(plan.sources.iter().cloned());
                 }
                 Step::Stalled(why) if !has_written => return Err(FailureKind::Rejected.with_message(why)),
                 // The status may predate the fix that this run has just written.
@@ -63,6 +68,9 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
             has_written = true;
         }
         if waiting_since.elapsed() > input.args.wait.timeout {
+            if plan.awaits_values() {
+                message.push_str(".\nA key that a schema marks as sensitive is never projected; move it to a Secret");
+            }
             return Err(kind.with_message(format!(
                 "the onboarding is not finished: {message}.\n`{KUBECTL_CONFMAN} doctor` lists what is missing. Running this \
                  again continues from here"

@@ -44,6 +44,11 @@ pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, F
         existing_paths.try_for_each(|existing| check_existing_path(input, state, existing))?;
     }
     let mut notes = check_delegations(input, state)?;
+    if state.config_namespace.is_none() && !input.args.has_reviewers() {
+        notes.push(format!(
+            "without --reviewers or --admins, only the publishers and admins above {path} can approve the team's changes"
+        ));
+    }
     if input.namespace == input.cluster_namespace {
         notes.push(format!(
             "the cluster itself runs in {}, where creating pods gives full control of it. -n chooses a Kubernetes \

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use confman_api::ids::Period;
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, ConfigSetSpec, NamespaceRef};
 use confman_formats::options::{CredentialPolicy, Options};
@@ -17,8 +18,12 @@ use super::observe::State;
 use super::sources::Sources;
 use crate::failure::{Failure, FailureKind};
 use crate::files::{LoadedFile, config_map_entries, format_message, import_files};
+use crate::json_patch::{JsonPatch, add};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::text::comma_separated;
+
+/// Outlasts the default soak and bake, with time for restarts and an earlier rollout.
+const UNDO_WINDOW: Period = Period::from_secs(3600);
 
 pub(super) fn desired(
     input: &Input,
@@ -68,15 +73,55 @@ pub(super) fn desired(
         require_same_live_values(input, &set.spec, &listed)?;
         if state.config_set.is_some() && state.config_maps.contains_key(&input.projection_name()) {
             notes.push(format!(
-                "workloads that already take all of ConfigMap {}, through envFrom or a volume without `items`, also get: {}",
+                "the workloads that use ConfigMap {} restart too; a path below {} would keep the values apart. Those that \
+                 take all keys, through envFrom or a volume without `items`, also get: {}",
                 input.projection_name(),
+                input.args.path,
                 comma_separated(added)
             ));
         }
-        let deployment = input.args.deployment.as_deref().unwrap_or_default();
-        set.spec.reason = Some(format!("Move Deployment {deployment} from its ConfigMaps"));
+        set.spec.reason = Some(move_reason(input));
     }
     Ok(set)
+}
+
+/// Prepares `set` for the team's own edits, and returns the same change as a patch: it loses the reason for the move,
+/// and gets automatic undo with its first rollout. Not earlier, since undoing the move would delete every value.
+pub(super) fn finish(
+    input: &Input,
+    set: &mut ConfigSet,
+    is_first_rollout: bool,
+    notes: &mut Vec<String>,
+) -> Option<JsonPatch> {
+    let (spec, mut operations) = (&mut set.spec, Vec::new());
+    if spec.reason.take_if(|reason| *reason == move_reason(input)).is_some() {
+        operations.push(json!({"op": "remove", "path": "/spec/reason"}));
+    }
+    if is_first_rollout && spec.undo_window.is_none() && !spec.auto_undo {
+        if input.max_undo_window.is_some_and(|longest| longest < UNDO_WINDOW) {
+            notes.push(format!(
+                "workflow.maxUndoWindow is below {UNDO_WINDOW}, so a failed rollout undoes nothing until ConfigSet {} gets \
+                 autoUndo and an undoWindow",
+                input.name
+            ));
+        } else {
+            (spec.undo_window, spec.auto_undo) = (Some(UNDO_WINDOW.to_string()), true);
+            operations.extend([add("/spec/undoWindow", &spec.undo_window), add("/spec/autoUndo", true)]);
+        }
+    }
+    JsonPatch::new(set, operations)
+}
+
+/// Returns who made the last edit, unless it is published.
+pub(super) fn unpublished_author(set: &ConfigSet) -> Option<&str> {
+    let edit = &set.spec.edit.as_ref()?.requested_by;
+    let published = set.status.as_ref().and_then(|status| status.published_edit.as_ref());
+    (published != Some(&edit.nonce)).then_some(&edit.username)
+}
+
+fn move_reason(input: &Input) -> String {
+    let deployment = input.args.deployment.as_deref().unwrap_or_default();
+    format!("Move Deployment {deployment} from its ConfigMaps")
 }
 
 fn listed_values(spec: &ConfigSetSpec) -> Result<BTreeMap<String, ConfigValue>, Failure> {
@@ -105,7 +150,7 @@ fn require_same_values(
         };
         (other != *bytes).then(|| format!("{key} differs between ConfigMap {} and {place}", map.name_any()))
     });
-    refuse_differences(differing)
+    refuse_differences(input, differing)
 }
 
 /// Fails if a key that `spec` gains is already live with another value or type, which no projection may show yet.
@@ -119,7 +164,10 @@ fn require_same_live_values(
         .filter(|(key, _)| !listed.contains_key(key));
     let differing =
         added.filter(|(key, value)| input.live_digests.get(key).is_some_and(|live| *live != value.digest()));
-    refuse_differences(differing.map(|(key, _)| format!("{key} has another value or type in {}", input.args.path)))
+    refuse_differences(
+        input,
+        differing.map(|(key, _)| format!("{key} has another value or type in {}", input.args.path)),
+    )
 }
 
 /// Fails if an edit would also request something else, since every edit requests the whole spec.
@@ -134,26 +182,24 @@ fn require_no_other_change(input: &Input, set: &ConfigSet) -> Result<(), Failure
             comma_separated(&status.drifted_keys)
         )));
     }
-    let edit = set.spec.edit.as_ref().map(|edit| &edit.requested_by);
-    match edit.filter(|it| status.published_edit.as_ref() != Some(&it.nonce) && !input.user.is_same_user(&it.username))
-    {
-        Some(edit) => Err(FailureKind::Rejected.with_message(format!(
-            "ConfigSet {name} has an unpublished edit by {}, and adding keys would request it in your name.\nHave it \
-             published or reverted first; `kubectl get publishrequests` lists the requests",
-            edit.username
+    match unpublished_author(set).filter(|author| !input.user.is_same_user(author)) {
+        Some(author) => Err(FailureKind::Rejected.with_message(format!(
+            "ConfigSet {name} has an unpublished edit by {author}, and adding keys would request it in your name.\nHave it \
+             published or reverted first; `kubectl get publishrequests` lists the requests"
         ))),
         None => Ok(()),
     }
 }
 
-fn refuse_differences(differing: impl Iterator<Item = String>) -> Result<(), Failure> {
+fn refuse_differences(input: &Input, differing: impl Iterator<Item = String>) -> Result<(), Failure> {
     let differing: Vec<_> = differing.collect();
     if differing.is_empty() {
         return Ok(());
     }
     Err(FailureKind::Rejected.with_message(format!(
-        "{}.\nOnboarding changes no value. Edit either side to match and run this again, or choose another path",
-        differing.join("; ")
+        "{}.\nOnboarding changes no value. Edit either side to match and run this again, or choose another path, such as one below {}",
+        differing.join("; "),
+        input.args.path
     )))
 }
 

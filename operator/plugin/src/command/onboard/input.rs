@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use confman_api::access::Role;
 use confman_api::digest::Digest;
-use confman_api::ids::NamespacePath;
+use confman_api::ids::{NamespacePath, Period};
 use confman_api::principal::Principal;
 use confman_crds::ClusterRef;
 
@@ -53,6 +53,10 @@ pub(crate) struct Onboard {
 }
 
 impl Onboard {
+    pub(super) fn has_reviewers(&self) -> bool {
+        self.groups().any(|(role, _)| role >= Role::Publisher)
+    }
+
     /// Returns each of the team's groups with its Confman role, strongest role first.
     pub(super) fn groups(&self) -> impl Iterator<Item = (Role, &str)> {
         let lists = [
@@ -81,6 +85,8 @@ pub(super) struct Input {
     pub(super) existing_paths: Vec<ExistingPath>,
     /// The digests of the path's own values, by key.
     pub(super) live_digests: BTreeMap<String, Digest>,
+    /// The lowest `workflow.maxUndoWindow` at or above the path.
+    pub(super) max_undo_window: Option<Period>,
 }
 
 pub(super) struct ExistingPath {

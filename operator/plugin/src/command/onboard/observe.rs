@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::access::Role;
 use confman_api::digest::Digest;
-use confman_api::ids::NamespacePath;
+use confman_api::ids::{NamespacePath, Period};
 use confman_api::whoami::CredentialKind;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest};
 use k8s_openapi::api::apps::v1::Deployment;
@@ -18,6 +18,7 @@ use super::bindings;
 use super::input::{ExistingPath, Input, Onboard, parse_name};
 use crate::cluster::refers_to;
 use crate::connection::Connection;
+use crate::delegation::is_within;
 use crate::failure::{Failure, FailureKind};
 use crate::nodes::{NodeConnection, collect_pages};
 use crate::output::print_notice;
@@ -58,12 +59,12 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     let mut existing_paths: Vec<_> = declared.collect();
     let name = choose_name(args, &connection.namespace, &existing_paths)?;
     let mut admin_paths = Vec::from_iter(user.is_among(&cluster.spec.root_admins).then(NamespacePath::root));
-    let mut live_digests = BTreeMap::new();
+    let (mut live_digests, mut max_undo_window) = (BTreeMap::new(), None);
     match Box::pin(read_from_nodes(connection, &cluster, args)).await {
         Ok(stored) => {
             existing_paths.extend(stored.paths);
             admin_paths.extend(stored.admin_paths);
-            live_digests = stored.live_digests;
+            (live_digests, max_undo_window) = (stored.live_digests, stored.max_undo_window);
         }
         // Without this list, applying could replace the settings of a namespace that is managed over HTTP.
         Err(failure) if args.apply => return Err(failure),
@@ -81,6 +82,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         admin_paths,
         existing_paths,
         live_digests,
+        max_undo_window,
     })
 }
 
@@ -148,6 +150,7 @@ struct Stored {
     paths: Vec<ExistingPath>,
     admin_paths: Vec<NamespacePath>,
     live_digests: BTreeMap<String, Digest>,
+    max_undo_window: Option<Period>,
 }
 
 async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args: &Onboard) -> Result<Stored, Failure> {
@@ -160,6 +163,10 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         let view = EffectiveView::from_nodes(&nodes, args.path.clone()).await?;
         live_digests.extend(view.own_values().map(|live| (live.key.to_string(), live.digest)));
     }
+    let lineage = listed.iter().filter(|view| is_within(&args.path, &view.path));
+    let max_undo_window = lineage
+        .filter_map(|view| view.settings.governance.workflow?.max_undo_window)
+        .min();
     let existing = listed.into_iter().map(|view| ExistingPath {
         path: view.path,
         owner: view.managed_by.map(|claim| (claim.kubernetes_namespace, claim.name)),
@@ -174,6 +181,7 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         paths: existing.collect(),
         admin_paths: grants.map(|it| it.namespace).collect(),
         live_digests,
+        max_undo_window,
     })
 }
 

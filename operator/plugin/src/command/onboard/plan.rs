@@ -23,7 +23,7 @@ pub(super) struct Plan {
     pub(super) manifests: Vec<Value>,
     /// The writes that are safe now, in order.
     pub(super) setup: Vec<Write>,
-    /// The patches of the Deployment and the rollout, in order. They must wait for `awaited_keys`.
+    /// The patches of the Deployment, the `ConfigSet` and the rollout, in order. They must wait for `awaited_keys`.
     pub(super) switch: Vec<JsonPatch>,
     /// The keys that the Deployment reads, and for which the projected `ConfigMap` lacks the same value.
     pub(super) awaited_keys: Vec<String>,
@@ -73,6 +73,15 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     let mut with_rollout = desired.clone();
     plan.switch
         .extend(deployment::patch(input, workload, &sources, &keys, &mut plan.notes)?);
+    // A ConfigSet that was deleted after the switch is not created again without values.
+    let has_set = state.config_set.is_some() || !sources.maps.is_empty();
+    let mut finished_set = set.clone();
+    if has_set {
+        let mut projections = desired.spec.projections.iter();
+        let is_first = projections.any(|it| it.config_map_name == input.projection_name() && it.rollout.is_none());
+        plan.switch
+            .extend(config_set::finish(input, &mut finished_set, is_first, &mut plan.notes));
+    }
     plan.switch.extend(config_namespace::add_to_rollout(
         input,
         &mut with_rollout,
@@ -82,10 +91,10 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     plan.sources = sources.names();
     plan.manifests
         .push(manifest(if plan.awaits_values() { &desired } else { &with_rollout }));
-    // A ConfigSet that was deleted after the switch is not created again without values.
-    if state.config_set.is_some() || !plan.sources.is_empty() {
+    if has_set {
         plan.setup.extend(Write::between(state.config_set.as_ref(), &set));
-        plan.manifests.push(manifest(&set));
+        plan.manifests
+            .push(manifest(if plan.awaits_values() { &set } else { &finished_set }));
     }
     Ok(plan)
 }

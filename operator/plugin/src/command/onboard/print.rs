@@ -46,10 +46,10 @@ fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
     json!({"manifests": plan.manifests, "patches": delegation.chain(switch).collect::<Vec<_>>()})
 }
 
-/// Once the values are projected, the manifest of the `ConfigNamespace` includes the rollout.
+/// Once the values are projected, the manifests include all changes but that of the Deployment.
 fn remaining_switch(plan: &Plan) -> impl Iterator<Item = &JsonPatch> {
     let patches = plan.switch.iter();
-    patches.filter(|patch| plan.awaits_values() || patch.resource.kind != "ConfigNamespace")
+    patches.filter(|patch| plan.awaits_values() || patch.resource.kind == "Deployment")
 }
 
 /// Returns who must do what, in order, each with its commands.
@@ -80,7 +80,9 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         let change =
             format!("Deployment {deployment} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}");
         let text = if plan.awaits_values() {
-            format!("Only once {target} has the values, {change}, and the projection its rollout:")
+            format!(
+                "Only once {target} has the values, {change}, the ConfigSet automatic undo, and the projection its rollout:"
+            )
         } else {
             format!("{change}:")
         };

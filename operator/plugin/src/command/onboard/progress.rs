@@ -5,6 +5,7 @@ use confman_crds::{ConfigSet, ConfmanCluster, PendingGovernance, PublishRequest}
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
+use super::config_set::unpublished_author;
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
@@ -35,6 +36,8 @@ pub(super) struct Approval {
     /// Who must approve what.
     pub(super) description: String,
     pub(super) is_for_values: bool,
+    /// Whether this user requested it, and so cannot approve it.
+    pub(super) is_own: bool,
 }
 
 pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
@@ -48,17 +51,19 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     };
     let governance = object.governance_state();
     if let Some(pending) = governance.pending {
-        return governance_step(object, pending, "another admin");
+        return governance_step(input, object, pending, "another admin");
     }
     match find_true(governance.conditions, "Stalled") {
-        Some(stalled) if stalled.reason == "NotDelegated" => return delegation_step(&state.cluster),
+        Some(stalled) if stalled.reason == "NotDelegated" => return delegation_step(input, &state.cluster),
         Some(stalled) => return Step::Stalled(format!("{subject}: {}", stalled.message)),
         None if find_true(governance.conditions, "Ready").is_none() => {
             return wait_for(&subject, governance.conditions);
         }
         None => {}
     }
-    if plan.awaits_values() {
+    // New terms would replace a request that the status does not show as published yet.
+    let changes_set = plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
+    if plan.awaits_values() || (changes_set && state.config_set.as_ref().and_then(unpublished_author).is_some()) {
         values_step(input, plan, state.config_set.as_ref(), state.request.as_ref())
     } else if plan.switch.is_empty() {
         Step::Done
@@ -67,7 +72,7 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     }
 }
 
-fn delegation_step(cluster: &ConfmanCluster) -> Step {
+fn delegation_step(input: &Input, cluster: &ConfmanCluster) -> Step {
     let subject = format!("ConfmanCluster {}", cluster.name_any());
     let status = cluster.status.as_ref();
     if status.is_none_or(|status| status.observed_generation != cluster.metadata.generation) {
@@ -86,7 +91,7 @@ fn delegation_step(cluster: &ConfmanCluster) -> Step {
             "" => "another root admin, but spec.rootAdmins has none".to_owned(),
             others => format!("another root admin ({others})"),
         };
-        return governance_step(cluster, pending, &approvers);
+        return governance_step(input, cluster, pending, &approvers);
     }
     let obstacle = ["Stalled", "GovernanceDiffers"].map(|type_| find_true(governance.conditions, type_));
     match obstacle.into_iter().flatten().next() {
@@ -95,7 +100,7 @@ fn delegation_step(cluster: &ConfmanCluster) -> Step {
     }
 }
 
-fn governance_step(object: &impl Governed, pending: &PendingGovernance, approvers: &str) -> Step {
+fn governance_step(input: &Input, object: &impl Governed, pending: &PendingGovernance, approvers: &str) -> Step {
     let target = object.qualified_name();
     if let Some(reason) = object.governance_state().hold_reason() {
         return Step::Held(format!("{target}: {reason}"));
@@ -106,6 +111,7 @@ fn governance_step(object: &impl Governed, pending: &PendingGovernance, approver
         target,
         digest: pending.digest.clone(),
         is_for_values: false,
+        is_own: input.user.is_among(std::slice::from_ref(&pending.requested_by)),
     })
 }
 
@@ -136,6 +142,9 @@ fn values_step(input: &Input, plan: &Plan, set: Option<&ConfigSet>, request: Opt
                 request::pending_message(&object.name_any(), request_status)
             ),
             is_for_values: true,
+            is_own: set
+                .and_then(unpublished_author)
+                .is_some_and(|author| input.user.is_same_user(author)),
         }),
         Some((object, request_status, RequestState::Approved)) => {
             let name = object.name_any();
@@ -147,8 +156,8 @@ fn values_step(input: &Input, plan: &Plan, set: Option<&ConfigSet>, request: Opt
                 ),
             })
         }
-        Some((.., RequestState::Published)) => Step::Wait(format!(
-            "ConfigMap {} still lacks {}; a sensitive key is never projected, and belongs in a Secret",
+        Some((.., RequestState::Published)) if plan.awaits_values() => Step::Wait(format!(
+            "ConfigMap {} still lacks {}",
             input.projection_name(),
             comma_separated(&plan.awaited_keys)
         )),

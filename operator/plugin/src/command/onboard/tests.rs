@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Parser;
-use confman_api::ids::NamespacePath;
+use confman_api::ids::{NamespacePath, Period};
 use confman_api::value::ConfigValue;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -42,6 +42,7 @@ fn input(line: &str) -> Input {
         admin_paths: vec![NamespacePath::root()],
         existing_paths: Vec::new(),
         live_digests: BTreeMap::new(),
+        max_undo_window: None,
     }
 }
 
@@ -177,6 +178,12 @@ fn apply_operation(object: &mut Value, operation: &Value) {
     let (parent, last) = path.rsplit_once('/').expect("a pointer");
     let parent = object.pointer_mut(parent).expect("the parent exists");
     match last {
+        member if operation["op"] == "remove" => {
+            assert!(
+                parent.as_object_mut().expect("an object").remove(member).is_some(),
+                "{path}"
+            );
+        }
         "-" => parent.as_array_mut().expect("an array").push(value.clone()),
         member => parent[member.replace("~1", "/")] = value.clone(),
     }
@@ -256,6 +263,27 @@ fn switch_renames_every_reference_and_keeps_the_files_of_a_volume() {
         rollout["stages"][0]["workloads"],
         json!([{"kind": "Deployment", "name": "web"}])
     );
+}
+
+#[test]
+fn switch_prepares_the_config_set_for_later_edits() {
+    let terms = |objects: &mut Objects| {
+        let spec = &objects.get("ConfigSet", "shop")["spec"];
+        json!([spec["undoWindow"], spec["autoUndo"], spec["reason"]])
+    };
+    let moving = json!([null, null, "Move Deployment web from its ConfigMaps"]);
+    assert_eq!(terms(&mut Objects::after_setup()), moving);
+    let mut objects = Objects::after_switch();
+    assert_eq!(terms(&mut objects), json!(["1h", true, null]));
+    objects.get("ConfigSet", "shop")["spec"] = json!({"namespaceRef": {"name": "shop"}, "values": {"LEVEL": "info"}});
+    assert_eq!(objects.plan(ARGS).switch, [], "the team may turn it off");
+
+    let (mut objects, mut input) = (Objects::after_setup(), input(ARGS));
+    input.max_undo_window = Some(Period::ZERO);
+    let plan = objects.try_plan(&input).expect("a plan");
+    assert!(plan.notes.iter().any(|note| note.contains("maxUndoWindow")));
+    objects.write(plan.switch.into_iter().map(Write::Patch));
+    assert_eq!(terms(&mut objects), json!([null, null, null]));
 }
 
 #[test]
@@ -552,7 +580,7 @@ fn pending_delegation_names_the_other_root_admins() {
     let step = next_step(&input(ARGS), &objects.state(), &objects.plan(ARGS));
     let expected = "cluster/demo, by another root admin (user:bob): more";
     assert!(
-        matches!(&step, Step::Approve(it) if it.namespace == "config" && it.description == expected),
+        matches!(&step, Step::Approve(it) if it.namespace == "config" && it.is_own && it.description == expected),
         "{step:?}"
     );
 }
