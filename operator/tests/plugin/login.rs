@@ -91,8 +91,17 @@ async fn certificates_exec_plugins_and_tokens_authenticate_their_user() {
         "WARNING  user:dan has no Confman role",
     ];
     assert_shows(&output, 0, &parts);
-    let output = run("kubectl confman doctor --strict --context dan");
-    assert_shows(&output, 1, &["there are warnings"]);
+    let strict = "kubectl confman doctor --strict --context dan";
+    assert_shows(&run(strict), 0, &["WARNING  you may not review requests"]);
+    let unfinished = json!({"spec": {"projections": [{"configMapName": "payments-live", "format": "keys"}]}});
+    let patch = format!("kubectl --context platform patch confignamespace payments --type merge -p '{unfinished}'");
+    assert_shows(&run(&patch), 0, &["patched"]);
+    assert_shows(
+        &run("kubectl confman doctor --context dan"),
+        0,
+        &["payments-live has no rollout"],
+    );
+    assert_shows(&run(strict), 1, &["the section Namespace has warnings"]);
     let output = run("kubectl confman doctor --context mallory");
     assert_shows(&output, 1, &["FAILED   you may not list", "--clusterrole=confman-view"]);
 }

@@ -23,7 +23,7 @@ use crate::user::KubernetesUser;
 /// Arguments of `doctor`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Doctor {
-    /// Also exit with 1 if there is a warning, such as for a missing delegation or role.
+    /// Also exit with 1 if an object in the Kubernetes namespace lacks something, such as a delegation or a role.
     #[arg(long)]
     strict: bool,
 }
@@ -40,6 +40,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
         Box::pin(check_with_nodes(connection, found)),
         Box::pin(namespace::check(connection, found)),
     );
+    let has_missing_piece = namespace.iter().any(|finding| finding.status == Status::Warning);
     let sections = [
         ("Install", install),
         ("RBAC", rbac),
@@ -49,13 +50,13 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
         ("Namespace", namespace),
     ]
     .map(|(name, checks)| Section { name, checks });
-    let findings = || sections.iter().flat_map(|section| &section.checks);
-    let failed = findings().filter(|finding| finding.status == Status::Failed).count();
+    let findings = sections.iter().flat_map(|section| &section.checks);
+    let failed = findings.filter(|finding| finding.status == Status::Failed).count();
     let text = || sections.each_ref().map(Section::render).join("\n");
     connection.print(&json!({"failed": failed, "sections": sections}), text)?;
     match failed {
-        0 if args.strict && findings().any(|finding| finding.status == Status::Warning) => {
-            Err(FailureKind::Runtime.with_message("there are warnings, and --strict is set"))
+        0 if args.strict && has_missing_piece => {
+            Err(FailureKind::Runtime.with_message("the section Namespace has warnings"))
         }
         0 => Ok(()),
         1 => Err(FailureKind::Runtime.with_message("1 check failed")),

@@ -9,7 +9,7 @@ use crate::failure::Failure;
 use crate::table::{BOLD, DIM, ERROR, SUCCESS, WARNING};
 use crate::text::sanitize;
 
-/// How a check ended. Only `Failed` changes the exit code, or also `Warning` with `--strict`.
+/// How a check ended. Only `Failed` changes the exit code, apart from `--strict`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Status {

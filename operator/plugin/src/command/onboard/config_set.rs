@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_api::ids::Period;
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, ConfigSetSpec, NamespaceRef};
 use confman_formats::options::{CredentialPolicy, Options};
@@ -16,14 +15,12 @@ use serde_json::json;
 use super::input::Input;
 use super::observe::State;
 use super::sources::Sources;
+use super::write::{LAST_APPLIED_ANNOTATION, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
 use crate::files::{LoadedFile, config_map_entries, format_message, import_files};
 use crate::json_patch::{JsonPatch, add};
 use crate::suggestion::KUBECTL_CONFMAN;
 use crate::text::comma_separated;
-
-/// Outlasts the default soak and bake, with time for restarts and an earlier rollout.
-const UNDO_WINDOW: Period = Period::from_secs(3600);
 
 pub(super) fn desired(
     input: &Input,
@@ -93,23 +90,27 @@ pub(super) fn finish(
     is_first_rollout: bool,
     notes: &mut Vec<String>,
 ) -> Option<JsonPatch> {
-    let (spec, mut operations) = (&mut set.spec, Vec::new());
+    let has_manifest = is_applied_by_gitops(set) || set.annotations().contains_key(LAST_APPLIED_ANNOTATION);
+    let (name, spec, mut operations) = (&input.name, &mut set.spec, Vec::new());
     if spec.reason.take_if(|reason| *reason == move_reason(input)).is_some() {
         operations.push(json!({"op": "remove", "path": "/spec/reason"}));
     }
     if is_first_rollout && spec.undo_window.is_none() && !spec.auto_undo {
-        if input.max_undo_window.is_some_and(|longest| longest < UNDO_WINDOW) {
-            notes.push(format!(
-                "workflow.maxUndoWindow is below {UNDO_WINDOW}, so a failed rollout undoes nothing until ConfigSet {} gets \
-                 autoUndo and an undoWindow",
-                input.name
-            ));
-        } else {
-            (spec.undo_window, spec.auto_undo) = (Some(UNDO_WINDOW.to_string()), true);
+        if let Some(window) = input.undo_window {
+            (spec.undo_window, spec.auto_undo) = (Some(window.to_string()), true);
             operations.extend([add("/spec/undoWindow", &spec.undo_window), add("/spec/autoUndo", true)]);
+            notes.extend(has_manifest.then(|| {
+                format!("ConfigSet {name} comes from a manifest. Once the Deployment is switched, that needs `autoUndo: true` and `undoWindow: {window}`")
+            }));
+        } else {
+            notes.push(format!(
+                "workflow.maxUndoWindow is too short or cannot be read, so a failed rollout undoes nothing until ConfigSet \
+                 {name} gets autoUndo and an undoWindow"
+            ));
         }
     }
-    JsonPatch::new(set, operations)
+    // Terms that the manifest lacks would keep its pull requests from counting as approvals.
+    JsonPatch::new(set, operations).filter(|_| !has_manifest)
 }
 
 /// Returns who made the last edit, unless it is published.

@@ -9,19 +9,12 @@ use serde_json::json;
 
 use super::input::Input;
 use super::sources::Sources;
+use super::write::is_applied_by_gitops;
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
 use crate::json_patch::{JsonPatch, add, set_annotation, test};
 use crate::pod_template::{self, Usage};
 use crate::text::comma_separated;
-
-/// Labels and annotations by which Helm, Argo CD and Flux mark the objects that they apply.
-const GITOPS_MARKERS: [&str; 4] = [
-    "meta.helm.sh/release-name",
-    "argocd.argoproj.io/tracking-id",
-    "argocd.argoproj.io/instance",
-    "kustomize.toolkit.fluxcd.io/name",
-];
 
 /// `projected_keys` are all keys that the projected `ConfigMap` will have. Returns `None` if nothing is left to change.
 pub(super) fn patch(
@@ -71,9 +64,7 @@ fn general_notes(deployment: &Deployment) -> impl Iterator<Item = String> {
     let secrets = pod_template::secrets(&json!(deployment)).into_iter();
     let secrets: BTreeSet<_> = secrets.map(|reference| reference.name).collect();
     let secrets = (!secrets.is_empty()).then(|| format!("Secrets are not read or moved: {}", comma_separated(secrets)));
-    let is_marked =
-        |name: &&str| deployment.labels().contains_key(*name) || deployment.annotations().contains_key(*name);
-    let gitops = GITOPS_MARKERS.iter().any(is_marked).then(|| {
+    let gitops = is_applied_by_gitops(deployment).then(|| {
         "Helm, Argo CD or Flux applies the Deployment, and reverts the switch unless you also make it in the manifest"
             .to_owned()
     });

@@ -12,104 +12,116 @@ use crate::files::config_map_entries;
 use crate::pod_template::{self, Reference, Usage};
 use crate::text::comma_separated;
 
+/// Variables or keys with their bytes, which are `None` for a value that is not projected yet.
+type Values<'s> = BTreeMap<String, Option<&'s [u8]>>;
+
 /// Fails if the switch would change a value that the Deployment reads, and returns notes about new variables.
-/// `projected_keys` are all keys that the projected `ConfigMap` will have.
+/// `projected_keys` are all keys that the projected `ConfigMap`, named `target`, will have.
 pub(super) fn check(
     state: &State,
     deployment: &Deployment,
     sources: &Sources<'_>,
-    projected_keys: &BTreeSet<&str>,
+    (target, projected_keys): (&str, &BTreeSet<&str>),
 ) -> Result<Vec<String>, Failure> {
     let workload = json!(deployment);
     let (references, secrets) = (pod_template::config_maps(&workload), pod_template::secrets(&workload));
     check_optional_keys(&references, sources, projected_keys)?;
+    let values_of = |name: &str| -> Values<'_> {
+        let entries = state.config_maps.get(name).map(config_map_entries).unwrap_or_default();
+        entries
+            .into_iter()
+            .map(|(key, bytes)| (key.to_owned(), Some(bytes)))
+            .collect()
+    };
+    let mut merged: Values<'_> = projected_keys.iter().map(|key| ((*key).to_owned(), None)).collect();
+    merged.extend(values_of(target));
+    merged.extend(sources.maps.keys().flat_map(|name| values_of(name)));
+
+    let (env_sources, secrets) = (env_from(&references), env_from(&secrets));
+    let is_moved = |source: &&EnvSource<'_>| sources.maps.contains_key(source.name);
+    let containers: BTreeSet<_> = env_sources.iter().filter(is_moved).map(|it| it.container).collect();
     let mut notes = Vec::new();
-    for (container, mut variables) in moved_variables(&references, sources, projected_keys)? {
-        variables.new.retain(|name| !variables.present.contains(name));
-        let earlier_prefix = |reference: &Reference| match &reference.usage {
-            Usage::AllVariables {
-                container: own,
-                position,
-                prefix,
-            } if own == container && *position < variables.first => Some(prefix.clone()),
-            _ => None,
-        };
-        for (reference, prefix) in references.iter().filter_map(|it| Some((it, earlier_prefix(it)?))) {
-            let entries = state
-                .config_maps
-                .get(&reference.name)
-                .map(config_map_entries)
-                .unwrap_or_default();
-            let mut names = entries.keys().map(|key| format!("{prefix}{key}"));
-            if let Some(name) = names.find(|name| variables.new.contains(name)) {
+    for container in containers {
+        let (mut before, mut after, mut moved_positions) = (Values::new(), Values::new(), Vec::new());
+        for source in env_sources.iter().filter(|it| it.container == container) {
+            let present = values_of(source.name);
+            before.extend(source.variables(&present));
+            after.extend(source.variables(if is_moved(&source) || source.name == target {
+                &merged
+            } else {
+                &present
+            }));
+            moved_positions.extend(is_moved(&source).then_some(source.position));
+        }
+        if let Some(name) = before.keys().find(|name| before.get(*name) != after.get(*name)) {
+            return Err(FailureKind::Rejected.with_message(format!(
+                "merging the ConfigMaps would change the variable {name} of container {container}.\nRename the key that \
+                 overrides it, or choose the ConfigMaps to move with --configmap"
+            )));
+        }
+        // Secrets are not read, so only their place in `envFrom` tells what could override them.
+        let mut overridden = Vec::new();
+        for secret in secrets.iter().filter(|it| it.container == container) {
+            let follows = moved_positions
+                .iter()
+                .filter(|position| **position > secret.position)
+                .count();
+            if follows == moved_positions.len() {
+                overridden.push(format!(
+                    "; they override any of the same name in Secret {}",
+                    secret.name
+                ));
+            } else if follows > 0 {
                 return Err(FailureKind::Rejected.with_message(format!(
-                    "container {container} takes {name} from ConfigMap {}, and a moved key would override it.\nList that \
-                     ConfigMap last in envFrom, or choose the ConfigMaps to move with --configmap",
-                    reference.name
+                    "envFrom of container {container} has Secret {} between the ConfigMaps to move, and merging them could \
+                     override its variables.\nList these ConfigMaps next to each other, or choose one with --configmap",
+                    secret.name
                 )));
             }
         }
-        if variables.new.is_empty() {
-            continue;
+        after.retain(|name, _| !before.contains_key(name));
+        if !after.is_empty() {
+            notes.push(format!(
+                "envFrom takes every text key, so container {container} may also get these variables: {}{}",
+                comma_separated(after.keys()),
+                overridden.concat()
+            ));
         }
-        let overridden = secrets.iter().filter(|it| earlier_prefix(it).is_some());
-        let overridden = overridden.map(|it| format!("; they override any of the same name in Secret {}", it.name));
-        notes.push(format!(
-            "envFrom takes every text key, so container {container} may also get these variables: {}{}",
-            comma_separated(&variables.new),
-            overridden.collect::<Vec<_>>().concat()
-        ));
     }
     Ok(notes)
 }
 
-/// The variables that a container takes from the moved `ConfigMap`s, before and after the switch.
-struct Variables {
-    /// Positions in `envFrom`.
-    first: usize,
-    last: usize,
-    present: BTreeSet<String>,
-    new: BTreeSet<String>,
+/// An entry of a container's `envFrom`. A later one overrides an earlier one.
+struct EnvSource<'r> {
+    name: &'r str,
+    container: &'r str,
+    position: usize,
+    prefix: &'r str,
 }
 
-/// Fails if `envFrom` has another source between two moved ones. The later of them would get the keys of the earlier,
-/// and so override that source.
-fn moved_variables<'r>(
-    references: &'r [Reference],
-    sources: &Sources<'_>,
-    projected_keys: &BTreeSet<&str>,
-) -> Result<BTreeMap<&'r str, Variables>, Failure> {
-    let mut containers = BTreeMap::new();
-    for reference in references {
-        let (
-            Usage::AllVariables {
-                container,
-                position,
-                prefix,
-            },
-            Some(map),
-        ) = (&reference.usage, sources.maps.get(&reference.name))
-        else {
-            continue;
-        };
-        let variables = containers.entry(container.as_str()).or_insert_with(|| Variables {
-            first: *position,
-            last: *position,
-            present: BTreeSet::new(),
-            new: BTreeSet::new(),
-        });
-        if *position > variables.last + 1 {
-            return Err(FailureKind::Rejected.with_message(format!(
-                "envFrom of container {container} has another source between the ConfigMaps to move, and merging them \
-                 could override its variables.\nList these ConfigMaps next to each other, or choose one with --configmap"
-            )));
-        }
-        variables.last = *position;
-        let to_name = |key: &&str| format!("{prefix}{key}");
-        variables.present.extend(config_map_entries(map).keys().map(to_name));
-        variables.new.extend(projected_keys.iter().map(to_name));
+impl EnvSource<'_> {
+    fn variables<'s>(&self, keys: &Values<'s>) -> Values<'s> {
+        keys.iter()
+            .map(|(key, bytes)| (format!("{}{key}", self.prefix), *bytes))
+            .collect()
     }
-    Ok(containers)
+}
+
+fn env_from(references: &[Reference]) -> Vec<EnvSource<'_>> {
+    let sources = references.iter().filter_map(|reference| match &reference.usage {
+        Usage::AllVariables {
+            container,
+            position,
+            prefix,
+        } => Some(EnvSource {
+            name: &reference.name,
+            container,
+            position: *position,
+            prefix,
+        }),
+        Usage::AllFiles { .. } | Usage::NamedKeys(_) => None,
+    });
+    sources.collect()
 }
 
 /// Fails if an optional key, which is absent today, would get a value from another `ConfigMap`.

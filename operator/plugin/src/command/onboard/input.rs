@@ -85,8 +85,8 @@ pub(super) struct Input {
     pub(super) existing_paths: Vec<ExistingPath>,
     /// The digests of the path's own values, by key.
     pub(super) live_digests: BTreeMap<String, Digest>,
-    /// The lowest `workflow.maxUndoWindow` at or above the path.
-    pub(super) max_undo_window: Option<Period>,
+    /// The undo window for the team's edits; `None` if the workflow may not allow it.
+    pub(super) undo_window: Option<Period>,
 }
 
 pub(super) struct ExistingPath {

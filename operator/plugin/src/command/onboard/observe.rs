@@ -27,6 +27,9 @@ use crate::user::KubernetesUser;
 use crate::view::EffectiveView;
 use crate::{installation, pod_template};
 
+/// Outlasts the default soak and bake, with time for restarts and an earlier rollout.
+const MIN_UNDO_WINDOW: Period = Period::from_secs(3600);
+
 /// The objects that change during an onboarding.
 pub(super) struct State {
     pub(super) cluster: ConfmanCluster,
@@ -59,16 +62,16 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     let mut existing_paths: Vec<_> = declared.collect();
     let name = choose_name(args, &connection.namespace, &existing_paths)?;
     let mut admin_paths = Vec::from_iter(user.is_among(&cluster.spec.root_admins).then(NamespacePath::root));
-    let (mut live_digests, mut max_undo_window) = (BTreeMap::new(), None);
+    let (mut live_digests, mut undo_window) = (BTreeMap::new(), Some(MIN_UNDO_WINDOW));
     match Box::pin(read_from_nodes(connection, &cluster, args)).await {
         Ok(stored) => {
             existing_paths.extend(stored.paths);
             admin_paths.extend(stored.admin_paths);
-            (live_digests, max_undo_window) = (stored.live_digests, stored.max_undo_window);
+            (live_digests, undo_window) = (stored.live_digests, stored.undo_window);
         }
         // Without this list, applying could replace the settings of a namespace that is managed over HTTP.
         Err(failure) if args.apply => return Err(failure),
-        Err(_) if args.approve => {}
+        Err(_) if args.approve => undo_window = None,
         Err(_) => print_notice("note: the nodes cannot be read, so the path may already be in use over HTTP"),
     }
     Ok(Input {
@@ -82,7 +85,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         admin_paths,
         existing_paths,
         live_digests,
-        max_undo_window,
+        undo_window,
     })
 }
 
@@ -150,7 +153,7 @@ struct Stored {
     paths: Vec<ExistingPath>,
     admin_paths: Vec<NamespacePath>,
     live_digests: BTreeMap<String, Digest>,
-    max_undo_window: Option<Period>,
+    undo_window: Option<Period>,
 }
 
 async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args: &Onboard) -> Result<Stored, Failure> {
@@ -164,9 +167,11 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         live_digests.extend(view.own_values().map(|live| (live.key.to_string(), live.digest)));
     }
     let lineage = listed.iter().filter(|view| is_within(&args.path, &view.path));
-    let max_undo_window = lineage
-        .filter_map(|view| view.settings.governance.workflow?.max_undo_window)
-        .min();
+    let workflows: Vec<_> = lineage.filter_map(|view| view.settings.governance.workflow).collect();
+    let defaults = workflows.iter().filter_map(|it| it.default_undo_window);
+    let limits = workflows.iter().filter_map(|it| it.max_undo_window);
+    let window = limits.fold(defaults.fold(MIN_UNDO_WINDOW, Ord::max), Ord::min);
+    let undo_window = (window >= MIN_UNDO_WINDOW).then_some(window);
     let existing = listed.into_iter().map(|view| ExistingPath {
         path: view.path,
         owner: view.managed_by.map(|claim| (claim.kubernetes_namespace, claim.name)),
@@ -181,7 +186,7 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         paths: existing.collect(),
         admin_paths: grants.map(|it| it.namespace).collect(),
         live_digests,
-        max_undo_window,
+        undo_window,
     })
 }
 

@@ -69,7 +69,12 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     let projected = state.config_maps.get(&input.projection_name());
     let mut keys = listed_keys(&set);
     keys.extend(projected.map(config_map_entries).unwrap_or_default().keys());
-    plan.notes.extend(extra_keys::check(state, workload, &sources, &keys)?);
+    plan.notes.extend(extra_keys::check(
+        state,
+        workload,
+        &sources,
+        (&input.projection_name(), &keys),
+    )?);
     let mut with_rollout = desired.clone();
     plan.switch
         .extend(deployment::patch(input, workload, &sources, &keys, &mut plan.notes)?);

@@ -46,9 +46,11 @@ fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
     json!({"manifests": plan.manifests, "patches": delegation.chain(switch).collect::<Vec<_>>()})
 }
 
-/// Once the values are projected, the manifests include all changes but that of the Deployment.
+/// Once the values are projected, the manifests include all changes but that of the Deployment. The `ConfigSet` changes
+/// only through its manifest.
 fn remaining_switch(plan: &Plan) -> impl Iterator<Item = &JsonPatch> {
     let patches = plan.switch.iter();
+    let patches = patches.filter(|patch| patch.resource.kind != "ConfigSet");
     patches.filter(|patch| plan.awaits_values() || patch.resource.kind == "Deployment")
 }
 
@@ -81,7 +83,8 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
             format!("Deployment {deployment} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}");
         let text = if plan.awaits_values() {
             format!(
-                "Only once {target} has the values, {change}, the ConfigSet automatic undo, and the projection its rollout:"
+                "Only once {target} has the values, and any rollout of them is Delivered, {change}, and the projection its \
+ rollout. Print again before that, to get automatic undo:"
             )
         } else {
             format!("{change}:")

@@ -21,7 +21,7 @@ pub(super) enum Step {
     /// An object needs a fix, which the message gives.
     Stalled(String),
     Approve(Approval),
-    /// An approved change waits for a publisher, or for the end of a freeze.
+    /// An approved change waits for a publisher, the end of a freeze, or its rollout.
     Held(String),
     Switch,
     Done,
@@ -61,15 +61,31 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
         }
         None => {}
     }
-    // New terms would replace a request that the status does not show as published yet.
-    let changes_set = plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
-    if plan.awaits_values() || (changes_set && state.config_set.as_ref().and_then(unpublished_author).is_some()) {
+    // Until the status shows the edit as published, it says nothing of its rollout, and new terms would replace it.
+    let needs_status = !plan.sources.is_empty() || plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
+    if plan.awaits_values() || (needs_status && state.config_set.as_ref().and_then(unpublished_author).is_some()) {
         values_step(input, plan, state.config_set.as_ref(), state.request.as_ref())
     } else if plan.switch.is_empty() {
         Step::Done
+    } else if let Some(why) = unfinished_rollout(input, state).filter(|_| !plan.sources.is_empty()) {
+        Step::Held(why)
     } else {
         Step::Switch
     }
+}
+
+/// A failed rollout takes its keys out of the `ConfigMap` again, so another Deployment must not depend on them yet.
+fn unfinished_rollout(input: &Input, state: &State) -> Option<String> {
+    let delivered = find(&state.config_set.as_ref()?.status.as_ref()?.conditions, "Delivered")?;
+    let is_over =
+        delivered.status == "True" || matches!(delivered.reason.as_str(), "Replaced" | "Undone" | "CrashLooping");
+    (!is_over).then(|| {
+        format!(
+            "The values must first reach the other workloads ({}: {}). To wait:\n  kubectl -n {} wait --for condition=Delivered \
+             --timeout 30m configset/{}",
+            delivered.reason, delivered.message, input.namespace, input.name
+        )
+    })
 }
 
 fn delegation_step(input: &Input, cluster: &ConfmanCluster) -> Step {

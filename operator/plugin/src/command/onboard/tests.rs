@@ -42,7 +42,7 @@ fn input(line: &str) -> Input {
         admin_paths: vec![NamespacePath::root()],
         existing_paths: Vec::new(),
         live_digests: BTreeMap::new(),
-        max_undo_window: None,
+        undo_window: Some(Period::from_secs(3600)),
     }
 }
 
@@ -279,11 +279,19 @@ fn switch_prepares_the_config_set_for_later_edits() {
     assert_eq!(objects.plan(ARGS).switch, [], "the team may turn it off");
 
     let (mut objects, mut input) = (Objects::after_setup(), input(ARGS));
-    input.max_undo_window = Some(Period::ZERO);
+    input.undo_window = None;
     let plan = objects.try_plan(&input).expect("a plan");
     assert!(plan.notes.iter().any(|note| note.contains("maxUndoWindow")));
     objects.write(plan.switch.into_iter().map(Write::Patch));
     assert_eq!(terms(&mut objects), json!([null, null, null]));
+
+    let mut objects = Objects::after_setup();
+    objects.project();
+    objects.get("ConfigSet", "shop")["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "apps"});
+    let plan = objects.plan(ARGS);
+    assert_eq!(plan.manifests.last().expect("the ConfigSet")["spec"]["autoUndo"], true);
+    objects.write(plan.switch.into_iter().map(Write::Patch));
+    assert_eq!(terms(&mut objects), moving, "only Git changes it");
 }
 
 #[test]
@@ -356,6 +364,37 @@ fn second_deployment_adds_its_keys_and_joins_the_rollout() {
 }
 
 #[test]
+fn second_deployment_is_switched_only_after_the_rollout_of_its_keys() {
+    let (mut objects, line) = (with_second_deployment(), "/teams/shop --deployment worker");
+    objects.write(objects.plan(line).setup);
+    objects.project();
+    objects.set_condition("ConfigNamespace", "shop", "Ready", "Declared");
+    objects.set_condition("ConfigSet", "shop", "Delivered", "Delivered");
+    let step = |objects: &Objects| next_step(&input(line), &objects.state(), &objects.plan(line));
+    assert_eq!(step(&objects), Step::Switch);
+    let delivered = &mut objects.get("ConfigSet", "shop")["status"]["conditions"][0];
+    (delivered["status"], delivered["reason"]) = (json!("False"), json!("Baking"));
+    assert!(matches!(step(&objects), Step::Held(why) if why.contains("Baking")));
+}
+
+#[test]
+fn config_maps_can_move_one_at_a_time() {
+    let mut objects = Objects::new();
+    objects.pod()["containers"][0]["envFrom"] =
+        json!([{"configMapRef": {"name": "env"}}, {"configMapRef": {"name": "files"}}]);
+    for name in ["env", "files"] {
+        let line = format!("{ARGS} --configmap {name}");
+        objects.write(objects.plan(&line).setup);
+        objects.project();
+        objects.write(objects.plan(&line).switch.into_iter().map(Write::Patch));
+    }
+    assert_eq!(
+        objects.pod()["containers"][0]["envFrom"][1]["configMapRef"]["name"],
+        "shop-live"
+    );
+}
+
+#[test]
 fn new_keys_do_not_resubmit_an_undone_value_or_the_edit_of_another_user() {
     let input = input("/teams/shop --deployment worker");
     let mut objects = with_second_deployment();
@@ -396,7 +435,13 @@ fn merged_keys_do_not_change_a_variable() {
     objects.pod()["containers"][0]["envFrom"] =
         json!([{"configMapRef": {"name": "kept"}}, {"configMapRef": {"name": "files"}}]);
     let chosen = input(&format!("{ARGS} --configmap env --configmap files"));
-    objects.assert_refused(&chosen, "takes ZIP from ConfigMap kept");
+    objects.assert_refused(&chosen, "would change the variable ZIP");
+
+    let mut objects = Objects::new();
+    objects.get("ConfigMap", "env")["data"]["B_ZIP"] = json!("99999");
+    objects.pod()["containers"][0]["envFrom"] =
+        json!([{"configMapRef": {"name": "env"}}, {"configMapRef": {"name": "files"}, "prefix": "B_"}]);
+    objects.assert_refused(&input(ARGS), "would change the variable B_ZIP");
 
     let mut objects = Objects::new();
     objects.pod()["containers"][0]["env"][0]["valueFrom"]["configMapKeyRef"] =

@@ -8,9 +8,15 @@ use serde_json::{Value, json};
 
 use crate::json_patch::{JsonPatch, add};
 
-const GENERATED_ANNOTATIONS: [&str; 2] = [
-    GOVERNANCE_STAMP_ANNOTATION,
-    "kubectl.kubernetes.io/last-applied-configuration",
+pub(super) const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
+const GENERATED_ANNOTATIONS: [&str; 2] = [GOVERNANCE_STAMP_ANNOTATION, LAST_APPLIED_ANNOTATION];
+
+/// Labels and annotations by which Helm, Argo CD and Flux mark the objects that they apply.
+const GITOPS_MARKERS: [&str; 4] = [
+    "meta.helm.sh/release-name",
+    "argocd.argoproj.io/tracking-id",
+    "argocd.argoproj.io/instance",
+    "kustomize.toolkit.fluxcd.io/name",
 ];
 
 #[derive(Clone, Debug, PartialEq)]
@@ -87,4 +93,9 @@ pub(super) fn manifest(object: &(impl Resource + Serialize)) -> Value {
         spec.remove("edit");
     }
     manifest
+}
+
+pub(super) fn is_applied_by_gitops(object: &impl Resource) -> bool {
+    let is_marked = |name: &&str| object.labels().contains_key(*name) || object.annotations().contains_key(*name);
+    GITOPS_MARKERS.iter().any(is_marked)
 }
