@@ -33,6 +33,7 @@ const MAX_AGE_PROBLEMS: &[ProblemType] = &[ProblemType::TooStale];
 /// Problems of writes: an invalid body, a rejection by the state machine, or a failure to commit.
 const WRITE_PROBLEMS: &[ProblemType] = &[
     ProblemType::InvalidBody,
+    ProblemType::NotFound,
     ProblemType::SelfApproval,
     ProblemType::InvalidStamp,
     ProblemType::Conflict,
