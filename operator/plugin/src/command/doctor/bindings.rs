@@ -60,7 +60,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
         let caveat = match subject.kind {
             _ if subject == operator && operator_namespace.is_none() => ", if that is the operator",
             PrincipalKind::User => ", unless a group of theirs has it",
-            _ => "",
+            PrincipalKind::Group | PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => "",
         };
         let command = bind_role_command(&connection.namespace, role, &subject);
         Finding::warning("bindings", format!("{subject} lacks {role}{caveat}"))
