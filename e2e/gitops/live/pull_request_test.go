@@ -504,7 +504,10 @@ func (f *fleet) expectPublished(t *testing.T, expected values, pulls ...*pullReq
 		links = append(links, pull.url())
 	}
 	for _, c := range f.clusters {
-		set := c.Await(t, "ConfigSet", "checkout", Ready)
+		// Ready follows the live values, and can precede the evidence, which is copied from the request.
+		set := c.Await(t, "ConfigSet", "checkout", func(object Object) error {
+			return errors.Join(Ready(object), contains(object.Condition("PullRequestVerified"), "status:True"))
+		})
 		took := liveAt[c].Sub(appliedAt(t, set))
 		t.Logf("%s: live at most %.1f s after Flux applied it", c.Namespace, took.Seconds())
 		if took > publishLimit {
