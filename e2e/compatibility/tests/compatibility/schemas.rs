@@ -17,6 +17,9 @@ const IGNORED: [&str; 6] = [
     "examples",
     "x-kubernetes-validations",
 ];
+/// Differences that correct a release's document, which did not describe what its nodes did. They always returned a stored
+/// schema of `true` or `false` as such.
+const CORRECTIONS: [&str; 1] = [r#"/components/schemas/SchemaView/properties/schema/type was "object" and is null"#];
 const UPPER_BOUNDS: [&str; 4] = ["maximum", "maxLength", "maxItems", "maxProperties"];
 const LOWER_BOUNDS: [&str; 4] = ["minimum", "minLength", "minItems", "minProperties"];
 
@@ -136,7 +139,8 @@ fn assert_compatible(path: &str, pointer: &str) -> anyhow::Result<()> {
         for file in tar(release, "-tzf", path)?.lines().filter(|it| !it.ends_with('/')) {
             let released = serde_yaml::from_str(&tar(release, "-xzOf", file)?)?;
             let current = serde_yaml::from_slice(&std::fs::read(format!("{REPOSITORY}/{file}"))?)?;
-            let breaks = Comparison::of(&released, &current, pointer);
+            let mut breaks = Comparison::of(&released, &current, pointer);
+            breaks.retain(|difference| !CORRECTIONS.contains(&difference.as_str()));
             assert_eq!(breaks, [""; 0], "{file} of release {}", release.version);
         }
     }
