@@ -9,11 +9,11 @@ use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use tokio::time::timeout;
 
-use crate::connection::{Connection, Options};
-use crate::credential;
+use crate::client::connection::{Connection, Options};
+use crate::client::credential;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
-use crate::location::ConfigLocation;
-use crate::nodes::NodeConnection;
 use crate::output::print_notice;
 
 /// Timeout of the check whether Kubernetes has an object for the target.

@@ -1,5 +1,5 @@
-//! Shell completion candidates, looked up in Kubernetes and the kubeconfig. Used by `completion` through clap's
-//! `ArgValueCandidates`.
+//! Shell completion candidates, looked up in Kubernetes and the kubeconfig. Used by `cli::completion` through
+//! clap's `ArgValueCandidates`.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -11,10 +11,10 @@ use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use kube::ResourceExt as _;
 use kube::config::Kubeconfig;
 
-use crate::connection::{Connection, Options};
+use crate::client::connection::{Connection, Options};
 use crate::governance::Governed;
+use crate::output::suggestion::shell_quote;
 use crate::request::{format_target, is_final, is_undoable, requester};
-use crate::suggestion::shell_quote;
 use crate::text::sanitize;
 
 /// Timeout of a lookup in Kubernetes. Short, because the user is waiting at the prompt.

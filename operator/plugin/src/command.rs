@@ -31,10 +31,10 @@ mod whoami;
 use clap::Subcommand;
 
 use self::decide::{DecisionArgs, undo, withdraw};
-use crate::connection::{Connection, Options};
+use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
-use crate::outcome::Decision;
 use crate::output::Format;
+use crate::request::outcome::Decision;
 
 /// The subcommands of `kubectl confman`.
 #[derive(Debug, Subcommand)]

@@ -3,10 +3,12 @@
 
 use clap_complete::engine::ArgValueCandidates;
 
-use crate::connection::{Connection, Options};
+use crate::candidates;
+use crate::change::view::EffectiveView;
+use crate::client::connection::{Connection, Options};
+use crate::client::kubeconfig;
 use crate::failure::{Failure, FailureKind};
-use crate::view::EffectiveView;
-use crate::{candidates, kubeconfig, suggestion};
+use crate::output::suggestion;
 
 /// The contexts of a command's two namespaces.
 #[derive(Clone, Debug, clap::Args)]

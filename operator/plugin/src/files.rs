@@ -1,4 +1,7 @@
 //! Reads the files, directories and `ConfigMap`s that `import`, `render` and `onboard` take their values from.
+//! `manifests` reads files of Kubernetes objects.
+
+pub(crate) mod manifests;
 
 use std::collections::BTreeMap;
 use std::io::Read as _;
@@ -16,7 +19,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 use strum::VariantNames;
 
-use crate::connection::{Connection, Options};
+use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::print_notice;
 use crate::text::sanitize;

@@ -1,6 +1,8 @@
 //! Lists and describes pending governance loosenings. A loosening of a `ConfigNamespace` or `ConfmanCluster` waits in
 //! the object's status until other admins approve it. Used by `review`, `approve`, `reject` and `ui`.
 
+pub(crate) mod stamp;
+
 use confman_api::ids::RequestId;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::stamp::{GovernanceStatement, Signed, stamp_digest};
@@ -14,15 +16,15 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde::Serialize;
 
-use crate::connection::{Connection, NamespacedObject};
-use crate::difference::{format_review_settings, format_unified};
+use crate::client::connection::{Connection, NamespacedObject};
+use crate::client::nodes::NodeConnection;
+use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
-use crate::nodes::NodeConnection;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::table::{Table, WARNING};
+use crate::request::difference::{format_review_settings, format_unified};
 use crate::request::{colorize_diff, format_effective_changes, format_fields};
-use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{Table, WARNING};
 use crate::text::{excerpt, sanitize};
-use crate::user::KubernetesUser;
 
 /// A Kubernetes kind that declares governance: `ConfigNamespace` or `ConfmanCluster`.
 pub(crate) trait Governed: NamespacedObject + Serialize {

@@ -1,4 +1,9 @@
 //! Writes command output: human-readable text, JSON or YAML to standard output, and notices to standard error.
+//! The submodules format tables, warnings and suggested commands.
+
+pub(crate) mod suggestion;
+pub(crate) mod table;
+pub(crate) mod warnings;
 
 use std::io::{self, IsTerminal as _, Write};
 

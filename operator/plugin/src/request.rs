@@ -1,5 +1,13 @@
-//! Helpers for `PublishRequest` objects: status queries, formatting for reviewers, and verification that the digest in
-//! the status matches the spec.
+//! Publish requests. This file queries the status of a `PublishRequest`, formats it for reviewers, and verifies that
+//! the digest in the status matches the spec. The submodules select a request, show it, and wait for its outcome.
+
+pub(crate) mod approvals;
+pub(crate) mod delivery;
+pub(crate) mod details;
+pub(crate) mod difference;
+pub(crate) mod outcome;
+pub(crate) mod select;
+pub(crate) mod view;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -16,12 +24,12 @@ use confman_translate::terms::describe_undo;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use crate::approvals::ApprovalDetails;
-use crate::conditions;
+use self::approvals::ApprovalDetails;
 use crate::failure::{Failure, FailureKind};
+use crate::objects::conditions;
 use crate::output::print_notice;
-use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{BOLD, Cell, DIM, ERROR, SUCCESS, WARNING};
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::table::{BOLD, Cell, DIM, ERROR, SUCCESS, WARNING};
 use crate::text::{comma_separated, format_age, sanitize};
 
 /// Highest base version that `verify_digest` tries. No key has more versions in practice, and trying all takes well

@@ -8,15 +8,15 @@ use confman_api::internal::RequestState;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
 use confman_translate::inheritance;
 
-use crate::connection::Options;
+use crate::client::connection::Options;
+use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
-use crate::nodes::{NodeConnection, collect_pages};
-use crate::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::warnings;
+use crate::request::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
 use crate::request::print_effective_changes;
-use crate::request_view::status_message;
-use crate::suggestion::KUBECTL_CONFMAN;
+use crate::request::view::status_message;
 use crate::text::{comma_separated, sanitize};
-use crate::warnings;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 

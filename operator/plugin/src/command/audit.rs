@@ -9,11 +9,11 @@ use confman_translate::pull_requests;
 use serde_json::json;
 
 use crate::candidates;
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
-use crate::location::ConfigLocation;
-use crate::nodes::NodeConnection;
-use crate::table::{Cell, DIM, SUCCESS, Table};
+use crate::output::table::{Cell, DIM, SUCCESS, Table};
 use crate::text::excerpt;
 
 /// Arguments of `audit`.

@@ -8,10 +8,10 @@ use kube::ResourceExt as _;
 
 use crate::backend::{self, Target};
 use crate::candidates;
-use crate::connection::{Connection, Options};
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::{Governed, GovernedRef, nothing_pending_error};
-use crate::nodes::NodeConnection;
 use crate::text::sanitize;
 
 /// Arguments of `comment`.

@@ -12,11 +12,11 @@ use serde_json::json;
 
 use self::keys::{Comparison, warn_if_same_namespace};
 use crate::candidates;
-use crate::connection::Options;
+use crate::client::connection::Options;
 use crate::contexts::ContextPair;
 use crate::failure::{Failure, FailureKind};
-use crate::outcome::parse_duration;
 use crate::request::colorize_diff;
+use crate::request::outcome::parse_duration;
 use crate::text::sanitize;
 
 /// Arguments of `compare`.

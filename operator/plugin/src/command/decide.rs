@@ -18,20 +18,22 @@ use serde_json::json;
 
 use super::review::awaits_user;
 use crate::backend::{self, Target, http_api};
-use crate::connection::{Connection, NamespacedObject, Options};
-use crate::difference::status_effective_lines;
+use crate::candidates;
+use crate::client::connection::{Connection, NamespacedObject, Options};
+use crate::client::nodes::NodeConnection;
+use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::GovernedRef;
-use crate::nodes::NodeConnection;
-use crate::outcome::{self, Decision, TimeoutArgs};
-use crate::output::{print_notice, write};
-use crate::request::{DigestCheck, is_final, print_effective_changes, state, state_name, status_digest, verify_digest};
-use crate::request_details::{self, Comments};
-use crate::request_view::{self, RequestView};
-use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::BOLD;
-use crate::user::KubernetesUser;
-use crate::{candidates, select, warnings};
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::table::BOLD;
+use crate::output::{print_notice, warnings, write};
+use crate::request::details::{self, Comments};
+use crate::request::difference::status_effective_lines;
+use crate::request::outcome::{self, Decision, TimeoutArgs};
+use crate::request::view::{self, RequestView};
+use crate::request::{
+    DigestCheck, is_final, print_effective_changes, select, state, state_name, status_digest, verify_digest,
+};
 
 /// Arguments that select a request and confirm a decision on it.
 #[derive(Clone, Debug, clap::Args)]
@@ -154,7 +156,7 @@ async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Resu
     }
     input.check_digest(&name, &digest)?;
     if input.prompt {
-        let is_truncated = request_view::print_object(connection, &object, &namespace, Comments::Latest).await?;
+        let is_truncated = view::print_object(connection, &object, &namespace, Comments::Latest).await?;
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new value if the request has");
         input.confirm(&name, &digest, is_truncated.then_some(hint))?;
     } else {
@@ -185,7 +187,7 @@ async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), 
     }
     if input.prompt {
         write(&view.render())?;
-        request_details::print(&nodes, &request, Comments::Latest).await?;
+        details::print(&nodes, &request, Comments::Latest).await?;
         let diff = review.and_then(|review| review.diff.as_ref());
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
         input.confirm(&name, &digest, diff.is_none_or(|diff| diff.truncated).then_some(hint))?;

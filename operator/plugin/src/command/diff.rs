@@ -9,14 +9,14 @@ use clap_complete::engine::ArgValueCandidates;
 use serde_json::json;
 
 use crate::candidates;
-use crate::connection::Connection;
-use crate::difference::{RequestDiff, format_unified};
+use crate::client::connection::Connection;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
-use crate::location::ConfigLocation;
-use crate::nodes::NodeConnection;
 use crate::output::Format;
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::request::colorize_diff;
-use crate::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::request::difference::{RequestDiff, format_unified};
 
 /// Arguments of `diff`.
 #[derive(Clone, Debug, clap::Args)]

@@ -15,10 +15,10 @@ use confman_crds::ConfmanCluster;
 use serde_json::json;
 
 use self::finding::{Finding, Section, Status};
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::nodes::NodeConnection;
+use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
-use crate::nodes::NodeConnection;
-use crate::user::KubernetesUser;
 
 /// Arguments of `doctor`.
 #[derive(Clone, Debug, clap::Args)]

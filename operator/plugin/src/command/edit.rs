@@ -9,11 +9,11 @@ use confman_api::value::{ConfigValue, ValueType};
 use serde_json::value::RawValue;
 
 use super::submit::{ChangeSetArgs, submit};
-use crate::connection::Connection;
+use crate::change::view::EffectiveView;
+use crate::client::connection::Connection;
+use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
-use crate::nodes::parse_value;
 use crate::output::print_notice;
-use crate::view::EffectiveView;
 
 /// Arguments of `edit`.
 #[derive(Clone, Debug, clap::Args)]

@@ -8,19 +8,19 @@ use confman_crds::{PublishRequest, PublishRequestStatus, RecordedStep};
 use kube::ResourceExt as _;
 use serde::Serialize;
 
-use crate::approvals::ApprovalDetails;
-use crate::conditions;
-use crate::connection::Connection;
+use crate::candidates;
+use crate::client::connection::Connection;
 use crate::failure::Failure;
-use crate::outcome::{published_message, was_already_live};
+use crate::objects::conditions;
+use crate::output::suggestion::{KUBECTL_CONFMAN, prefix_for_other_user};
+use crate::output::table::BOLD;
+use crate::request::approvals::ApprovalDetails;
+use crate::request::outcome::{published_message, was_already_live};
 use crate::request::{
-    admin_clause, format_approvals, hold_reason, is_undoable, outdated_message, requester, stalled_message, state,
-    state_name,
+    admin_clause, delivery, format_approvals, hold_reason, is_undoable, outdated_message, requester, select,
+    stalled_message, state, state_name,
 };
-use crate::suggestion::{KUBECTL_CONFMAN, prefix_for_other_user};
-use crate::table::BOLD;
 use crate::text::sanitize;
-use crate::{candidates, delivery, select};
 
 /// Arguments of `explain`.
 #[derive(Clone, Debug, clap::Args)]
@@ -195,7 +195,7 @@ mod tests {
         let (request, _) = example(&status);
         let why = build_explanation(&request).why;
         assert!(why.contains("1 of 1 approvals; an admin of the namespace"), "{why}");
-        let table = crate::request_view::format_object_table(&[request], jiff::Timestamp::UNIX_EPOCH);
+        let table = crate::request::view::format_object_table(&[request], jiff::Timestamp::UNIX_EPOCH);
         assert!(table.contains("1 of 1, with an admin"), "{table}");
     }
 

@@ -13,13 +13,13 @@ use confman_formats::{Flattening, Format};
 use serde_json::Value;
 
 use crate::backend::{self, Target};
-use crate::connection::{Connection, Options};
+use crate::change::view::EffectiveView;
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::{NodeConnection, parse_value};
 use crate::failure::{Failure, FailureKind};
 use crate::files::enum_parser;
-use crate::nodes::{NodeConnection, parse_value};
 use crate::output::{self, print_notice, to_yaml_file, write_raw};
 use crate::text::sanitize;
-use crate::view::EffectiveView;
 
 /// Arguments of `export`.
 #[derive(Clone, Debug, Default, clap::Args)]

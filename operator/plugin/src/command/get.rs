@@ -11,16 +11,15 @@ use confman_api::ids::NamespacePath;
 use confman_api::value::ValueType;
 use serde_json::json;
 
-use crate::backend;
-use crate::candidates;
-use crate::connection::Options;
+use crate::client::connection::Options;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
-use crate::location::ConfigLocation;
-use crate::nodes::{NodeConnection, collect_pages};
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::table::{Cell, DIM, Table};
 use crate::output::{write, write_raw};
-use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{Cell, DIM, Table};
 use crate::text::{excerpt, sanitize};
+use crate::{backend, candidates};
 
 /// Arguments of `get`.
 #[derive(Clone, Debug, clap::Args)]

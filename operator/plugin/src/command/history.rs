@@ -12,12 +12,12 @@ use confman_api::principal::Principal;
 use serde_json::json;
 
 use crate::candidates;
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
-use crate::location::ConfigLocation;
-use crate::nodes::{NodeConnection, collect_pages};
+use crate::output::table::{Cell, SUCCESS, Table};
 use crate::output::write;
-use crate::table::{Cell, SUCCESS, Table};
 use crate::text::{comma_separated, excerpt};
 
 /// Arguments of `history`.

@@ -14,16 +14,15 @@ use serde_json::json;
 
 use super::submit::{ChangeSetArgs, submit};
 use crate::backend::{self, Target, http_api};
-use crate::connection::{Connection, Options};
+use crate::change::view::EffectiveView;
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::{NodeConnection, parse_value};
 use crate::failure::{Failure, FailureKind};
 use crate::files::{Files, print_messages};
-use crate::nodes::{NodeConnection, parse_value};
-use crate::output::{print_notice, write};
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::output::{print_notice, warnings, write};
 use crate::request::{colorize_diff, format_effective_changes};
-use crate::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::text::sanitize;
-use crate::view::EffectiveView;
-use crate::warnings;
 
 /// Arguments of `import`.
 #[derive(Clone, Debug, clap::Args)]

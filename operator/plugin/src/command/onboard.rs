@@ -32,7 +32,7 @@ mod tests;
 mod write;
 
 pub(crate) use self::input::{Onboard, projection_name};
-use crate::connection::Connection;
+use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::text::sanitize;

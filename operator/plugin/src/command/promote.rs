@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use confman_api::ids::ConfigKey;
 
 use super::submit::{ChangeSetArgs, submit};
-use crate::connection::Options;
+use crate::change::view::EffectiveView;
+use crate::client::connection::Options;
+use crate::client::nodes::parse_value;
 use crate::contexts::{Context, ContextPair, name_context};
 use crate::failure::{Failure, FailureKind};
-use crate::nodes::parse_value;
-use crate::output::print_notice;
+use crate::output::{print_notice, warnings};
 use crate::text::sanitize;
-use crate::view::EffectiveView;
-use crate::warnings;
 
 /// Arguments of `promote`.
 #[derive(Clone, Debug, clap::Args)]

@@ -3,10 +3,10 @@
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::readers::{ReaderScope, ReadersView};
 
-use crate::connection::Options;
+use crate::client::connection::Options;
 use crate::failure::Failure;
 use crate::output::print_notice;
-use crate::table::{Cell, DIM, SUCCESS, Table, WARNING};
+use crate::output::table::{Cell, DIM, SUCCESS, Table, WARNING};
 use crate::{backend, candidates};
 
 /// Arguments of `readers`.

@@ -8,13 +8,13 @@ use confman_translate::config_set;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::connection::{Connection, Options};
+use crate::change::terms;
+use crate::change::value::{ChangeArgs, is_preserved_by_kubectl};
+use crate::client::connection::{Connection, Options};
+use crate::client::location::ConfigLocation;
 use crate::failure::{Failure, FailureKind};
 use crate::files::Files;
-use crate::location::ConfigLocation;
 use crate::output::{Format, to_yaml_file, write_raw};
-use crate::terms;
-use crate::value::{ChangeArgs, is_preserved_by_kubectl};
 
 const SOURCE_ARGS: [&str; 2] = ["from_file", "from_configmap"];
 

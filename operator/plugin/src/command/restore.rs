@@ -8,10 +8,10 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::submit::{ChangeSetArgs, submit};
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
-use crate::location::ConfigLocation;
-use crate::nodes::NodeConnection;
 
 /// Arguments of `revert`.
 #[derive(Clone, Debug, clap::Args)]

@@ -6,9 +6,9 @@ use confman_crds::{ConfigSet, RESUBMIT_ANNOTATION};
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use crate::connection::Connection;
+use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind, kube_failure};
-use crate::outcome::{self, TimeoutArgs, WaitStep};
+use crate::request::outcome::{self, TimeoutArgs, WaitStep};
 use crate::text::sanitize;
 
 /// Arguments of `resubmit`.

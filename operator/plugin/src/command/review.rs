@@ -10,18 +10,18 @@ use serde_json::json;
 
 use crate::backend::{self, Target, http_api};
 use crate::candidates;
-use crate::connection::{Connection, Options};
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::NodeConnection;
+use crate::client::user::KubernetesUser;
 use crate::failure::Failure;
 use crate::governance::{
     self, GovernanceDiff, GovernanceState, Governed, GovernedRef, nothing_pending_error, pending_loosenings,
 };
-use crate::nodes::NodeConnection;
 use crate::output::Format;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::request::details::{self, Comments};
+use crate::request::view::{self, RequestView};
 use crate::request::{hold_reason, is_final, requester, state, verify_digest};
-use crate::request_details::{self, Comments};
-use crate::request_view::{self, RequestView};
-use crate::suggestion::KUBECTL_CONFMAN;
-use crate::user::KubernetesUser;
 
 /// Arguments of `review`.
 #[derive(Clone, Debug, clap::Args)]
@@ -69,7 +69,7 @@ async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
         let request = http_api::get_request(&nodes, name).await?;
         output.print(&request, || RequestView::from_response(&request).render())?;
         if !output.is_machine_readable() {
-            request_details::print(&nodes, &request, Comments::All).await?;
+            details::print(&nodes, &request, Comments::All).await?;
         }
         return Ok(());
     }
@@ -81,7 +81,7 @@ async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
     output.print(&json!({"items": items}), || match (items.is_empty(), args.all) {
         (true, true) => "No request is open.\n".to_owned(),
         (true, false) => "No request awaits your review. --all lists all open requests.\n".to_owned(),
-        (false, _) => with_read_hint(&request_view::format_response_table(&items)),
+        (false, _) => with_read_hint(&view::format_response_table(&items)),
     })
 }
 
@@ -94,7 +94,7 @@ async fn show_governance<K: Governed>(connection: &Connection, name: &str) -> Re
     if connection.options.output.is_machine_readable() {
         return Ok(());
     }
-    request_details::print_for_object(connection, &object.cluster_ref(), &pending.request_id, Comments::All).await
+    details::print_for_object(connection, &object.cluster_ref(), &pending.request_id, Comments::All).await
 }
 
 async fn show_request(connection: &Connection, name: &str) -> Result<(), Failure> {
@@ -104,7 +104,7 @@ async fn show_request(connection: &Connection, name: &str) -> Result<(), Failure
         Format::Table | Format::Wide | Format::Markdown => {}
     }
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
-    request_view::print_object(connection, &object, &namespace, Comments::All).await?;
+    view::print_object(connection, &object, &namespace, Comments::All).await?;
     // Do not recompute the digest of a finished request: it was checked at decision time, under the rules of that time.
     if is_final(&object) {
         Ok(())
@@ -141,7 +141,7 @@ fn format_request_list(requests: &[PublishRequest], all: bool, now: Timestamp) -
             "No request awaits your review here. --all lists all open requests; -n chooses another namespace.\n"
                 .to_owned()
         }
-        (false, _) => with_read_hint(&request_view::format_object_table(requests, now)),
+        (false, _) => with_read_hint(&view::format_object_table(requests, now)),
     }
 }
 

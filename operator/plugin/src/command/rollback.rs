@@ -5,11 +5,11 @@ use serde_json::json;
 
 use super::submit::submit;
 use crate::candidates;
-use crate::connection::Connection;
+use crate::change::value::{RequestArgs, object_name_and_key};
+use crate::client::connection::Connection;
+use crate::client::location::ConfigLocation;
 use crate::failure::Failure;
-use crate::location::ConfigLocation;
-use crate::outcome::WaitArgs;
-use crate::value::{RequestArgs, object_name_and_key};
+use crate::request::outcome::WaitArgs;
 
 /// Arguments of `rollback`.
 #[derive(Clone, Debug, clap::Args)]

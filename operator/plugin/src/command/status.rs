@@ -9,15 +9,15 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde::Serialize;
 
-use crate::conditions;
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
-use crate::location::ConfigLocation;
-use crate::nodes::NodeConnection;
+use crate::objects::conditions;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 use crate::request::is_final;
-use crate::request_view::format_object_table;
-use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
+use crate::request::view::format_object_table;
 use crate::text::{format_bytes, sanitize};
 
 #[derive(Serialize)]

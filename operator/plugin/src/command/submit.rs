@@ -10,16 +10,18 @@ use kube::ResourceExt as _;
 use kube::api::PostParams;
 
 use crate::backend::{self, Target, http_api};
-use crate::connection::{Connection, Options};
-use crate::difference::status_effective_lines;
+use crate::change::draft;
+use crate::change::terms::TermOptions;
+use crate::change::value::{ChangeArgs, RequestArgs};
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind, kube_failure};
-use crate::nodes::NodeConnection;
-use crate::outcome::{self, WaitArgs, WaitOutcome, WaitUntil};
-use crate::output::print_notice;
-use crate::request::{is_duplicate, is_final, is_submission_rejected, pending_message, print_effective_changes};
-use crate::terms::TermOptions;
-use crate::value::{ChangeArgs, RequestArgs};
-use crate::{delivery, draft, warnings};
+use crate::output::{print_notice, warnings};
+use crate::request::difference::status_effective_lines;
+use crate::request::outcome::{self, WaitArgs, WaitOutcome, WaitUntil};
+use crate::request::{
+    delivery, is_duplicate, is_final, is_submission_rejected, pending_message, print_effective_changes,
+};
 
 /// How long to wait for the cluster to accept or reject a new request.
 const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);

@@ -9,11 +9,11 @@ use confman_api::config::KeyView;
 use serde_json::json;
 
 use crate::candidates;
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::Failure;
-use crate::location::ConfigLocation;
-use crate::nodes::{NodeConnection, collect_pages};
-use crate::table::{BOLD, DIM};
+use crate::output::table::{BOLD, DIM};
 
 /// Arguments of `tree`.
 #[derive(Clone, Debug, clap::Args)]

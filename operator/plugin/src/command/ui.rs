@@ -34,9 +34,9 @@ use tokio::task::{LocalSet, spawn_local};
 use self::backend::Backend;
 use self::guard::SessionGuard;
 use self::reply::Reply;
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::kubeconfig;
 use crate::failure::{Failure, FailureKind};
-use crate::kubeconfig;
 use crate::output::{print_notice, write};
 
 /// Route that lists the `ConfigSet` objects of a config namespace. The plugin serves it, because the nodes do not know

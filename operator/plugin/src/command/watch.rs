@@ -5,13 +5,13 @@ use confman_api::client::{WatchEvent, WatchOptions};
 use confman_api::watch::{ChangeKind, ChangeView};
 
 use crate::candidates;
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
-use crate::location::ConfigLocation;
-use crate::nodes::NodeConnection;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::table::{DIM, SUCCESS, WARNING};
 use crate::output::{print_notice, write};
-use crate::suggestion::KUBECTL_CONFMAN;
-use crate::table::{DIM, SUCCESS, WARNING};
 use crate::text::{excerpt, sanitize};
 
 /// Arguments of `watch`.

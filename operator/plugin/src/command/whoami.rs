@@ -3,11 +3,11 @@
 use confman_api::whoami::{CredentialKind, WhoamiView};
 
 use crate::backend::{self, Target};
-use crate::connection::{Connection, Options};
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
-use crate::nodes::NodeConnection;
+use crate::output::table::Table;
 use crate::request::format_fields;
-use crate::table::Table;
 use crate::text::sanitize;
 
 /// Prints the caller's subject, whether they count as a person, and their roles. With `-o json` or `-o yaml`, prints

@@ -7,11 +7,11 @@ use confman_api::ids::ConfigKey;
 use confman_api::value::ConfigValue;
 use serde_json::{Value, json};
 
+use crate::change::view::EffectiveView;
+use crate::client::nodes::parse_value;
 use crate::failure::Failure;
-use crate::nodes::parse_value;
 use crate::output::print_notice;
 use crate::text::{comma_separated, sanitize};
-use crate::view::EffectiveView;
 
 #[derive(Default)]
 pub(super) struct Comparison<'a> {

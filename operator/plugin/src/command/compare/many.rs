@@ -8,12 +8,12 @@ use futures::future::join_all;
 use serde_json::{Value, json};
 
 use super::keys::{Comparison, Difference, warn_if_same_namespace};
-use crate::connection::Options;
+use crate::change::view::EffectiveView;
+use crate::client::connection::Options;
 use crate::contexts::{Context, name_context, reject_single_cluster_options};
 use crate::failure::{Failure, FailureKind};
-use crate::table::{Cell, DIM, Table, WARNING};
+use crate::output::table::{Cell, DIM, Table, WARNING};
 use crate::text::{comma_separated, excerpt, sanitize};
-use crate::view::EffectiveView;
 
 const MAX_CELL_CHARS: usize = 32;
 

@@ -6,15 +6,15 @@ use std::ops::ControlFlow;
 use confman_crds::{PendingGovernance, Review};
 
 use super::{DecisionInput, write_review};
-use crate::conditions;
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::{GovernanceDiff, GovernanceState, Governed, nothing_pending_error};
-use crate::outcome::{Decision, WaitStep, review_rejection, watch_until};
+use crate::objects::conditions;
+use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::write;
-use crate::request_details::{self, Comments};
-use crate::suggestion::KUBECTL_CONFMAN;
-use crate::user::KubernetesUser;
+use crate::request::details::{self, Comments};
+use crate::request::outcome::{Decision, WaitStep, review_rejection, watch_until};
 
 /// Shows the loosening, prompts for confirmation, and submits a decision on exactly what was shown.
 pub(super) async fn run<K: Governed>(
@@ -37,8 +37,7 @@ pub(super) async fn run<K: Governed>(
     let change = GovernanceDiff::load(connection, &object, pending).await?;
     if input.prompt {
         write(&change.describe(&qualified_name, path, pending))?;
-        request_details::print_for_object(connection, &object.cluster_ref(), &pending.request_id, Comments::Latest)
-            .await?;
+        details::print_for_object(connection, &object.cluster_ref(), &pending.request_id, Comments::Latest).await?;
         let hint = format!("the nodes show it to admins, as publish request {}", pending.request_id);
         input.confirm(&qualified_name, digest, change.is_truncated.then_some(hint))?;
     }

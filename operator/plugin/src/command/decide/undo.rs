@@ -7,14 +7,14 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use super::{DecisionArgs, DecisionInput, prompt_yes_no, submit_decision};
-use crate::connection::Connection;
-use crate::difference::RequestDiff;
+use crate::candidates;
+use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind};
-use crate::outcome::Decision;
 use crate::output::write;
-use crate::request::{status_digest, verify_digest};
-use crate::request_view::RequestView;
-use crate::{candidates, select};
+use crate::request::difference::RequestDiff;
+use crate::request::outcome::Decision;
+use crate::request::view::RequestView;
+use crate::request::{select, status_digest, verify_digest};
 
 /// Arguments of `undo`.
 #[derive(Clone, Debug, clap::Args)]
@@ -49,6 +49,6 @@ pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> R
 
 fn check_undo_window(object: &PublishRequest) -> Result<(), Failure> {
     let status = object.status.clone().unwrap_or_default();
-    terms::check_undoable(&status, crate::terms::now())
+    terms::check_undoable(&status, crate::change::terms::now())
         .map_err(|why| FailureKind::Rejected.with_message(format!("cannot undo {}: {why}", object.name_any())))
 }

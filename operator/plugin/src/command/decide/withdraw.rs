@@ -5,12 +5,12 @@ use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 
 use super::{CommentArgs, DecisionInput, submit_decision};
-use crate::connection::Connection;
+use crate::candidates;
+use crate::client::connection::Connection;
+use crate::client::user::KubernetesUser;
 use crate::failure::Failure;
-use crate::outcome::Decision;
-use crate::request::{requester, status_digest};
-use crate::user::KubernetesUser;
-use crate::{candidates, select};
+use crate::request::outcome::Decision;
+use crate::request::{requester, select, status_digest};
 
 /// Arguments of `withdraw`.
 #[derive(Clone, Debug, clap::Args)]

@@ -20,10 +20,10 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::connection::{Connection, Options};
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
-use crate::manifests;
-use crate::nodes::{NodeConnection, collect_pages};
+use crate::files::manifests;
 use crate::text::code_span;
 
 #[derive(Debug, Default, Serialize)]
@@ -118,7 +118,7 @@ async fn request_for_manifest(
     if planned.name.is_empty() {
         return Ok(Err("metadata.name is missing".to_owned()));
     }
-    let now = crate::terms::now();
+    let now = crate::change::terms::now();
     let to_request_spec = |spec: &PublishRequestSpec| translate::request_spec(spec).map_err(|error| error.to_string());
     if planned.kind == "PublishRequest" {
         let stored = connection.find::<PublishRequest>(&planned.name).await?;

@@ -1,12 +1,12 @@
 //! Renders the plans of `diff -f` as text for a terminal, or as Markdown for a pull request.
 
 use super::plan::ObjectPlan;
-use crate::approvals::describe_native;
-use crate::difference::format_impact;
+use crate::output::table::{BOLD, ERROR};
+use crate::output::warnings;
+use crate::request::approvals::describe_native;
+use crate::request::difference::format_impact;
 use crate::request::{admin_clause, colorize_diff, format_effective_changes};
-use crate::table::{BOLD, ERROR};
 use crate::text::{code_span, longest_backtick_run, sanitize};
-use crate::warnings;
 
 /// Character budget shared by all code blocks. A GitHub comment is limited to 65536 characters.
 const MAX_MARKDOWN_CHARS: usize = 50_000;

@@ -5,9 +5,9 @@ use confman_crds::ConfmanCluster;
 use kube::api::PostParams;
 
 use super::finding::{Finding, Status, find_condition};
-use crate::connection::Connection;
-use crate::login::{self, KubernetesLoginProvider};
-use crate::user::KubernetesUser;
+use crate::client::connection::Connection;
+use crate::client::login::{self, KubernetesLoginProvider};
+use crate::client::user::KubernetesUser;
 
 const REPAIR_HINT: &str = "reapply the chart confman; see docs/operations/installation.md#repairing-admission";
 

@@ -15,9 +15,9 @@ use kube::{Api, ResourceExt as _};
 
 use super::finding::Finding;
 use super::rbac::{Permission, resource_attributes};
-use crate::connection::Connection;
+use crate::client::connection::Connection;
 use crate::failure::kube_failure;
-use crate::installation;
+use crate::objects::installation;
 use crate::rbac::TEAM_ROLES;
 
 const CONCURRENT_REVIEWS: usize = 8;

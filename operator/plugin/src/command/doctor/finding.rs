@@ -4,9 +4,9 @@ use confman_crds::ConfmanCluster;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 
-use crate::conditions;
 use crate::failure::Failure;
-use crate::table::{BOLD, DIM, ERROR, SUCCESS, WARNING};
+use crate::objects::conditions;
+use crate::output::table::{BOLD, DIM, ERROR, SUCCESS, WARNING};
 use crate::text::sanitize;
 
 /// How a check ended. Only `Failed` changes the exit code, apart from `--strict`.

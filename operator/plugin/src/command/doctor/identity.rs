@@ -4,8 +4,8 @@ use confman_api::whoami::{CredentialKind, WhoamiView};
 use confman_crds::ConfmanCluster;
 
 use super::finding::{Finding, Status, find_condition};
+use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
-use crate::nodes::NodeConnection;
 
 pub(super) async fn check(nodes: Result<&NodeConnection, &Failure>, cluster: &ConfmanCluster) -> Vec<Finding> {
     let whoami = async { nodes.map_err(Failure::clone)?.whoami().await };

@@ -8,8 +8,8 @@ use confman_api::namespaces::{EffectiveSettingsView, NamespaceView};
 use serde_json::json;
 
 use super::finding::Finding;
-use crate::nodes::{NodeConnection, collect_pages};
-use crate::suggestion::shell_quote;
+use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::output::suggestion::shell_quote;
 
 const CHECK_NAME: &str = "protect-inherited";
 const MAX_WARNINGS: usize = 10;

@@ -4,9 +4,9 @@ use confman_crds::ConfmanCluster;
 use kube::ResourceExt as _;
 
 use super::finding::{Finding, Status, find_condition};
-use crate::connection::Connection;
+use crate::client::connection::Connection;
 use crate::failure::{Failure, kube_failure};
-use crate::installation::{DEPLOYMENTS, list_deployments};
+use crate::objects::installation::{DEPLOYMENTS, list_deployments};
 
 const REQUIRED_CRDS: [&str; 5] = [
     "confmanclusters",

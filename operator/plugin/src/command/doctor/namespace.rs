@@ -9,13 +9,14 @@ use kube::ResourceExt as _;
 
 use super::finding::Finding;
 use super::{bindings, workloads};
-use crate::cluster::refers_to;
+use crate::client::cluster::refers_to;
+use crate::client::connection::Connection;
 use crate::command::onboard::projection_name;
-use crate::conditions::find_true;
-use crate::connection::Connection;
 use crate::governance::Governed as _;
-use crate::suggestion::shell_quote;
-use crate::{delegation, stamp};
+use crate::governance::stamp;
+use crate::objects::conditions::find_true;
+use crate::objects::delegation;
+use crate::output::suggestion::shell_quote;
 
 pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Vec<Finding> {
     let namespace = &connection.namespace;

@@ -9,9 +9,9 @@ use kube::api::PostParams;
 use kube::{Api, ResourceExt as _};
 
 use super::finding::{Finding, Status};
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, kube_failure};
-use crate::user::KubernetesUser;
 
 /// An RBAC permission: a verb, and a resource written as `RESOURCE[.GROUP][/SUBRESOURCE]`.
 pub(super) type Permission = (&'static str, &'static str);

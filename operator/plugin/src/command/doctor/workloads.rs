@@ -8,9 +8,9 @@ use kube::api::{ApiResource, DynamicObject};
 use kube::{Api, ResourceExt as _};
 
 use super::finding::Finding;
-use crate::connection::Connection;
+use crate::client::connection::Connection;
 use crate::failure::kube_failure;
-use crate::pod_template;
+use crate::objects::pod_template;
 
 const CHECK_NAME: &str = "workloads";
 

@@ -8,12 +8,12 @@ use super::plan::{self, Plan};
 use super::progress::{Approval, Step, next_step};
 use super::write::Write;
 use super::{checks, observe};
+use crate::client::connection::Connection;
 use crate::command::decide::{self, DecisionInput};
-use crate::connection::Connection;
 use crate::failure::{Failure, FailureKind, kube_failure};
-use crate::outcome::Decision;
+use crate::output::suggestion::{KUBECTL_CONFMAN, with_namespace};
 use crate::output::{self, Progress};
-use crate::suggestion::{KUBECTL_CONFMAN, with_namespace};
+use crate::request::outcome::Decision;
 use crate::text::{comma_separated, sanitize};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);

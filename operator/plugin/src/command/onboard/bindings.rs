@@ -7,7 +7,7 @@ use kube::api::ObjectMeta;
 
 use super::input::Input;
 use crate::failure::{Failure, FailureKind};
-use crate::installation::OPERATOR;
+use crate::objects::installation::OPERATOR;
 use crate::rbac::TEAM_ROLES;
 
 const RBAC_GROUP: &str = "rbac.authorization.k8s.io";

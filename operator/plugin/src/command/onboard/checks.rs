@@ -10,14 +10,15 @@ use super::input::{ExistingPath, Input};
 use super::observe::State;
 use super::plan::Plan;
 use super::write::Write;
-use crate::cluster::refers_to;
-use crate::delegation::{self, delegated_paths, is_within};
+use crate::client::cluster::refers_to;
+use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
-use crate::json_patch::{JsonPatch, remove_annotation, set_annotation};
-use crate::suggestion::KUBECTL_CONFMAN;
-use crate::user::KubernetesUser;
-use crate::{conditions, stamp};
+use crate::governance::stamp;
+use crate::objects::conditions;
+use crate::objects::delegation::{self, delegated_paths, is_within};
+use crate::objects::json_patch::{JsonPatch, remove_annotation, set_annotation};
+use crate::output::suggestion::KUBECTL_CONFMAN;
 
 /// Checks the arguments against the cluster, and returns notes for the user.
 pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, Failure> {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::input::Input;
 use crate::failure::{Failure, FailureKind};
-use crate::json_patch::{JsonPatch, add, test};
+use crate::objects::json_patch::{JsonPatch, add, test};
 
 /// Returns `existing`, or a new object, with the team's roles and, if `needs_projection`, the projection.
 pub(super) fn desired(

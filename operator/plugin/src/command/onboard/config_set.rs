@@ -18,8 +18,8 @@ use super::sources::Sources;
 use super::write::{LAST_APPLIED_ANNOTATION, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
 use crate::files::{LoadedFile, config_map_entries, format_message, import_files};
-use crate::json_patch::{JsonPatch, add};
-use crate::suggestion::KUBECTL_CONFMAN;
+use crate::objects::json_patch::{JsonPatch, add};
+use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::text::comma_separated;
 
 pub(super) fn desired(

@@ -12,8 +12,8 @@ use super::sources::Sources;
 use super::write::is_applied_by_gitops;
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
-use crate::json_patch::{JsonPatch, add, set_annotation, test};
-use crate::pod_template::{self, Usage};
+use crate::objects::json_patch::{JsonPatch, add, set_annotation, test};
+use crate::objects::pod_template::{self, Usage};
 use crate::text::comma_separated;
 
 /// `projected_keys` are all keys that the projected `ConfigMap` will have. Returns `None` if nothing is left to change.

@@ -9,7 +9,7 @@ use super::observe::State;
 use super::sources::Sources;
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
-use crate::pod_template::{self, Reference, Usage};
+use crate::objects::pod_template::{self, Reference, Usage};
 use crate::text::comma_separated;
 
 /// Variables or keys with their bytes, which are `None` for a value that is not projected yet.

@@ -8,9 +8,9 @@ use confman_api::ids::{NamespacePath, Period};
 use confman_api::principal::Principal;
 use confman_crds::ClusterRef;
 
-use crate::outcome::TimeoutArgs;
-use crate::suggestion::shell_quote;
-use crate::user::KubernetesUser;
+use crate::client::user::KubernetesUser;
+use crate::output::suggestion::shell_quote;
+use crate::request::outcome::TimeoutArgs;
 
 /// Arguments of `onboard`.
 #[derive(Clone, Debug, clap::Args)]

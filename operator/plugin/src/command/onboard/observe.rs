@@ -16,16 +16,16 @@ use serde_json::json;
 
 use super::bindings;
 use super::input::{ExistingPath, Input, Onboard, parse_name};
-use crate::cluster::refers_to;
-use crate::connection::Connection;
-use crate::delegation::is_within;
+use crate::change::view::EffectiveView;
+use crate::client::cluster::refers_to;
+use crate::client::connection::Connection;
+use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
-use crate::nodes::{NodeConnection, collect_pages};
+use crate::objects::delegation::is_within;
+use crate::objects::{installation, pod_template};
 use crate::output::print_notice;
-use crate::suggestion::shell_quote;
-use crate::user::KubernetesUser;
-use crate::view::EffectiveView;
-use crate::{installation, pod_template};
+use crate::output::suggestion::shell_quote;
 
 /// Outlasts the default soak and bake, with time for restarts and an earlier rollout.
 const MIN_UNDO_WINDOW: Period = Period::from_secs(3600);

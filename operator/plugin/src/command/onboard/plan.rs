@@ -14,8 +14,8 @@ use super::write::{Write, manifest};
 use super::{bindings, config_namespace, config_set, deployment, extra_keys};
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
-use crate::json_patch::JsonPatch;
-use crate::{delegation, pod_template};
+use crate::objects::json_patch::JsonPatch;
+use crate::objects::{delegation, pod_template};
 
 #[derive(Debug, Default)]
 pub(super) struct Plan {

@@ -8,11 +8,11 @@ use serde_json::{Value, json};
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
-use crate::connection::Connection;
-use crate::delegation;
+use crate::client::connection::Connection;
 use crate::failure::Failure;
 use crate::governance::Governed;
-use crate::json_patch::JsonPatch;
+use crate::objects::delegation;
+use crate::objects::json_patch::JsonPatch;
 use crate::output::{Format, to_yaml_file, write_raw};
 
 pub(super) fn run(connection: &Connection, input: &Input, state: &State, plan: &Plan) -> Result<(), Failure> {

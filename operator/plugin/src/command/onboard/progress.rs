@@ -9,8 +9,8 @@ use super::config_set::unpublished_author;
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
-use crate::conditions::{find, find_true};
 use crate::governance::Governed;
+use crate::objects::conditions::{find, find_true};
 use crate::request::{self, status_digest};
 use crate::text::comma_separated;
 

@@ -10,7 +10,7 @@ use super::input::Input;
 use super::observe::State;
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
-use crate::pod_template::Reference;
+use crate::objects::pod_template::Reference;
 
 /// Kubernetes keeps its CA in this `ConfigMap`, in every namespace.
 const ROOT_CA: &str = "kube-root-ca.crt";

@@ -14,8 +14,8 @@ use super::plan::{Plan, plan};
 use super::progress::{Step, next_step};
 use super::write::Write;
 use super::{checks, print};
+use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
-use crate::user::KubernetesUser;
 
 const ARGS: &str = "/teams/shop --editors devs --reviewers leads --admins owners --deployment web";
 const POD: &str = "/spec/template/spec";

@@ -6,7 +6,7 @@ use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::json_patch::{JsonPatch, add};
+use crate::objects::json_patch::{JsonPatch, add};
 
 pub(super) const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
 const GENERATED_ANNOTATIONS: [&str; 2] = [GOVERNANCE_STAMP_ANNOTATION, LAST_APPLIED_ANNOTATION];

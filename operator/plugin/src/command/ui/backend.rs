@@ -12,10 +12,10 @@ use confman_crds::{ClusterRef, ConfmanCluster};
 use http::Request;
 
 use super::reply::{self, Reply};
-use crate::connection::Connection;
+use crate::client::connection::Connection;
+use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::governance::Governed as _;
-use crate::nodes::NodeConnection;
 
 const MIN_RECONNECT_INTERVAL: Duration = Duration::from_secs(2);
 

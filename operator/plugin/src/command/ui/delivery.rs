@@ -15,7 +15,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use super::backend::Backend;
 use super::kubernetes::REQUESTS_PATH;
 use super::reply::{self, Reply};
-use crate::delivery;
+use crate::request::delivery;
 
 pub(super) fn is_publish_request_read(request: &Request<Bytes>) -> bool {
     let rest = request.uri().path().strip_prefix(REQUESTS_PATH);

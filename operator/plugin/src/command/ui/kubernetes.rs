@@ -20,11 +20,11 @@ use serde_json::{Value, json};
 
 use super::backend::Backend;
 use super::reply::{self, Reply, failure_to_problem};
+use crate::change::value::RequestArgs;
 use crate::command::decide::{self, DecisionInput};
 use crate::command::{restore, submit};
 use crate::governance::Governed;
-use crate::outcome::Decision;
-use crate::value::RequestArgs;
+use crate::request::outcome::Decision;
 
 pub(super) const REQUESTS_PATH: &str = "/api/v1/publish-requests";
 const ROLLBACK_PATH: &str = "/api/v1/rollback";

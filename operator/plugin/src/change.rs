@@ -1,0 +1,7 @@
+//! Builds the change that a request proposes, from the arguments of a command and the current values of a namespace.
+
+pub(crate) mod draft;
+mod infer;
+pub(crate) mod terms;
+pub(crate) mod value;
+pub(crate) mod view;

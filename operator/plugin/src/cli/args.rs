@@ -1,0 +1,122 @@
+//! Top-level command-line arguments. Each subcommand defines its own arguments in its module under `command`.
+
+use clap::{CommandFactory as _, FromArgMatches as _, Parser};
+
+use crate::candidates;
+use crate::client::connection::Options;
+use crate::command::Command;
+use crate::output::suggestion;
+
+const EXIT_CODES: &str = "\
+Exit codes: 0 success, 1 failure, 2 usage error, 3 denied, rejected or undone, 4 not found, 5 timeout, 6 integrity failure, \
+7 differences found (with --exit-code).
+
+A KEY is NAMESPACE/KEY, where NAMESPACE is the name of a ConfigNamespace (payments/rate-limit), or a whole path \
+(/teams/payments/rate-limit).";
+
+/// Submit, review and read configuration in Confman.
+#[derive(Debug, Parser)]
+#[command(name = "kubectl-confman", bin_name = "kubectl confman", version, about, after_help = EXIT_CODES)]
+#[command(mut_args = candidates::add_completion)]
+pub(crate) struct Args {
+    /// Global options: how to reach Kubernetes and the nodes, and the output format.
+    #[command(flatten)]
+    pub(crate) options: Options,
+    /// The subcommand to run.
+    #[command(subcommand)]
+    pub(crate) command: Command,
+}
+
+impl Args {
+    /// Parses the process arguments and records the global options for suggested commands. Exits on a usage error or
+    /// `--help`.
+    pub(crate) fn parse_or_exit() -> Self {
+        let matches = Self::command().get_matches();
+        suggestion::record_options(&Self::command(), &matches);
+        Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use clap_complete::engine::ArgValueCandidates;
+
+    use super::*;
+
+    /// clap would confuse a subcommand argument with a global option of the same ID: `tree payments` would select the
+    /// Kubernetes namespace `payments`.
+    #[test]
+    fn subcommand_arguments_do_not_shadow_global_options() {
+        let all = Args::command();
+        let global_ids: BTreeSet<_> = all.get_arguments().map(clap::Arg::get_id).collect();
+        for command in all.get_subcommands() {
+            let mut own = command.get_arguments().map(clap::Arg::get_id);
+            let shadowed = own.find(|own| global_ids.contains(own));
+            assert_eq!(shadowed, None, "{}", command.get_name());
+        }
+    }
+
+    #[test]
+    fn reference_lists_every_command() {
+        let page = include_str!("../../../../docs/reference/kubectl-confman.md");
+        let list = page.split("\n## ").find(|section| section.starts_with("Commands"));
+        for name in Args::command().get_subcommands().map(clap::Command::get_name) {
+            assert!(list.is_some_and(|list| list.contains(&format!("`{name}`"))), "{name}");
+        }
+    }
+
+    #[test]
+    fn positional_namespace_does_not_set_kubernetes_namespace() {
+        for command in ["tree", "watch"] {
+            let args = Args::try_parse_from(["kubectl-confman", command, "payments"]).expect("valid arguments");
+            assert_eq!(args.options.namespace, None, "{command}");
+        }
+    }
+
+    #[test]
+    fn wait_flag_does_not_consume_next_argument() {
+        let parses = |line: &str| Args::try_parse_from(format!("kubectl-confman submit {line}").split(' ')).is_ok();
+        for line in [
+            "--wait a/b 1",
+            "-w a/b 1",
+            "-wr why a/b 1",
+            "a/b --wait=delivered 1 --timeout 1m",
+        ] {
+            assert!(parses(line), "{line}");
+        }
+        for line in [
+            "a/b 1 --wait=soon",
+            "a/b 1 --timeout 1m",
+            "a/b 1 --publish-at 2020-01-01T00:00:00Z",
+        ] {
+            assert!(!parses(line), "{line}");
+        }
+    }
+
+    #[test]
+    fn suggestions_repeat_global_options_except_credentials() {
+        let repeated = |line: &[&str]| {
+            let line = ["kubectl-confman"].iter().chain(line);
+            let matches = Args::command().try_get_matches_from(line).expect("valid arguments");
+            suggestion::options_to_repeat(&Args::command(), &matches).concat()
+        };
+        assert_eq!(repeated(&["review"]), "");
+        let options = repeated(&["-n", "apps", "review", "--context", "bob's laptop", "-o", "wide"]);
+        assert_eq!(options, r" -n apps --context 'bob'\''s laptop'");
+        let line = "get a/b --api-key open-sesame --as ada --as-group a --as-group b";
+        let options = repeated(&line.split(' ').collect::<Vec<_>>());
+        assert_eq!(options, " --as ada --as-group a --as-group b");
+    }
+
+    #[test]
+    fn global_options_that_name_objects_are_completed() {
+        let command = Args::command();
+        let completed = command
+            .get_arguments()
+            .filter(|option| option.get::<ArgValueCandidates>().is_some());
+        let completed: Vec<_> = completed.map(|option| option.get_id().as_str()).collect();
+        assert_eq!(completed, ["namespace", "context", "confman"]);
+    }
+}

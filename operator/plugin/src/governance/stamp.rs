@@ -1,0 +1,48 @@
+//! Finds a `ConfigNamespace` whose governance stamp keeps its spec from taking effect, for `onboard` and `doctor`.
+
+use confman_crds::ConfigNamespace;
+use confman_translate::kubectl::restamp_command;
+use confman_translate::mac::parse_governance_stamp;
+use kube::ResourceExt as _;
+
+use crate::client::user::KubernetesUser;
+use crate::governance::Governed as _;
+use crate::objects::conditions;
+
+/// The reasons of `Stalled` that a new stamp by an admin resolves.
+const STAMP_REASONS: [&str; 6] = [
+    "Forbidden",
+    "NotStamped",
+    "InvalidStamp",
+    "StaleGovernanceStamp",
+    "UnknownStampKey",
+    "StampKeyExpired",
+];
+
+/// Returns the user in whose name the spec was submitted, unless the nodes have applied it or it awaits approval.
+pub(crate) fn unaccepted_author(object: &ConfigNamespace) -> Option<KubernetesUser> {
+    if object.is_applied() || object.governance_state().pending.is_some() {
+        return None;
+    }
+    let user = parse_governance_stamp(object.annotations())?.statement.user;
+    Some(KubernetesUser {
+        name: user.username,
+        groups: user.groups,
+    })
+}
+
+pub(crate) fn is_refused(object: &ConfigNamespace) -> bool {
+    let stalled = conditions::find_true(object.governance_state().conditions, "Stalled");
+    // An applied spec stalls with `Forbidden` when it is the operator that lacks a role.
+    !object.is_applied() && stalled.is_some_and(|stalled| STAMP_REASONS.contains(&stalled.reason.as_str()))
+}
+
+/// Says how an admin submits the spec in their own name.
+pub(crate) fn renewal_advice(object: &ConfigNamespace) -> String {
+    let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
+    format!(
+        "a root admin reads the spec, then submits it in their own name:\n  \
+         kubectl -n {namespace} get confignamespace {name} -o yaml\n  {}",
+        restamp_command(&namespace, "ConfigNamespace", &name, object.annotations())
+    )
+}

@@ -1,0 +1,80 @@
+//! A JSON patch (RFC 6902) of one Kubernetes object, which can be sent, or printed as a `kubectl` command.
+
+use kube::api::{ApiResource, DynamicObject, Patch, PatchParams};
+use kube::{Api, Client, Resource, ResourceExt as _};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::output::suggestion::shell_quote;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct JsonPatch {
+    pub(crate) resource: ApiResource,
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+    pub(crate) operations: Vec<Value>,
+    resource_version: Option<String>,
+}
+
+impl JsonPatch {
+    /// Returns `None` if there are no operations.
+    pub(crate) fn new<K: Resource<DynamicType = ()>>(object: &K, operations: Vec<Value>) -> Option<Self> {
+        (!operations.is_empty()).then(|| Self {
+            resource: ApiResource::erase::<K>(&()),
+            namespace: object.namespace().unwrap_or_default(),
+            name: object.name_any(),
+            operations,
+            resource_version: object.resource_version(),
+        })
+    }
+
+    /// The command may run much later, so its `test` operations guard it rather than the object's version.
+    pub(crate) fn command(&self) -> String {
+        format!(
+            "kubectl -n {} patch {} {} --type json -p {}",
+            shell_quote(&self.namespace),
+            self.resource.kind.to_lowercase(),
+            shell_quote(&self.name),
+            shell_quote(&json!(self.operations).to_string())
+        )
+    }
+
+    /// Fails with status 409 if the object has changed since it was read, which makes the `test` operations redundant.
+    pub(crate) async fn send(&self, client: &Client, dry_run: bool) -> kube::Result<()> {
+        let version = add("/metadata/resourceVersion", &self.resource_version);
+        let changes = self.operations.iter().filter(|operation| operation["op"] != "test");
+        let operations: Vec<_> = changes.chain([&version]).collect();
+        let patch = Patch::Json::<()>(serde_json::from_value(json!(operations)).map_err(kube::Error::SerdeError)?);
+        let params = PatchParams {
+            dry_run,
+            ..PatchParams::default()
+        };
+        let api = Api::<DynamicObject>::namespaced_with(client.clone(), &self.namespace, &self.resource);
+        api.patch(&self.name, &params, &patch).await.map(drop)
+    }
+}
+
+/// Sets a member of an object, or appends to an array if `path` ends in `/-`.
+pub(crate) fn add(path: &str, value: impl Serialize) -> Value {
+    json!({"op": "add", "path": path, "value": value})
+}
+
+/// Makes the patch fail unless `path` holds `value`. A missing member counts as `null`.
+pub(crate) fn test(path: &str, value: impl Serialize) -> Value {
+    json!({"op": "test", "path": path, "value": value})
+}
+
+pub(crate) fn set_annotation(object: &impl Resource, name: &str, value: &str) -> Value {
+    if object.annotations().is_empty() {
+        return add("/metadata/annotations", json!({name: value}));
+    }
+    add(&annotation_path(name), value)
+}
+
+pub(crate) fn remove_annotation(name: &str) -> Value {
+    json!({"op": "remove", "path": annotation_path(name)})
+}
+
+fn annotation_path(name: &str) -> String {
+    format!("/metadata/annotations/{}", name.replace('/', "~1"))
+}

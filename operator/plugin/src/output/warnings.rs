@@ -1,0 +1,48 @@
+//! Formats the warnings of a request for a terminal.
+
+use confman_api::ids::ConfigKey;
+use confman_api::warning::Warning;
+use confman_crds::PublishRequest;
+use confman_formats::lists::{summarize, trailing_items};
+use confman_translate::text::escape_unprintable;
+
+use crate::output::print_notice;
+use crate::output::table::WARNING;
+
+pub(crate) fn from_object(object: &PublishRequest) -> Vec<String> {
+    let warnings = object.status.iter().flat_map(|status| &status.warnings);
+    warnings.map(|it| format_line(&it.key, &it.message)).collect()
+}
+
+pub(crate) fn from_response(warnings: &[Warning]) -> Vec<String> {
+    warnings
+        .iter()
+        .map(|it| format_line(it.key.as_str(), &it.message))
+        .collect()
+}
+
+/// Warns about each flattened list of `overrides` that `base` continues. The items' names follow `message`.
+pub(crate) fn print_mixed_lists<'k>(
+    overrides: impl IntoIterator<Item = &'k ConfigKey>,
+    base: impl IntoIterator<Item = &'k ConfigKey>,
+    message: &str,
+) {
+    for (list, items) in trailing_items(overrides, base) {
+        print_all(&[format_line(list, &format!("{message} {}", summarize(&items)))]);
+    }
+}
+
+fn format_line(key: &str, message: &str) -> String {
+    escape_unprintable(&format!("warning: {key}: {message}"))
+}
+
+pub(crate) fn render(lines: &[String]) -> String {
+    let coloured = lines.iter().map(|line| format!("{WARNING}{line}{WARNING:#}\n"));
+    coloured.collect::<Vec<_>>().concat()
+}
+
+pub(crate) fn print_all(lines: &[String]) {
+    for line in lines {
+        print_notice(&format!("{WARNING}{line}{WARNING:#}"));
+    }
+}

@@ -1,0 +1,128 @@
+//! Prints the end of a review screen, which only the nodes know: whom a request reaches, and its comments. What they
+//! cannot supply is left out, because a review must work with Kubernetes alone, and with older nodes.
+
+use confman_api::comment::CommentView;
+use confman_api::ids::RequestId;
+use confman_api::publish_request::PublishRequestView;
+use confman_api::readers::{ReaderScope, ReadersView};
+use confman_crds::ClusterRef;
+
+use crate::client::connection::Connection;
+use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::failure::Failure;
+use crate::output::write;
+use crate::request::difference::format_impact;
+use crate::request::format_fields;
+use crate::text::excerpt;
+
+const LATEST_COMMENTS: usize = 3;
+
+/// Which comments to show.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Comments {
+    All,
+    /// The start of the last few, so that a long thread does not push the diff away from a prompt.
+    Latest,
+}
+
+/// Prints the details of a Kubernetes object's request, which has the ID `id` in `cluster`.
+pub(crate) async fn print_for_object(
+    connection: &Connection,
+    cluster: &ClusterRef,
+    id: &str,
+    shown: Comments,
+) -> Result<(), Failure> {
+    let found = Box::pin(async {
+        let nodes = NodeConnection::connect(connection, Some(cluster)).await.ok()?;
+        let request = nodes
+            .client
+            .get_publish_request(&RequestId::parse(id).ok()?)
+            .await
+            .ok()??;
+        Some((nodes, request))
+    });
+    let Some((nodes, request)) = found.await else {
+        return Ok(());
+    };
+    let review = request
+        .review
+        .as_ref()
+        .filter(|_| !request.state.is_final() && request.governance.is_none());
+    let impact = review.and_then(|review| review.impact.as_ref()).map(format_impact);
+    write(&format_fields([("Also changes", impact.unwrap_or_default())]))?;
+    Box::pin(print(&nodes, &request, shown)).await
+}
+
+pub(crate) async fn print(
+    nodes: &NodeConnection,
+    request: &PublishRequestView,
+    shown: Comments,
+) -> Result<(), Failure> {
+    let (client, id) = (&nodes.client, &request.id);
+    if !request.state.is_final()
+        && let Ok(readers) = client
+            .readers(&request.namespace, ReaderScope::Request(id.as_str()))
+            .await
+    {
+        write(&format_fields([("Readers", format_readers(&readers))]))?;
+    }
+    let comments = collect_pages(async |paging| client.list_comments(id, &paging).await).await;
+    write(&format_comments(&comments.unwrap_or_default(), shown))
+}
+
+fn format_readers(readers: &ReadersView) -> String {
+    match (readers.count, readers.unreachable_nodes) {
+        (0, 0) => String::new(),
+        (count, 0) => format!("{count} in the last 24 hours"),
+        (count, nodes) => format!("at least {count} in the last 24 hours; {nodes} of the nodes did not answer"),
+    }
+}
+
+fn format_comments(comments: &[CommentView], shown: Comments) -> String {
+    let is_brief = shown == Comments::Latest;
+    let omitted = if is_brief {
+        comments.len().saturating_sub(LATEST_COMMENTS)
+    } else {
+        0
+    };
+    let mut lines = Vec::from_iter((omitted > 0).then(|| format!("{omitted} earlier; `review` shows all")));
+    for CommentView {
+        author,
+        at,
+        key,
+        comment,
+        ..
+    } in &comments[omitted..]
+    {
+        let subject = key.as_ref().map(|key| format!(" on {key}")).unwrap_or_default();
+        lines.push(format!("{author}{subject}, {at}"));
+        let text = if is_brief {
+            &excerpt(comment.trim(), 200)
+        } else {
+            comment
+        };
+        // Each line is marked, so that none can pass for another author's comment or for a field.
+        lines.extend(text.lines().map(|line| format!("> {line}")));
+    }
+    format_fields([("Comments", lines.join("\n"))])
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn comments_stay_quoted_text_and_are_cut_before_a_prompt() {
+        let comment = json!({"id": 1, "requestId": "pr-7", "author": "user:ada", "at": "2026-01-02T03:04:05.000Z",
+            "key": "port", "comment": "Why?\u{1b}[2J\nuser:bob"});
+        let comments: Vec<CommentView> = serde_json::from_value(json!(vec![comment; 5])).expect("comments");
+        let all = format_comments(&comments, Comments::All);
+        for part in ["user:ada on port, 2026", "> Why?\\u{1b}[2J\n", "> user:bob\n"] {
+            assert_eq!(all.matches(part).count(), 5, "{all}");
+        }
+        let latest = format_comments(&comments, Comments::Latest);
+        assert!(latest.contains("2 earlier") && latest.lines().count() == 7, "{latest}");
+    }
+}
