@@ -26,12 +26,11 @@
 
 #![warn(missing_docs)]
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 mod affinity;
 mod backup;
 mod cluster;
+#[doc(hidden)]
+mod compat;
 mod config_set;
 mod delegation;
 mod identity;

@@ -5,10 +5,9 @@
 //! - `load`: benchmarks.
 //! - `harness`: the process, HTTP and Kubernetes helpers that they share.
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 pub mod chaos;
+#[doc(hidden)]
+mod compat;
 pub mod harness;
 pub mod load;
 pub mod story;

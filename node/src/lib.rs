@@ -11,13 +11,12 @@
     reason = "a `Problem` is returned at most once per request, so boxing it in every handler is not worth it"
 )]
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 pub mod auth;
 pub mod budget;
 mod changes;
 pub mod cli;
+#[doc(hidden)]
+mod compat;
 pub mod egress;
 pub mod http;
 pub mod net;

@@ -14,7 +14,6 @@ pub mod admission;
 pub mod certificates;
 pub mod cli;
 #[doc(hidden)]
-#[rustfmt::skip]
 mod compat;
 pub mod controllers;
 pub mod error;

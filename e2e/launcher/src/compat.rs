@@ -7,10 +7,18 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 impl MemoryUsage {
-    pub fn of(pid: u32) -> Self { Self::for_pid(pid) }
+    pub fn of(pid: u32) -> Self {
+        Self::for_pid(pid)
+    }
 }
 impl Process {
-    pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> { self.exit_status() }
-    pub fn processor_time(&self) -> Duration { self.cpu_time() }
-    pub fn end(&mut self) { self.kill(); }
+    pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> {
+        self.exit_status()
+    }
+    pub fn processor_time(&self) -> Duration {
+        self.cpu_time()
+    }
+    pub fn end(&mut self) {
+        self.kill();
+    }
 }

@@ -2,10 +2,9 @@
 //! settings and logs. Each of the three bootstraps its cluster in its own way.
 #![expect(clippy::missing_panics_doc, reason = "test support fails the test by panicking")]
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 pub mod certificates;
+#[doc(hidden)]
+mod compat;
 pub mod node;
 pub mod ports;
 pub mod processes;

@@ -3,10 +3,9 @@
 //!
 //! Each check is a pure function from the tracked files to findings, so its tests can supply a violation as text.
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 pub mod cited_tests;
+#[doc(hidden)]
+mod compat;
 pub mod dead_files;
 pub mod dependencies;
 pub mod imports;

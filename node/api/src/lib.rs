@@ -22,9 +22,6 @@
 
 #![warn(missing_docs)]
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 pub mod activity;
 pub mod api_keys;
 pub mod approval_status;
@@ -34,6 +31,8 @@ pub mod change_set;
 pub mod client;
 pub mod cluster;
 pub mod comment;
+#[doc(hidden)]
+mod compat;
 pub mod config;
 pub mod cursor;
 pub mod diff;

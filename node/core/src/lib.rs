@@ -8,9 +8,6 @@
 //! that carry a Kubernetes user's identity, and `effect` computes how a change reaches inheriting namespaces.
 //! Throughout the crate, a *lineage* is a namespace followed by its existing ancestors, nearest first.
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 pub mod access;
 pub mod api_key;
 pub mod apply;
@@ -21,6 +18,8 @@ pub mod causes;
 pub mod cluster;
 pub mod cluster_version;
 pub mod comment;
+#[doc(hidden)]
+mod compat;
 pub mod config_set;
 pub mod delegation;
 pub mod diff;

@@ -1,33 +1,69 @@
 //! Names from releases 0.1.0 and 0.2.0, kept so that dependent crates still compile. Nothing in this workspace uses them.
 
-#![allow(missing_docs, clippy::pedantic, clippy::wrong_self_convention, reason = "released signatures")]
+#![allow(
+    missing_docs,
+    clippy::pedantic,
+    clippy::wrong_self_convention,
+    reason = "released signatures"
+)]
 
-pub(crate) mod root { pub use crate::{DecodedText as Decoded, ImportResult as Imported, SourceFile as Source, parse_json_value as json_value}; }
-pub(crate) mod write { pub use crate::write::{RenderOutput as Rendered, to_flat_text as flat}; }
-pub(crate) mod limits { pub use crate::limits::{MAX_ALIAS_BYTES as ALIAS_BYTES, MAX_DEPTH as DEPTH, MAX_DOCUMENTS as DOCUMENTS, MAX_FILE_BYTES as FILE_BYTES, MAX_KEYS as KEYS, MAX_MESSAGES as MESSAGES, MAX_TOML_TABLES as TOML_TABLES, MAX_TOML_TOKENS as TOML_TOKENS, MAX_VALUES as VALUES}; }
-pub(crate) mod options { pub use crate::options::{ArrayStyle as Arrays, BooleanMode as Booleans, CredentialPolicy as Credentials, DuplicatePolicy as Duplicates, NumberMode as Numbers, QuoteMode as Quotes, parse_separator as separator}; }
-pub(crate) mod spring { pub use crate::spring::{LayerKey as Key, build_property_sources as property_sources}; }
-pub(crate) mod write_dotenv { pub use crate::write::dotenv::variable_name as name_of; }
+pub(crate) mod root {
+    pub use crate::{
+        DecodedText as Decoded, ImportResult as Imported, SourceFile as Source, parse_json_value as json_value,
+    };
+}
+pub(crate) mod write {
+    pub use crate::write::{RenderOutput as Rendered, to_flat_text as flat};
+}
+pub(crate) mod limits {
+    pub use crate::limits::{
+        MAX_ALIAS_BYTES as ALIAS_BYTES, MAX_DEPTH as DEPTH, MAX_DOCUMENTS as DOCUMENTS, MAX_FILE_BYTES as FILE_BYTES,
+        MAX_KEYS as KEYS, MAX_MESSAGES as MESSAGES, MAX_TOML_TABLES as TOML_TABLES, MAX_TOML_TOKENS as TOML_TOKENS,
+        MAX_VALUES as VALUES,
+    };
+}
+pub(crate) mod options {
+    pub use crate::options::{
+        ArrayStyle as Arrays, BooleanMode as Booleans, CredentialPolicy as Credentials, DuplicatePolicy as Duplicates,
+        NumberMode as Numbers, QuoteMode as Quotes, parse_separator as separator,
+    };
+}
+pub(crate) mod spring {
+    pub use crate::spring::{LayerKey as Key, build_property_sources as property_sources};
+}
+pub(crate) mod write_dotenv {
+    pub use crate::write::dotenv::variable_name as name_of;
+}
 
 #[deprecated = "renamed; use the item that it forwards to"]
 mod methods {
-    use confman_api::problem::Problem;
-    use confman_core::ids::ConfigKey;
     use crate::Format;
     use crate::spring::SpringError;
     use crate::write::{Layout, RenderError};
+    use confman_api::problem::Problem;
+    use confman_core::ids::ConfigKey;
 
     impl Format {
-        pub fn is_nested(self) -> bool { self.supports_nesting() }
-        pub fn of_file(path: &str) -> Option<Self> { Self::from_file_name(path) }
+        pub fn is_nested(self) -> bool {
+            self.supports_nesting()
+        }
+        pub fn of_file(path: &str) -> Option<Self> {
+            Self::from_file_name(path)
+        }
     }
     impl Layout {
-        pub fn name(self, key: &ConfigKey) -> Result<String, RenderError> { self.name_for_key(key) }
+        pub fn name(self, key: &ConfigKey) -> Result<String, RenderError> {
+            self.name_for_key(key)
+        }
     }
     impl RenderError {
-        pub fn problem(&self) -> Problem { self.to_problem() }
+        pub fn problem(&self) -> Problem {
+            self.to_problem()
+        }
     }
     impl SpringError {
-        pub fn problem(&self) -> Problem { self.to_problem() }
+        pub fn problem(&self) -> Problem {
+            self.to_problem()
+        }
     }
 }

@@ -6,7 +6,6 @@
 //! the property sources of a Spring application. [`config_set`] reads the manifests that a pull request changes.
 
 #[doc(hidden)]
-#[rustfmt::skip]
 mod compat;
 pub mod config_set;
 mod credentials;

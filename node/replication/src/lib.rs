@@ -5,7 +5,6 @@
 //! the same ones in virtual time, so the simulation tests the production logic.
 
 #[doc(hidden)]
-#[rustfmt::skip]
 mod compat;
 pub mod leader;
 pub mod membership;

@@ -7,13 +7,12 @@
 //! the work: `subschemas` and `analysis` reject schemas that would loop or take too much time or memory to compile, and
 //! validation runs within a `budget`.
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 mod analysis;
 mod budget;
 mod cache;
 mod compact;
+#[doc(hidden)]
+mod compat;
 mod compile;
 mod compiled;
 mod confman;

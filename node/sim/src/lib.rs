@@ -4,11 +4,10 @@
 //! writes, and a simulated network, which delays, drops, duplicates and partitions. A seed determines every choice, so
 //! any failure can be replayed. `run` is the entry point, and `invariants` lists what is checked.
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 pub mod clients;
 pub mod cluster;
+#[doc(hidden)]
+mod compat;
 pub mod faults;
 pub mod invariants;
 pub mod model;

@@ -12,12 +12,11 @@
 //! only from later ones in this list: `open`, `state_machine`, then `snapshot` and `view`, `state`, `snapshot_dir`,
 //! `generation`, `codec`, `model`.
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 mod apply_observer;
 pub mod backup;
 pub mod codec;
+#[doc(hidden)]
+mod compat;
 mod counters;
 mod crash_point;
 mod durable;

@@ -3,12 +3,11 @@
 //! Admission, the controllers and the kubectl plugin all use this crate, so what admission signs is exactly what a node
 //! verifies. It also holds the text that reviewers read (`changes`, `inheritance`). It does no I/O.
 
-#[doc(hidden)]
-#[rustfmt::skip]
-mod compat;
 pub mod changes;
 mod cluster;
 pub mod cluster_roles;
+#[doc(hidden)]
+mod compat;
 pub mod config_set;
 mod identity;
 pub mod inheritance;
