@@ -13,7 +13,8 @@ import { Visible } from "../components/Visible";
 import logo from "../logo.svg";
 import { capitalized } from "../text";
 import { BASE, urls } from "../urls";
-import { type Config, type Provider, signIn, signInAsSampleUser } from "./session";
+import type { Provider } from "./oidc";
+import { type Config, signIn, signInAsSampleUser } from "./session";
 
 export function SignIn({ config, error }: { config: Config; error: unknown }): ReactNode {
   useDocumentTitle("Sign in · Confman");

@@ -4,11 +4,17 @@ import { navigate } from "wouter/use-browser-location";
 
 import { load, save } from "../storage";
 import { BASE } from "../urls";
-import type { Provider } from "./session";
 
 const TIMEOUT_SECONDS = 10;
 /** The part of its lifetime after which an ID token is renewed. */
 const RENEW_AFTER = 0.75;
+
+export interface Provider {
+  name: string;
+  issuer: string;
+  clientId: string;
+  scopes: string[];
+}
 
 interface PendingLogin {
   issuer: string;

@@ -3,18 +3,11 @@ import { useSyncExternalStore } from "react";
 
 import { load, save } from "../storage";
 import { BASE } from "../urls";
-import type { Tokens } from "./oidc";
+import type { Provider, Tokens } from "./oidc";
 
 const RENEWAL_CHECK_MS = 15_000;
 /** A token that lasts a working day is not worth a redirect to get a refresh token. */
 const LONG_LIVED_MS = 8 * 3_600_000;
-
-export interface Provider {
-  name: string;
-  issuer: string;
-  clientId: string;
-  scopes: string[];
-}
 
 /** The answer of /ui/config.json. */
 export interface Config {
