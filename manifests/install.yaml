@@ -6178,7 +6178,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.3.0
+          image: localhost/confman-operator:0.4.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -6191,7 +6191,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.3.0"
+              value: "localhost/confman-node:0.4.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -6258,7 +6258,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.3.0
+          image: localhost/confman-operator:0.4.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -6271,7 +6271,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.3.0"
+              value: "localhost/confman-node:0.4.0"
           ports:
             - name: observe
               containerPort: 8081

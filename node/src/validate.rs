@@ -174,7 +174,7 @@ impl Validator {
         self.state.read(|view| self.prepare_in(view, command))?;
         #[cfg(feature = "next-version")]
         if let Command::PutEntry(put) = command
-            && self.state.cluster_version() > 3
+            && self.state.cluster_version() >= Command::NextPutEntry(put.clone()).min_cluster_version()
         {
             *command = Command::NextPutEntry(put.clone());
         }

@@ -149,21 +149,11 @@ fn upgrade_operator_during_rollout(demo: &mut DemoContext<'_>) -> anyhow::Result
     let before = demo.run_as_admin(&canary_generation)?;
     upgrade_operator(demo)?;
     demo.run_as_admin(&["rollout", "resume", "deployment", CHECKOUT])?;
-    await_all_stages(demo, "publishrequest", &request)?;
-    await_all_stages(demo, "configset", CHECKOUT)?;
+    rollout::await_all_stages(demo, "publishrequest", &request)?;
+    rollout::await_all_stages(demo, "configset", CHECKOUT)?;
     let after = demo.run_as_admin(&canary_generation)?;
     anyhow::ensure!(after == before, "the canary was restarted again");
     Ok(())
-}
-
-/// Waits until every stage has passed. A rollout that release 0.2.0 declared then bakes for the default ten minutes.
-fn await_all_stages(demo: &DemoContext<'_>, kind: &str, name: &str) -> anyhow::Result<()> {
-    demo.wait_for(kind, name, |object| {
-        Ok(match condition(object, "Delivered") {
-            Some(delivered) if delivered["reason"] == "Baking" => PollResult::Found(()),
-            _ => check_condition(object, "Delivered"),
-        })
-    })
 }
 
 fn upgrade(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {

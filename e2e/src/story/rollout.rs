@@ -54,6 +54,27 @@ pub(super) fn start_good_rollout(demo: &DemoContext<'_>) -> anyhow::Result<Strin
     Ok(request)
 }
 
+/// Publishes a good value, and waits until it is in a bake of ten minutes.
+pub(super) fn start_long_bake(demo: &DemoContext<'_>) -> anyhow::Result<()> {
+    let mut replacements = demo.replacements.clone();
+    replacements.push(("bake: 5s".to_owned(), "bake: 10m".to_owned()));
+    demo.apply(&images::copy_manifest(SERVICE_MANIFEST, &demo.dir, &replacements)?)?;
+    demo.await_condition("confignamespace", CHECKOUT, "Ready")?;
+    let request = start_good_rollout(demo)?;
+    await_all_stages(demo, "publishrequest", &request)?;
+    await_all_stages(demo, "configset", CHECKOUT)
+}
+
+/// Waits until every stage has passed. The rollout may still be in its bake.
+pub(super) fn await_all_stages(demo: &DemoContext<'_>, kind: &str, name: &str) -> anyhow::Result<()> {
+    demo.wait_for(kind, name, |object| {
+        Ok(match condition(object, "Delivered") {
+            Some(delivered) if delivered["reason"] == "Baking" => PollResult::Found(()),
+            _ => check_condition(object, "Delivered"),
+        })
+    })
+}
+
 pub(super) fn deploy(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     let mut replacements = demo.replacements.clone();
     if matches!(&demo.released, Some((release, _)) if release.version == "0.2.0") {

@@ -172,7 +172,7 @@ impl Command {
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => REVIEW_RULES_VERSION,
             Self::AddComment(_) => COLLABORATION_VERSION,
             #[cfg(feature = "next-version")]
-            Self::NextPutEntry(_) => 4,
+            Self::NextPutEntry(_) => 5,
         }
     }
 

@@ -1,9 +1,9 @@
 //! Tests approval through pull requests against a stand-in for GitHub. No real GitHub takes part.
 
 mod description;
-mod github;
+pub(crate) mod github;
 mod harness;
-mod repository;
+pub(crate) mod repository;
 
 use std::time::Duration;
 

@@ -2,6 +2,7 @@
 //! return the same responses.
 
 mod record;
+mod version_three;
 mod version_two;
 
 use std::collections::BTreeMap;
@@ -168,6 +169,9 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     assert_eq!((&secret["value"], &secret["version"]), (&json!("second"), &json!(2)));
     if recording.release.cluster_version >= 2 {
         version_two::finish(recording, cluster).await;
+    }
+    if recording.release.cluster_version >= 3 {
+        version_three::finish(recording, cluster).await;
     }
     assert_audit_chain_valid(cluster).await;
 

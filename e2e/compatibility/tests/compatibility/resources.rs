@@ -44,12 +44,17 @@ fn stored_resources_survive_a_round_trip_through_the_current_types() -> anyhow::
 }
 
 #[test]
-fn the_latest_recording_has_a_rollout_in_progress() -> anyhow::Result<()> {
-    let resources = Release::all()?.pop().expect("there is a release").resources()?;
+fn recordings_have_a_rollout_in_its_soak_and_one_in_its_bake() -> anyhow::Result<()> {
+    let mut resources = Vec::new();
+    for release in Release::all()? {
+        resources.extend(release.resources()?);
+    }
     for kind in ["ConfigNamespace", "ConfigSet", "PublishRequest"] {
-        let of_kind = resources.iter().filter(|object| object["kind"] == kind);
-        let mut reasons = of_kind.filter_map(|object| condition(object, "Delivered")?["reason"].as_str());
-        assert!(reasons.any(|it| ["RollingOut", "Soaking"].contains(&it)), "{kind}");
+        for phase in [&["RollingOut", "Soaking"][..], &["Baking"]] {
+            let of_kind = resources.iter().filter(|object| object["kind"] == kind);
+            let mut reasons = of_kind.filter_map(|object| condition(object, "Delivered")?["reason"].as_str());
+            assert!(reasons.any(|it| phase.contains(&it)), "{kind}: {phase:?}");
+        }
     }
     Ok(())
 }

@@ -21,7 +21,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::description::{self, Operation};
 use super::repository::{Query, Repository, time};
 
-pub(super) const TOKEN: &str = "github_pat_example";
+pub(crate) const TOKEN: &str = "github_pat_example";
 pub(super) const APP_ID: &str = "12";
 pub(super) const INSTALLATION_ID: &str = "34";
 
@@ -48,9 +48,9 @@ pub(super) struct Exchange {
 }
 
 #[derive(Default)]
-pub(super) struct State {
+pub(crate) struct State {
     /// Repository `acme/config-N` has the ID N.
-    pub(super) repositories: Vec<Repository>,
+    pub(crate) repositories: Vec<Repository>,
     pub(super) fault: Option<Fault>,
     /// The tokens that are valid.
     pub(super) tokens: Vec<String>,
@@ -61,15 +61,15 @@ pub(super) struct State {
 }
 
 /// Stopped on drop.
-pub(super) struct Github {
-    pub(super) url: String,
-    pub(super) ca_pem: String,
-    pub(super) state: Arc<Mutex<State>>,
+pub(crate) struct Github {
+    pub(crate) url: String,
+    pub(crate) ca_pem: String,
+    pub(crate) state: Arc<Mutex<State>>,
     _serving: AbortOnDropHandle<()>,
 }
 
 impl Github {
-    pub(super) async fn start() -> Self {
+    pub(crate) async fn start() -> Self {
         description::load();
         let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
         let key = PrivatePkcs8KeyDer::from(generated.signing_key.serialize_der());

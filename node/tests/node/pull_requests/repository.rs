@@ -36,13 +36,13 @@ pub(super) struct Pull {
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum MergeMethod {
+pub(crate) enum MergeMethod {
     Merge,
     Squash,
     Rebase,
 }
 
-pub(super) struct Repository {
+pub(crate) struct Repository {
     id: usize,
     /// In seconds, which is all that GitHub reports. Each action takes one, so this runs ahead of the nodes' clocks.
     clock: i64,
@@ -54,7 +54,7 @@ pub(super) struct Repository {
 }
 
 impl Repository {
-    pub(super) fn new(id: usize) -> Self {
+    pub(crate) fn new(id: usize) -> Self {
         let mut repository = Self {
             id,
             clock: 0,
@@ -95,7 +95,7 @@ impl Repository {
     }
 
     /// Opens a pull request by Eve, which Pat approves.
-    pub(super) fn open_approved(&mut self, changes: &[(&'static str, i64)]) -> usize {
+    pub(crate) fn open_approved(&mut self, changes: &[(&'static str, i64)]) -> usize {
         let number = self.open("eve", changes);
         self.review(number, "pat", "APPROVED");
         number
@@ -163,7 +163,7 @@ impl Repository {
     }
 
     /// Merges the pull requests within one second, as a merge queue does, and deletes their branches.
-    pub(super) fn merge(&mut self, numbers: &[usize], method: MergeMethod) {
+    pub(crate) fn merge(&mut self, numbers: &[usize], method: MergeMethod) {
         let at = self.tick(numbers[0]);
         for &number in numbers {
             let Pull { head, author, .. } = *self.pull(number);

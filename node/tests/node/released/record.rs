@@ -13,7 +13,7 @@ use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::{CLUSTER_ID, idempotent_write, post_as, released_node, run, version_two};
+use super::{CLUSTER_ID, idempotent_write, post_as, released_node, run, version_three, version_two};
 use crate::bodies::request_path;
 use crate::cluster::{Cluster, Settings};
 use crate::metrics::scrape;
@@ -145,13 +145,13 @@ async fn issue_keys(cluster: &Cluster) -> String {
     issue("issued").await["key"].as_str().expect("a key").to_owned()
 }
 
-async fn read_everything(cluster: &Cluster) -> BTreeMap<String, Value> {
+async fn read_everything(cluster: &Cluster, mut paths: Vec<String>) -> BTreeMap<String, Value> {
     let listed = async |path: &str, member: &str| {
         let items = cluster.api(0).get(path).await.item_fields(member);
         let names = items.iter().map(|name| name.as_str().expect("a name").to_owned());
         names.collect::<Vec<_>>()
     };
-    let mut paths = Vec::from(
+    paths.extend(
         [
             "/admin/identity",
             "/admin/stamp-keys",
@@ -204,6 +204,7 @@ async fn record_released_data() {
     let secrets = tempfile::tempdir().expect("a temporary directory");
     let settings = Settings::nodes(1).direct_writes();
     let settings = settings.with_env("CONFMAN_WEBHOOK_SECRETS_DIR", secrets.path().display().to_string());
+    let settings = settings.with_env("CONFMAN_FORGE_SECRETS_DIR", secrets.path().display().to_string());
     let mut cluster = Cluster::prepare_with_id(settings, CLUSTER_ID);
     cluster.set_binary_and_env(&node, "CONFMAN_BACKUP_URL", &file_url(&out.join("backups")));
     cluster.set_binary_and_env(&node, "CONFMAN_BACKUP_INTERVAL_SECONDS", "0");
@@ -212,6 +213,11 @@ async fn record_released_data() {
     body.root_admins.push(Principal::api_key("reader"));
     body.root_admins.extend(DevUsers::principals());
     body.identity = people.identity();
+    let forge = if release.cluster_version >= 3 {
+        Some(version_three::start_forge(secrets.path(), &mut body.identity).await)
+    } else {
+        None
+    };
     cluster.bootstrap(&body).await;
     cluster.wait_ready(0).await;
     assert_eq!(cluster.status(0).await.expect("a status").version, release.version);
@@ -224,7 +230,17 @@ async fn record_released_data() {
         let requests = version_two::record(&cluster, &people).await;
         write(version_two::REQUESTS_FILE, &requests.to_string());
     }
-    write("responses.json", &json!(read_everything(&cluster).await).to_string());
+    let mut extra_paths = Vec::new();
+    if let Some(forge) = forge {
+        let request = version_three::record(&cluster, &people, &forge).await;
+        write(version_three::REQUEST_FILE, &request.to_string());
+        extra_paths = vec![
+            format!("{}/comments", request_path(&request)),
+            "/drafts/ruled/port".to_owned(),
+        ];
+    }
+    let responses = read_everything(&cluster, extra_paths).await;
+    write("responses.json", &json!(responses).to_string());
     let export = cluster.api(0).get("/audit").header("accept", "application/x-ndjson");
     write("audit.jsonl", &export.await.text);
 

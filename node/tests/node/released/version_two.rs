@@ -17,41 +17,41 @@ pub(super) const REQUESTS_FILE: &str = "requests.json";
 const FAR_FUTURE: &str = "2200-01-01T00:00:00Z";
 
 /// Clients for Ada, who submits requests, and Bob, who approves them.
-struct Team {
-    ada: ApiClient,
-    bob: ApiClient,
+pub(super) struct Team {
+    pub(super) ada: ApiClient,
+    pub(super) bob: ApiClient,
 }
 
 impl Team {
-    fn new(cluster: &Cluster, people: &DevUsers) -> Self {
+    pub(super) fn new(cluster: &Cluster, people: &DevUsers) -> Self {
         let [ada, bob] = ["ada", "bob"]
             .map(|name| ApiClient::anonymous(cluster.http_address(0)).with_token(&people.issue_token(name)));
         Self { ada, bob }
     }
 
-    async fn submit(&self, body: Value) -> Value {
+    pub(super) async fn submit(&self, body: Value) -> Value {
         let submitted = self.ada.post("/publish-requests", body).await;
         submitted.assert_status(201);
         submitted.json()
     }
 
-    async fn approve(&self, request: &Value) -> Value {
+    pub(super) async fn approve(&self, request: &Value) -> Value {
         let approved = self.bob.decide(request, "approve").await;
         approved.assert_status(200);
         approved.json()
     }
 
-    async fn submit_and_approve(&self, body: Value) -> Value {
+    pub(super) async fn submit_and_approve(&self, body: Value) -> Value {
         self.approve(&self.submit(body).await).await
     }
 
-    async fn approve_governance(&self, accepted: HttpResponse) {
+    pub(super) async fn approve_governance(&self, accepted: HttpResponse) {
         accepted.assert_status(202);
         let request = json!({"id": accepted.json()["requestId"]});
         self.approve(&self.read(&request).await).await;
     }
 
-    async fn read(&self, request: &Value) -> Value {
+    pub(super) async fn read(&self, request: &Value) -> Value {
         self.ada.get(&request_path(request)).await.json()
     }
 }
