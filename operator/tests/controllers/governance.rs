@@ -1,6 +1,6 @@
 //! A governance loosening waits until other admins approve it in the object's status.
 
-use confman_api::internal::Decision;
+use confman_api::internal::{Decision, RequestState};
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
 use confman_operator_testing::api::{ApiExt as _, has_condition};
 use confman_operator_testing::wait::eventually;
@@ -132,6 +132,44 @@ async fn adoption_with_loosening_waits_for_second_admin() {
     );
     set_governance_reviews(&world, "heir", &[("deputy", Decision::Approve)]).await;
     world.wait_namespace("heir", "Projected").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deleting_object_withdraws_its_pending_creation() {
+    let world = World::bootstrapped(1, json!({"rootAdmins": ["user:platform", "user:deputy"]})).await;
+    let source = json!({"forge": "git", "repository": "acme/config", "repositoryId": 7, "branch": "main",
+        "files": ["payments.yaml"]});
+    let (api, client) = (world.api::<ConfigNamespace>(), world.operator_client().await);
+    let mut requests = Vec::new();
+    for (name, policy) in [("kept", "Retain"), ("removed", "Delete"), ("waiting", "Delete")] {
+        let spec = json!({"deletionPolicy": policy, "workflow": {"pullRequests": source}});
+        world
+            .create_namespace_with(name, &format!("/{name}"), "platform", spec)
+            .await;
+        world.wait_namespace(name, "GovernancePending").await;
+        let namespaces = client.list_namespaces().await.expect("the cluster answers");
+        let created = namespaces.into_iter().find(|it| it.path.as_str() == format!("/{name}"));
+        requests.extend(created.and_then(|created| created.governance_request));
+    }
+    api.must_delete("kept").await;
+    api.must_delete("removed").await;
+    eventually("the requests of the deleted objects are withdrawn", async || {
+        let mut states = Vec::new();
+        for id in &requests {
+            let request = client.get_publish_request(id).await.expect("the cluster answers");
+            states.extend(request.map(|request| request.state));
+        }
+        let expected = [
+            RequestState::Withdrawn,
+            RequestState::Withdrawn,
+            RequestState::PendingReview,
+        ];
+        if states == expected { Ok(()) } else { Err(states) }
+    })
+    .await;
+    let namespaces = client.list_namespaces().await.expect("the cluster answers");
+    let paths: Vec<_> = namespaces.iter().map(|it| it.path.as_str()).collect();
+    assert_eq!(paths, ["/", "/kept", "/waiting"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
