@@ -78,7 +78,7 @@ impl Node {
 
     /// Waits until the storage fails or Raft stops unexpectedly, and returns the reason.
     pub async fn wait_for_failure(&self) -> String {
-        // Watch the server metrics; the full metrics change several times per write and would wake this task as often.
+        // The server metrics change less often than the full metrics.
         let mut metrics = self.raft.server_metrics();
         let stopped = async {
             while metrics.changed().await.is_ok() {}
@@ -98,6 +98,8 @@ impl Node {
     /// Shuts down in order: report not ready, transfer leadership, drain requests, stop Raft, close the store.
     pub async fn stop(self) {
         self.app.stopping.cancel();
+        // If the transfer expires, this node must not win the election that follows.
+        self.raft.runtime_config().elect(false);
         // Shutdown continues even if no other node can take over as leader.
         leader_transfer::transfer_leadership(&self.raft, |_| true).await;
         self.client_tasks.stop(DRAIN_TIMEOUT).await;

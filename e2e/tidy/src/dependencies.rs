@@ -14,7 +14,6 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("confman-core", &[]),
     ("confman-api", &["confman-core"]),
     ("confman-console", &[]),
-    ("base2histogram", &[]),
     ("confman-schema", &["confman-api", "confman-core"]),
     ("confman-formats", &["confman-api", "confman-core"]),
     ("confman-replication", &["confman-core"]),

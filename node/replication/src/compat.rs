@@ -1,4 +1,4 @@
-//! Names from releases 0.1.0 and 0.2.0, kept so that dependent crates still compile. Nothing in this workspace uses them.
+//! Names from earlier releases, kept so that dependent crates still compile. Nothing in this workspace uses them.
 
 #![allow(
     missing_docs,
@@ -28,6 +28,22 @@ pub(crate) mod write {
 }
 pub(crate) mod leader {
     pub use crate::leader::{leader_retry_delay as retry_after, wait_for_metrics_change as await_change};
+}
+
+pub mod snapshot {
+    use openraft::alias::{SmSnapshotOf, VoteOf};
+    use openraft::errors::Fatal;
+    use openraft::raft::SnapshotResponse;
+    use openraft::storage::RaftStateMachine;
+    use openraft::{Raft, RaftTypeConfig};
+
+    pub async fn install<C: RaftTypeConfig, SM: RaftStateMachine<C>>(
+        raft: &Raft<C, SM>,
+        vote: VoteOf<C>,
+        snapshot: SmSnapshotOf<C, SM>,
+    ) -> Result<SnapshotResponse<C>, Fatal<C>> {
+        raft.install_full_snapshot(vote, snapshot).await
+    }
 }
 
 #[deprecated = "renamed; use the item that it forwards to"]

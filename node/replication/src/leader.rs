@@ -50,15 +50,25 @@ pub fn leader_retry_delay(waited: Duration, limit: Duration) -> Option<Duration>
     (waited < limit).then_some(LEADER_POLL_INTERVAL)
 }
 
-/// Waits until `metrics` next change, or until `limit` has passed on the clock of `C`.
+/// Waits until the vote, the leader or the membership changes, or until `limit` has passed on the clock of `C`.
 pub async fn wait_for_metrics_change<C: RaftTypeConfig>(
     mut metrics: WatchReceiverOf<C, RaftServerMetrics<C>>,
     limit: Duration,
 ) {
-    // Without this line a new receiver would report earlier changes at once; without the sleep, so would a receiver
-    // whose Raft has stopped. Either would make the caller's retry loop spin.
-    drop(metrics.borrow_and_update());
-    if let Ok(Err(_)) = C::timeout(limit, metrics.changed()).await {
-        C::sleep(limit).await;
-    }
+    // The metrics also change with every message from the leader, which would make the caller's retry loop spin.
+    let routing = |metrics: &RaftServerMetrics<C>| {
+        let membership = metrics.membership_config.log_id().clone();
+        (metrics.vote.clone(), metrics.current_leader.clone(), membership)
+    };
+    let before = routing(&metrics.borrow_and_update());
+    let changed = async {
+        while metrics.changed().await.is_ok() {
+            if routing(&metrics.borrow_and_update()) != before {
+                return;
+            }
+        }
+        // Raft has stopped, so only the limit ends the wait.
+        std::future::pending::<()>().await;
+    };
+    drop(C::timeout(limit, changed).await);
 }

@@ -11,7 +11,9 @@ pub mod membership;
 pub mod progress;
 pub mod read;
 pub mod settings;
-pub mod snapshot;
 pub mod write;
+
+#[doc(hidden)]
+pub use compat::snapshot;
 
 pub type NodeId = u64;

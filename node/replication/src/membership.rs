@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use openraft::alias::LogIdOf;
-use openraft::{Precondition, RaftMetrics, RaftTypeConfig};
+use openraft::alias::{LogIdOf, NodeOf};
+use openraft::{Membership, Precondition, RaftMetrics, RaftTypeConfig};
 
 use crate::NodeId;
 pub use crate::compat::membership::*;
@@ -122,10 +122,13 @@ pub enum ReplacementAction {
 }
 
 /// Builds the leader's view of the membership from `metrics`. Returns `None` if this node is not the leader.
-pub fn observe<C: RaftTypeConfig<NodeId = NodeId>>(
+pub fn observe<C>(
     metrics: &RaftMetrics<C>,
     address: impl Fn(&C::Node) -> String,
-) -> Option<ObservedMembership<LogIdOf<C>>> {
+) -> Option<ObservedMembership<LogIdOf<C>>>
+where
+    C: RaftTypeConfig<NodeId = NodeId, Membership = Membership<NodeId, NodeOf<C>>>,
+{
     let progress = |(id, member): (&NodeId, &C::Node)| {
         let progress = MemberProgress {
             address: address(member),

@@ -65,9 +65,9 @@ pub fn raft_config(cluster_name: &str, keep_entries: u64, timing: RaftTiming) ->
         max_in_snapshot_log_to_keep: keep_entries,
         install_snapshot_timeout: SNAPSHOT_TIMEOUT_MS,
         max_payload_entries: 1024,
-        api_batch_linger_ms: 0,
+        api_batch_linger_ms: Some(0),
         allow_log_reversion: None,
-        backoff: "100ms 200ms ...2s".to_owned(),
+        backoff: Some("100ms 200ms ...2s".to_owned()),
         ..Config::default()
     };
     Ok(Arc::new(config.validate()?))

@@ -13,6 +13,7 @@ use confman_replication::write::{
 use futures::StreamExt as _;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::Fatal;
+use openraft::raft::WriteOption;
 
 use crate::cluster::network::Route;
 use crate::cluster::{Cluster, Process};
@@ -92,7 +93,10 @@ async fn append(process: Process, mut proposal: Proposal) -> WriteAttempt {
     proposal.proposed_at = Timestamp::from_millis(START_UNIX_MILLIS + elapsed + clock_error);
     let commit = async {
         let payload = ProposalPayload(Arc::new(proposal));
-        let mut results = process.raft.client_write_many([payload]).await?;
+        let mut results = process
+            .raft
+            .client_write_many([payload], WriteOption::default())
+            .await?;
         results.next().await.unwrap_or(Err(Fatal::Stopped))
     };
     match timeout(TIMEOUTS.commit, commit).await {

@@ -18,7 +18,7 @@ use super::disk_space::DiskSpace;
 use super::report::Reporter;
 pub use crate::compat::raft_leader_transfer::*;
 
-/// How long to wait for a leadership transfer. The transfer itself cannot be cancelled, and may still complete later.
+/// How long to keep trying a leadership transfer. The last attempt cannot be cancelled, and may still complete later.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The transfer request is repeated if no other leader has appeared within this time.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -70,29 +70,34 @@ pub(crate) async fn responds_to_heartbeat(raft: &Raft, id: NodeId) -> bool {
 pub async fn transfer_leadership_to(raft: &Raft, successor: NodeId) -> Option<NodeId> {
     tracing::info!(successor, "transferring leadership");
     let deadline = Instant::now() + TRANSFER_TIMEOUT;
-    loop {
-        if let Err(error) = raft.trigger().transfer_leader(successor).await {
-            tracing::warn!(%error, "cannot transfer leadership");
-            return None;
+    let mut term = raft.metrics().borrow_watched().current_term;
+    // The successor campaigns only once for each request, and its vote request can overtake our message to the others.
+    while Instant::now() < deadline {
+        let (leads, current_term) = {
+            let metrics = raft.metrics();
+            let metrics = metrics.borrow_watched();
+            (metrics.state.is_leader(), metrics.current_term)
+        };
+        if leads {
+            // A transfer expires after an election timeout, and this node may then be elected again. Another attempt
+            // refuses writes for as long, so it needs a successor that is still there.
+            if std::mem::replace(&mut term, current_term) != current_term
+                && !responds_to_heartbeat(raft, successor).await
+            {
+                break;
+            }
+            if let Err(error) = raft.trigger().transfer_leader(successor).await {
+                tracing::warn!(%error, "cannot transfer leadership");
+                return None;
+            }
         }
         if let Some(leader) = wait_for_other_leader(raft, RETRY_INTERVAL).await {
             tracing::info!(leader, "leadership was transferred");
             return Some(leader);
         }
-        // The successor campaigns only once. If its vote request overtook our transfer message, the others rejected it,
-        // so retry.
-        let still_leads = raft.metrics().borrow_watched().state.is_leader();
-        if Instant::now() >= deadline {
-            tracing::warn!("leadership transfer timed out");
-            return None;
-        }
-        if !still_leads {
-            // An election is in progress, and this node can only wait for it.
-            let remaining = deadline.saturating_duration_since(Instant::now());
-            let leader = wait_for_other_leader(raft, remaining).await;
-            return leader.inspect(|leader| tracing::info!(leader, "leadership was transferred"));
-        }
     }
+    tracing::warn!("leadership transfer timed out");
+    None
 }
 
 /// Returns `true` if the disk queue is too long to accept more writes. Followers keep committing while the leader's

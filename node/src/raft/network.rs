@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use confman_store::codec::wire;
 use confman_store::types::{
-    AppendRequest, AppendResponse, AppendResult, NodeId, Snapshot, TransferRequest, Vote, VoteRequest, VoteResponse,
+    AppendRequest, AppendResult, NodeId, Snapshot, TransferRequest, Vote, VoteRequest, VoteResponse,
 };
 use confman_store::{Member, SnapshotDir, TypeConfig};
 use futures::{Stream, StreamExt as _};
@@ -15,7 +15,7 @@ use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
-use openraft::raft::{SnapshotResponse, StreamAppendError, TransferLeaderResponse};
+use openraft::raft::{SnapshotResponse, TransferLeaderResponse};
 use tokio::sync::Notify;
 use tonic::{Status, Streaming};
 
@@ -28,9 +28,13 @@ pub use crate::compat::raft_network::*;
 const IDLE_WINDOW: Duration = Duration::from_secs(3);
 /// Timeout for opening a stream, which includes connecting and the TLS handshake.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(3);
+/// A heartbeat is abandoned after this many heartbeat intervals. openraft sends the next one only after that, and a
+/// follower whose disk delays its response starts an election after five and a half at the earliest.
+const HEARTBEAT_TIMEOUT_INTERVALS: u32 = 3;
 const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
 
 type RpcError = RPCError<TypeConfig>;
+type AppendOutcome = Result<openraft::raft::AppendResult<TypeConfig>, RpcError>;
 
 impl RaftNetworkFactory<TypeConfig> for Peers {
     type Network = PeerNetwork;
@@ -38,6 +42,7 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
     async fn new_client(&mut self, target: NodeId, node: &Member) -> PeerNetwork {
         PeerNetwork {
             clients: self.clients_for(target, node),
+            is_for_heartbeats: false,
             unreadable_snapshot: self.unreadable_snapshot_signal(),
         }
     }
@@ -49,6 +54,7 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
         });
         PeerNetwork {
             clients,
+            is_for_heartbeats: true,
             unreadable_snapshot: self.unreadable_snapshot_signal(),
         }
     }
@@ -58,6 +64,7 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
 pub struct PeerNetwork {
     /// `None` if the member's address is invalid.
     clients: Option<MemberClients>,
+    is_for_heartbeats: bool,
     unreadable_snapshot: Arc<Notify>,
 }
 
@@ -65,6 +72,22 @@ impl PeerNetwork {
     fn clients(&mut self) -> Result<&mut MemberClients, PeerCallError> {
         let unusable = || PeerCallError::NotConnected("the member's address is not usable".to_owned());
         self.clients.as_mut().ok_or_else(unusable)
+    }
+
+    async fn open_append_stream(
+        &mut self,
+        input: impl Stream<Item = AppendRequest> + Send + 'static,
+    ) -> Result<BoxStream<'static, AppendOutcome>, RpcError> {
+        let MemberClients { append, health, .. } = self.clients()?;
+        let progress = Arc::new(AppendProgress::new(Arc::clone(health)));
+        let tracker = Arc::clone(&progress);
+        let outgoing = input.map(move |request| {
+            tracker.record_request(&request);
+            Frame::new(wire::encode_append_request(&request))
+        });
+        let incoming = with_timeout(SETUP_TIMEOUT, append.append(outgoing.boxed())).await;
+        let incoming = incoming.inspect_err(|error| health.record_failure(error))?.into_inner();
+        Ok(response_stream(incoming, progress))
     }
 
     /// Requests a vote or pre-vote. An unreachable peer is an error: counting it as granted would let a partitioned
@@ -92,38 +115,29 @@ impl PeerNetwork {
 impl RaftNetworkV2<TypeConfig> for PeerNetwork {
     type SnapshotData = SnapshotDir;
 
-    async fn append_entries(&mut self, request: AppendRequest, option: RPCOption) -> Result<AppendResponse, RpcError> {
+    async fn append_entries(&mut self, request: AppendRequest, option: RPCOption) -> AppendOutcome {
         // Send a single append as a stream of one.
         let single = futures::stream::once(std::future::ready(request));
-        let mut responses = self.stream_append(single, option).await?;
-        match responses.next().await {
-            Some(Ok(Ok(_))) => Ok(AppendResponse::Success),
-            Some(Ok(Err(StreamAppendError::Conflict(_)))) => Ok(AppendResponse::Conflict),
-            Some(Ok(Err(StreamAppendError::HigherVote(vote)))) => Ok(AppendResponse::HigherVote(vote)),
-            Some(Err(error)) => Err(error),
-            None => Err(PeerCallError::Broken("the stream ended without an answer".to_owned()).into()),
-        }
+        let response = self.stream_append(single, option).await?.next().await;
+        response.ok_or_else(|| PeerCallError::Broken("the stream ended without an answer".to_owned()))?
     }
 
     fn stream_append<S>(
         &mut self,
         input: S,
-        _option: RPCOption,
-    ) -> BoxFuture<'_, Result<BoxStream<'_, Result<AppendResult, RpcError>>, RpcError>>
+        option: RPCOption,
+    ) -> BoxFuture<'_, Result<BoxStream<'_, AppendOutcome>, RpcError>>
     where
         S: Stream<Item = AppendRequest> + OptionalSend + Unpin + 'static,
     {
         Box::pin(async move {
-            let MemberClients { append, health, .. } = self.clients()?;
-            let progress = Arc::new(AppendProgress::new(Arc::clone(health)));
-            let tracker = Arc::clone(&progress);
-            let outgoing = input.map(move |request| {
-                tracker.record_request(&request);
-                Frame::new(wire::encode_append_request(&request))
-            });
-            let incoming = with_timeout(SETUP_TIMEOUT, append.append(outgoing)).await;
-            let incoming = incoming.inspect_err(|error| health.record_failure(error))?.into_inner();
-            Ok(response_stream(incoming, progress))
+            if !self.is_for_heartbeats {
+                return self.open_append_stream(input).await;
+            }
+            let exchange = async { Ok::<Vec<_>, RpcError>(self.open_append_stream(input).await?.collect().await) };
+            let limit = option.hard_ttl() * HEARTBEAT_TIMEOUT_INTERVALS;
+            let responses = tokio::time::timeout(limit, exchange).await;
+            Ok(futures::stream::iter(responses.map_err(|_| timeout_error(limit))??).boxed())
         })
     }
 
@@ -233,10 +247,7 @@ impl AppendProgress {
 }
 
 /// Yields the responses in order, until the first error or rejection. Yields an error if outstanding appends time out.
-fn response_stream<'s>(
-    incoming: Streaming<Frame>,
-    progress: Arc<AppendProgress>,
-) -> BoxStream<'s, Result<AppendResult, RpcError>> {
+fn response_stream(incoming: Streaming<Frame>, progress: Arc<AppendProgress>) -> BoxStream<'static, AppendOutcome> {
     let stream = futures::stream::unfold(Some(incoming), move |state| {
         let progress = Arc::clone(&progress);
         async move {
@@ -247,6 +258,7 @@ fn response_stream<'s>(
             };
             progress.record_response(&response);
             let should_continue = matches!(response, Ok(Ok(_)));
+            let response = response.map(|result| result.map_err(Into::into));
             Some((response.map_err(RpcError::from), should_continue.then_some(incoming)))
         }
     });
@@ -302,9 +314,12 @@ fn snapshot_frames(
 }
 
 async fn with_timeout<T>(limit: Duration, call: impl Future<Output = Result<T, Status>>) -> Result<T, PeerCallError> {
-    let timed_out = |_| PeerCallError::Broken(format!("no answer within {} ms", limit.as_millis()));
-    let result = tokio::time::timeout(limit, call).await.map_err(timed_out)?;
-    result.map_err(PeerCallError::from)
+    let result = tokio::time::timeout(limit, call).await;
+    result.map_err(|_| timeout_error(limit))?.map_err(PeerCallError::from)
+}
+
+fn timeout_error(limit: Duration) -> PeerCallError {
+    PeerCallError::Broken(format!("no answer within {} ms", limit.as_millis()))
 }
 
 #[cfg(test)]

@@ -10,7 +10,6 @@ use std::time::Instant;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
 use confman_replication::read;
-use confman_replication::snapshot::install;
 use confman_store::codec::CodecError;
 use confman_store::codec::wire;
 use confman_store::types::{AppendRequest, Vote};
@@ -18,7 +17,6 @@ use confman_store::{SnapshotInbox, SnapshotManifest, SnapshotReceiver, StateRead
 use futures::{Stream, StreamExt as _};
 use openraft::Snapshot;
 use openraft::async_runtime::WatchReceiver as _;
-use openraft::raft::SnapshotResponse;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
@@ -76,7 +74,7 @@ impl Peer for PeerService {
             decode_append_stream(request.into_inner(), Arc::clone(&pending), freshness.clone()).take_until(stopped());
         let responses = self.raft.stream_append(requests).map(move |response| {
             let message = pending.lock().pop_front();
-            let result = response.map_err(unavailable_status)?;
+            let result = response.map_err(unavailable_status)?.map_err(Into::into);
             if let (Ok(_), Some(message)) = (&result, message) {
                 freshness.record_accepted(message.commit, message.received_at, applied_index(&reader));
             }
@@ -88,7 +86,13 @@ impl Peer for PeerService {
 
     async fn vote(&self, request: Request<Frame>) -> Result<Response<Frame>, Status> {
         self.check_may_vote()?;
-        let request = wire::decode_vote_request(request.into_inner().body).map_err(decode_error_status)?;
+        let mut request = wire::decode_vote_request(request.into_inner().body).map_err(decode_error_status)?;
+        // A transfer overrides the lease only of the leader that started it, and the message has only that leader's term.
+        let own = self.raft.server_metrics().borrow_watched().vote;
+        let from = request.leadership_transfer_from;
+        request.leadership_transfer_from = from
+            .filter(|from| from.leader_id.term == own.leader_id.term)
+            .map(|_| own);
         let response = self.raft.vote(request).await.map_err(unavailable_status)?;
         Ok(Response::new(Frame::new(wire::encode_vote_response(&response))))
     }
@@ -204,7 +208,8 @@ impl PeerService {
         tracing::info!(snapshot = %meta, "receiving a snapshot");
         let files = receive_snapshot_files(&self.inbox, manifest, frames).await?;
         let snapshot = Snapshot { meta, snapshot: files };
-        let response: SnapshotResponse<_> = install(&self.raft, vote, snapshot).await.map_err(unavailable_status)?;
+        let installed = self.raft.install_full_snapshot(vote, snapshot).await;
+        let response = installed.map_err(unavailable_status)?;
         Ok(Response::new(Frame::new(wire::encode_vote(&response.vote))))
     }
 

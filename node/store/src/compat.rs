@@ -1,4 +1,4 @@
-//! Names from releases 0.1.0 and 0.2.0, kept so that dependent crates still compile. Nothing in this workspace uses them.
+//! Names from earlier releases, kept so that dependent crates still compile. Nothing in this workspace uses them.
 
 #![allow(
     missing_docs,

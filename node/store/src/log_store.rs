@@ -21,7 +21,7 @@ use std::time::Duration;
 use crossbeam_channel::Sender;
 use futures::{Stream, TryStreamExt as _, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
-use openraft::{OptionalSend, RaftLogReader};
+use openraft::{EntryPayload, OptionalSend, RaftLogReader};
 use parking_lot::{Mutex, RwLock};
 use rocksdb::{Cache, DB};
 use tokio::sync::oneshot;
@@ -34,8 +34,11 @@ use self::tail::{TailCache, TailLookup, approximate_entry_bytes};
 use crate::counters::Counters;
 use crate::fault::FaultHandle;
 use crate::identity::DataDirLock;
-use crate::model::{Entry, LogId, TypeConfig, Vote};
+use crate::model::{EncodedProposal, Entry, LogId, TypeConfig, Vote};
 use crate::options::Options;
+
+/// Bounds the 2,048 entries that openraft holds for applying to 16 MiB.
+const MAX_PREFETCHED_PROPOSAL_BYTES: usize = 8 << 10;
 
 /// A shared handle to the Raft log. Cheap to clone; only the handle given to openraft may write.
 #[derive(Clone)]
@@ -198,6 +201,22 @@ impl LogStore {
         Err(io::Error::new(io::ErrorKind::NotFound, detail))
     }
 
+    /// Returns `entry` of [`RaftLogReader::entries_stream`] with its proposal, if that was left out. Blocking.
+    pub(crate) fn load_deferred(&self, entry: Entry) -> io::Result<Entry> {
+        if !matches!(entry.payload, EntryPayload::Normal(ref proposal) if *proposal == EncodedProposal::DEFERRED) {
+            return Ok(entry);
+        }
+        let log_id = entry.log_id;
+        let mut found = self.read_entries(log_id.index, log_id.index + 1)?;
+        let gone = || {
+            io::Error::new(
+                io::ErrorKind::NotFound,
+                format!("the log has no entry {log_id} any more"),
+            )
+        };
+        found.pop().filter(|stored| stored.log_id == log_id).ok_or_else(gone)
+    }
+
     /// Removes the entries after `last_log_id` from the cache, and queues their removal from disk.
     pub(crate) fn enqueue_truncate(&self, last_log_id: Option<LogId>) -> io::Result<()> {
         let _order = self.inner.append_sequence.lock();
@@ -279,6 +298,15 @@ impl LogStore {
     }
 }
 
+fn defer_large_proposal(mut entry: Entry) -> Entry {
+    if let EntryPayload::Normal(proposal) = &mut entry.payload
+        && proposal.len() > MAX_PREFETCHED_PROPOSAL_BYTES
+    {
+        *proposal = EncodedProposal::DEFERRED;
+    }
+    entry
+}
+
 fn to_half_open_range(range: &impl RangeBounds<u64>) -> (u64, u64) {
     let start = match range.start_bound() {
         Bound::Included(start) => *start,
@@ -298,14 +326,18 @@ impl RaftLogReader<TypeConfig> for LogStore {
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        // Read lazily: a returning follower may have a million entries to apply.
+        // openraft uses this stream only to apply, and collects a thousand entries or more first. Large proposals are
+        // therefore left out, and the state machine reads them one at a time.
         let (start, end) = to_half_open_range(&range);
         let log = self.clone();
         let chunks = stream::try_unfold(start, move |next| {
             let chunk = log.read_range(next, end, log.inner.read_batch_bytes);
             futures::future::ready(chunk.map(|entries| {
                 let last = entries.last()?.log_id.index;
-                Some((stream::iter(entries.into_iter().map(Ok)), last + 1))
+                Some((
+                    stream::iter(entries.into_iter().map(defer_large_proposal).map(Ok)),
+                    last + 1,
+                ))
             }))
         });
         chunks.try_flatten()

@@ -26,20 +26,37 @@ pub type CommittedLeaderId = CommittedLeaderIdOf<TypeConfig>;
 pub type LogId = LogIdOf<TypeConfig>;
 pub type Entry = EntryOf<TypeConfig>;
 /// Payload of a log entry: blank, a proposal, or a membership.
-pub type Payload = openraft::EntryPayload<EncodedProposal, NodeId, Member>;
+pub type Payload = openraft::EntryPayload<EncodedProposal, Membership>;
 pub type Vote = VoteOf<TypeConfig>;
 pub type Membership = openraft::Membership<NodeId, Member>;
 pub type StoredMembership = StoredMembershipOf<TypeConfig>;
 pub type SnapshotMeta = SnapshotMetaOf<TypeConfig>;
 pub type AppendRequest = openraft::raft::AppendEntriesRequest<TypeConfig>;
-/// The response to a single [`AppendRequest`].
-pub type AppendResponse = openraft::raft::AppendEntriesResponse<TypeConfig>;
-/// The response to one [`AppendRequest`] on a stream.
+/// The response to one [`AppendRequest`] on a stream, without openraft's conflict hint.
 pub type AppendResult = openraft::raft::StreamAppendResult<TypeConfig>;
 pub type VoteRequest = openraft::raft::VoteRequest<TypeConfig>;
 pub type VoteResponse = openraft::raft::VoteResponse<TypeConfig>;
 /// The leader's request that a member take over leadership.
 pub type TransferRequest = openraft::raft::TransferLeaderRequest<TypeConfig>;
+
+/// The response to a single [`AppendRequest`]. Nodes append on streams, and respond with an [`AppendResult`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AppendResponse {
+    Success,
+    PartialSuccess(Option<LogId>),
+    Conflict,
+    HigherVote(Vote),
+}
+
+impl AppendResponse {
+    pub fn is_success(&self) -> bool {
+        *self == Self::Success
+    }
+
+    pub fn is_conflict(&self) -> bool {
+        *self == Self::Conflict
+    }
+}
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
@@ -62,6 +79,9 @@ impl EncodedProposal {
     pub(crate) fn from_verified(bytes: Bytes) -> Self {
         Self(bytes)
     }
+
+    /// Stands in for a proposal that is to be read from the log when it is applied. No envelope is empty.
+    pub(crate) const DEFERRED: Self = Self(Bytes::new());
 
     /// Returns the encoded bytes, including the envelope.
     pub fn as_bytes(&self) -> &Bytes {

@@ -155,7 +155,7 @@ fn open_components(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Res
         reader: StateReader::new(Arc::clone(&state)),
         backup: BackupSource::new(Arc::clone(&state), log.store.clone()),
         inbox: SnapshotInbox::new(Arc::clone(&state)),
-        state_machine: StateMachine::new(Arc::clone(&state)),
+        state_machine: StateMachine::new(Arc::clone(&state), log.store.clone()),
         stats: StoreStats {
             counters,
             log: log.database,

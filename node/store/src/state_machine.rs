@@ -32,6 +32,7 @@ pub use self::replay::ReplayError;
 use crate::apply_observer::{ApplyEvent, ObserverSlot};
 use crate::codec::{AppliedRow, CodecError};
 use crate::generation::ReadError;
+use crate::log_store::LogStore;
 use crate::model::{
     Entry, EntryResult, LogId, ProposalResult, SnapshotMeta, StoredMembership, TypeConfig, to_log_position,
 };
@@ -171,11 +172,12 @@ impl ApplyBatch {
 /// openraft's `RaftStateMachine`, backed by the state database.
 pub struct StateMachine {
     shared: Arc<SharedState>,
+    log: LogStore,
 }
 
 impl StateMachine {
-    pub(crate) fn new(shared: Arc<SharedState>) -> Self {
-        Self { shared }
+    pub(crate) fn new(shared: Arc<SharedState>, log: LogStore) -> Self {
+        Self { shared, log }
     }
 
     fn raise_fault(&self, error: &ApplyError) -> io::Error {
@@ -203,7 +205,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             while !at_end && !batch.is_full() {
                 match entries.try_next().await? {
                     Some((entry, responder)) => batch
-                        .stage_entry(entry, responder, &self.shared.observer)
+                        .stage_entry(self.log.load_deferred(entry)?, responder, &self.shared.observer)
                         .map_err(|error| self.raise_fault(&error))?,
                     None => at_end = true,
                 }

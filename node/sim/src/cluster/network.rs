@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 use std::future::Future;
 use std::time::Duration;
 
-use confman_replication::snapshot::install;
 use futures::channel::oneshot;
 use futures::future::{Either, select};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, StreamAppendError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{RaftNetworkFactory, RaftNetworkV2};
 use rand::RngExt as _;
@@ -181,13 +180,15 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RpcError> {
+    ) -> Result<AppendResult<TypeConfig>, RpcError> {
         let handle = move |process: Process| {
             let request = request.clone();
             async move { process.raft.append_entries(request).await }
         };
         let response = self.cluster.call(self.route, option.soft_ttl(), handle).await?;
-        response.map_err(to_unreachable)
+        // Like a node, drop the conflict hint.
+        let without_hint = |error| StreamAppendError::from(error).into();
+        Ok(response.map_err(to_unreachable)?.map_err(without_hint))
     }
 
     async fn vote(
@@ -228,7 +229,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             async move {
                 let millis = runtime::random().random_range(10..300);
                 sleep(Duration::from_millis(millis)).await;
-                install(&process.raft, vote, snapshot).await
+                process.raft.install_full_snapshot(vote, snapshot).await
             }
         };
         let once = Route {

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_core::proposal::{Command, CompareReplicas, Proposal};
-use confman_replication::snapshot::install;
 use confman_sim::cluster::network::Links;
 use confman_sim::cluster::{Cluster, Process};
 use confman_sim::invariants::Violation;
@@ -160,7 +159,7 @@ fn snapshot_inside_log_does_not_stall_apply() {
             behind.raft.append_entries(request).await.is_ok()
         };
         let runs = append(prev_log_id, entries, prev_log_id).await
-            && install(&behind.raft, vote, snapshot).await.is_ok()
+            && behind.raft.install_full_snapshot(vote, snapshot).await.is_ok()
             && append(last, Vec::new(), last).await;
         sleep(Duration::from_millis(500)).await;
         runs && behind.metrics().last_applied == last

@@ -1,4 +1,4 @@
-//! Tests snapshot transfer to a peer that accepts the offer and then stalls.
+//! Tests heartbeats and snapshot transfer to a peer that stalls.
 
 use std::convert::Infallible;
 
@@ -36,13 +36,7 @@ async fn serve_stalled(listener: TcpListener) {
     drop(connection.await);
 }
 
-#[tokio::test]
-async fn snapshot_transfer_fails_at_deadline() {
-    let dir = tempfile::tempdir().expect("a folder");
-    let mut store = confman_store::open(dir.path(), &confman_store::Options::default()).expect("a store");
-    let mut builder = store.state_machine.get_snapshot_builder().await;
-    let snapshot = builder.build_snapshot().await.expect("a snapshot");
-
+async fn stalled_peer() -> (Peers, Member) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("an address").to_string();
     tokio::spawn(serve_stalled(listener));
@@ -50,8 +44,33 @@ async fn snapshot_transfer_fails_at_deadline() {
         cluster_id: ClusterId::parse("test").expect("an id"),
         node_id: 1,
     };
-    let mut peers = Peers::new(local_node, Connector::new(None));
-    let mut peer = peers.new_client(2, &Member { address }).await;
+    (Peers::new(local_node, Connector::new(None)), Member { address })
+}
+
+#[tokio::test]
+async fn unanswered_heartbeat_fails_before_the_follower_would_start_an_election() {
+    let (mut peers, member) = stalled_peer().await;
+    let mut peer = peers.new_heartbeat_client(2, &member).await;
+    let heartbeat = AppendRequest {
+        vote: Vote::new_committed(1, 1),
+        prev_log_id: None,
+        entries: Vec::new(),
+        leader_commit: None,
+    };
+    let option = RPCOption::new(Duration::from_millis(50));
+    let error = peer.append_entries(heartbeat, option).await.expect_err("a timeout");
+    assert!(error.to_string().contains("no answer within 150 ms"), "{error}");
+}
+
+#[tokio::test]
+async fn snapshot_transfer_fails_at_deadline() {
+    let dir = tempfile::tempdir().expect("a folder");
+    let mut store = confman_store::open(dir.path(), &confman_store::Options::default()).expect("a store");
+    let mut builder = store.state_machine.get_snapshot_builder().await;
+    let snapshot = builder.build_snapshot().await.expect("a snapshot");
+
+    let (mut peers, member) = stalled_peer().await;
+    let mut peer = peers.new_client(2, &member).await;
 
     let option = RPCOption::new(Duration::from_millis(50));
     let sending = peer.full_snapshot(Vote::new_committed(1, 1), snapshot, std::future::pending(), option);

@@ -6,6 +6,7 @@ use confman_api::limits;
 use confman_replication::write::WriteAttempt;
 use confman_store::{EncodedProposal, EntryResult};
 use futures::{StreamExt as _, TryFutureExt as _};
+use openraft::raft::WriteOption;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
@@ -56,7 +57,7 @@ async fn commit_group(raft: Raft, group: Vec<PendingWrite>) {
         .into_iter()
         .map(|pending| (pending.proposal, pending.responder))
         .unzip();
-    let mut results = match raft.client_write_many(proposals).await {
+    let mut results = match raft.client_write_many(proposals, WriteOption::default()).await {
         Ok(results) => results,
         Err(fatal) => {
             for responder in responders {

@@ -153,20 +153,23 @@ impl Record for VoteRequest {
         let Self {
             vote,
             last_log_id,
-            leadership_transfer,
+            leadership_transfer_from,
         } = self;
         VoteRequestBody {
             vote: Some(vote.into()),
             last_log_id: last_log_id.as_ref().map(Into::into),
-            leadership_transfer: *leadership_transfer,
+            leadership_transfer: leadership_transfer_from.is_some(),
         }
     }
 
     fn from_body(body: VoteRequestBody) -> Result<Self, CodecError> {
+        let vote: Vote = required(body.vote, "voteRequest.vote")?.into();
+        // The message does not name the leader, so only its term is known: a successor campaigns in the next one.
+        let from = Vote::new_committed(vote.leader_id.term.saturating_sub(1), 0);
         Ok(Self {
-            vote: required(body.vote, "voteRequest.vote")?.into(),
+            vote,
             last_log_id: body.last_log_id.map(Into::into),
-            leadership_transfer: body.leadership_transfer,
+            leadership_transfer_from: body.leadership_transfer.then_some(from),
         })
     }
 }

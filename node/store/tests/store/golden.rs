@@ -417,7 +417,7 @@ fn check_wire(golden: &mut Golden) {
     golden.check("conflict", &AppendResponse::Conflict);
     golden.check("higher-vote", &AppendResponse::HigherVote(Vote::new(9, 2)));
     let mut vote_request = VoteRequest::new(Vote::new(9, 2), matching);
-    vote_request.leadership_transfer = true;
+    vote_request.leadership_transfer_from = Some(Vote::new_committed(8, 0));
     golden.check("", &vote_request);
     golden.check("", &VoteResponse::new(Vote::new(9, 2), matching, true));
     golden.check("", &TransferRequest::new(Vote::new_committed(3, 1), 2, matching));

@@ -1,5 +1,6 @@
 //! Integration tests on a real disk: openraft's storage suite, golden bytes, crashes, corruption and newer formats.
 
+mod backlog;
 mod damage;
 mod fixtures;
 mod flips;
