@@ -2,14 +2,14 @@
 
 use confman_api::ids::RequestId;
 use confman_api::internal::{Decision, RequestState};
-use confman_crds::PublishRequest;
-use confman_operator_testing::api::{ApiExt as _, has_condition};
+use confman_crds::{ConfmanCluster, PublishRequest};
+use confman_operator_testing::api::{ApiExt as _, assert_contains, has_condition};
 use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::events::v1::Event;
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use crate::world::{World, steps};
+use crate::world::{CLUSTER, World, request_for, steps};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn approved_request_is_published_and_readable() {
@@ -147,4 +147,28 @@ async fn undo_limit_and_freeze_reach_requests_without_resync() {
         .await;
     let is_frozen = |request: &PublishRequest| json!(request.status)["conditions"].to_string().contains("is frozen");
     api.wait_until("open", "it names the freeze", is_frozen).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_with_newer_feature_waits_for_cluster_version() {
+    let mut world = World::serving(1).await;
+    // While no node responds, the operator keeps the cluster version that the status has.
+    world.stop_operator().await;
+    world.nodes.stop(0);
+    let older = json!({"status": {"clusterVersion": 1}});
+    let written = world.api::<ConfmanCluster>().merge_status(CLUSTER, &older).await;
+    written.expect("it is written");
+    world.restart_operator().await;
+
+    let mut undoable = request_for("colour");
+    undoable.undo_window = Some("1h".to_owned());
+    for (name, spec, feature) in [
+        ("undoable", undoable, "undoWindow"),
+        ("long-key", request_for(&"k".repeat(100)), "key name"),
+    ] {
+        world.submit(name, "ada", spec).await;
+        let message = world.wait_reason(name, "ClusterVersionTooOld").await;
+        assert_contains(&message, feature);
+        assert_contains(&message, "needs cluster version 2");
+    }
 }

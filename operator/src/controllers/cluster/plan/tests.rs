@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use confman_api::ids::Timestamp;
 use confman_api::internal::{BackupStatus, MemberRole, NodeStatus, StampKey};
-use confman_api::stamp::{Signed, StampKeyStatement};
+use confman_api::stamp::{KeyRetirementStatement, Signed, StampKeyStatement};
 use confman_crds::{ConfmanCluster, Storage};
 use serde_json::{Value, json};
 
@@ -582,4 +582,71 @@ fn stalled_cluster_still_gets_service_account_keys() {
     assert!(!applied(
         |it| it.name_conflicts = vec!["ConfigMap demo-service-accounts".to_owned()]
     ));
+}
+
+/// Returns a bootstrapped cluster that has one stamp key to register and one to retire.
+fn cluster_with_stamp_key_updates() -> Observed {
+    let cluster_id = ClusterId::parse("cluster-1").expect("an id");
+    let voucher = Signed {
+        statement: StampKeyStatement {
+            cluster_id: cluster_id.clone(),
+            key: StampKey {
+                key_id: "three".to_owned(),
+                public_key: vec![8; 32],
+                not_after: Timestamp::from_millis(0),
+            },
+        },
+        key_id: "two".to_owned(),
+        signature: Vec::new(),
+    };
+    let retirement = Signed {
+        statement: KeyRetirementStatement {
+            cluster_id,
+            key_id: "one".to_owned(),
+        },
+        key_id: "two".to_owned(),
+        signature: Vec::new(),
+    };
+    Observed {
+        node_statuses: vec![Some(node_status(Some("1"), Some("cluster-1"))); 3],
+        new_stamp_keys: vec![voucher],
+        stamp_keys_to_retire: vec![retirement],
+        ..starting_cluster()
+    }
+}
+
+#[test]
+fn cluster_stalled_on_ca_renews_stamp_keys_but_no_certificate() {
+    for (ca_secret, reason) in [
+        (SecretState::Missing, "AuthorityMissing"),
+        (SecretState::Current, "AuthorityMismatch"),
+        (
+            SecretState::OtherCluster("cluster-0".to_owned()),
+            "SecretsOfAnotherCluster",
+        ),
+    ] {
+        let outline = describe_plan(&Observed {
+            ca_secret,
+            node_certificates: SecretState::WrongCa,
+            client_certificate: SecretState::WrongCa,
+            ..cluster_with_stamp_key_updates()
+        });
+        let expected = format!("register three, retire one => Stalled(Cause {{ reason: {reason},");
+        assert!(outline.starts_with(&expected), "{outline}");
+    }
+}
+
+#[test]
+fn stamp_keys_are_renewed_before_damaged_ca_can_fail_the_plan() {
+    for name_conflicts in [Vec::new(), vec!["Service demo".to_owned()]] {
+        let outline = describe_plan(&Observed {
+            node_certificates: SecretState::RenewalDue,
+            name_conflicts,
+            ..cluster_with_stamp_key_updates()
+        });
+        assert!(
+            outline.starts_with("register three, retire one, make nodes' certificates"),
+            "{outline}"
+        );
+    }
 }
