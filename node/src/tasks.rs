@@ -5,5 +5,7 @@ pub mod backup;
 pub(crate) mod pull_requests;
 pub mod rotation;
 pub(crate) mod schedule;
+#[cfg(test)]
+mod test_store;
 pub mod watch;
 pub mod webhooks;

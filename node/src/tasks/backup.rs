@@ -350,3 +350,34 @@ pub async fn list_all(destination: &Destination) -> Result<Vec<BackupView>, Dest
     let found = manifest::list(destination, None).await?;
     Ok(found.iter().map(BackupManifest::to_view).collect())
 }
+
+#[cfg(test)]
+mod tests {
+    use confman_testing::world::World;
+
+    use super::*;
+    use crate::tasks::test_store::{catch_up, temp_store};
+
+    #[tokio::test]
+    async fn scheduled_backup_stays_due_while_another_runs() {
+        let (_volume, mut store) = temp_store();
+        catch_up(&mut store, &World::new()).await;
+        let dir = tempfile::tempdir().expect("a directory");
+        let options = BackupOptions {
+            destination: Some(Destination::Folder(dir.path().join("backups"))),
+            interval: Duration::from_hours(24),
+            keep: 1,
+            scratch: dir.path().to_owned(),
+        };
+        let backups = Backups::for_volume(
+            options,
+            store.backup.clone(),
+            store.reader.clone(),
+            1,
+            Metrics::default(),
+        );
+        let _running = backups.inner.run_lock.lock().await;
+        let delay = backups.take_if_due().await.expect("being busy is not a failure");
+        assert!(delay <= CHECK_INTERVAL, "the next check is in {delay:?}");
+    }
+}

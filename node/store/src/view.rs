@@ -4,6 +4,8 @@
 //! that span several rows.
 
 mod audit;
+#[cfg(test)]
+mod damage_tests;
 mod effective;
 mod listing;
 mod requests;

@@ -407,4 +407,52 @@ mod tests {
         let error = result.expect("it stops at the limit").expect_err("an error status");
         assert_eq!(error.problem().map(|problem| problem.status), Some(500));
     }
+
+    /// Sends `request` to a server that responds with `status` and `body`, and returns the error.
+    async fn error_for(request: &ClientRequest, status: u16, body: &str) -> ClientError {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let endpoint = format!("http://{}", listener.local_addr().expect("an address"));
+        let response = format!(
+            "HTTP/1.1 {status} Error\r\ncontent-length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        let _server = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().expect("a connection");
+            let mut lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            assert!(lines.any(|line| line.is_empty()), "a whole request");
+            stream.write_all(response.as_bytes()).expect("a response");
+            stream
+        });
+        let tls = tls_config(None, None).expect("a TLS configuration");
+        let transport = Transport::new(&[endpoint], tls, Duration::from_secs(30), None).expect("a transport");
+        transport.send(request).await.expect_err("an error status")
+    }
+
+    #[tokio::test]
+    async fn write_with_server_error_from_proxy_has_unknown_outcome() {
+        let write = ClientRequest::write(Method::PUT, "/", Vec::new());
+        for status in [500, 502, 503, 504, 524] {
+            let foreign = format!(r#"{{"type":"about:blank","title":"Error","status":{status},"detail":"reset"}}"#);
+            for body in ["upstream reset", foreign.as_str()] {
+                let error = error_for(&write, status, body).await;
+                assert!(
+                    matches!(error, ClientError::OutcomeUnknown(_)),
+                    "{status} {body}: {error:?}"
+                );
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn error_that_leaves_no_doubt_keeps_its_status() {
+        let (read, write) = (
+            ClientRequest::read("/"),
+            ClientRequest::write(Method::PUT, "/", Vec::new()),
+        );
+        let no_leader = serde_json::to_string(&Problem::new(ProblemType::NoLeader, "wait")).expect("JSON");
+        for (request, status, body) in [(&write, 503, no_leader.as_str()), (&write, 413, ""), (&read, 503, "")] {
+            let error = error_for(request, status, body).await;
+            assert_eq!(error.problem().map(|problem| problem.status), Some(status), "{error:?}");
+        }
+    }
 }

@@ -146,7 +146,10 @@ fn repository_key(namespace: &ConfigNamespace) -> Option<RepositoryKey> {
 
 #[cfg(test)]
 mod tests {
+    use confman_testing::git_history::{GitAction, GitWorld, Policy};
+
     use super::*;
+    use crate::tasks::test_store::{catch_up, temp_store};
 
     fn queue(repositories: impl Iterator<Item = (&'static str, u64)>, now: Instant) -> Queue {
         let pending = repositories.enumerate().map(|(index, (forge, repository))| {
@@ -178,6 +181,30 @@ mod tests {
             queue.finish(&id, now);
             assert_eq!(queue.start_due(now + Duration::from_millis(seconds * 1000 - 1)), []);
             now += Duration::from_secs(seconds);
+        }
+    }
+
+    #[tokio::test]
+    async fn queue_is_outdated_only_by_opened_or_closed_requests_and_settings() {
+        let (_dir, mut store) = temp_store();
+        let mut git = GitWorld::new(Policy {
+            min_approvers: 2,
+            min_native_approvals: 0,
+        });
+        let mut queue = Queue::default();
+        for (step, action, is_outdated, pending) in [
+            ("enabled", None, true, 0),
+            ("opened", Some(GitAction::Ask([1, 0])), true, 1),
+            ("still open", Some(GitAction::Approve("bob", 0)), false, 1),
+            ("published", Some(GitAction::Approve("carol", 0)), true, 0),
+            ("settings", Some(GitAction::ToggleRole), true, 0),
+        ] {
+            assert!(action.is_none_or(|action| git.perform(action)), "{step}");
+            catch_up(&mut store, &git.world).await;
+            assert_eq!(queue.is_outdated(&store.reader), is_outdated, "{step}");
+            store.reader.read(|view| queue.refresh(view)).expect("a read");
+            assert_eq!(queue.pending.len(), pending, "{step}");
+            assert!(!queue.is_outdated(&store.reader), "{step}");
         }
     }
 }

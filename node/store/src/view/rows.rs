@@ -286,9 +286,18 @@ impl<R: RowSource> StateView for View<R> {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
+    use confman_core::access::Role;
+    use confman_core::apply::apply;
     use confman_core::entry::EntryMeta;
+    use confman_core::principal::{Actor, Principal};
+    use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest};
+    use confman_core::publish_request::RequestState;
     use confman_core::state::Change;
-    use confman_store_samples::{key, path, version};
+    use confman_store_samples::{
+        cluster_record, key, namespace, path, position, proposal, pull_requests, request, version,
+    };
 
     use super::*;
     use crate::test_store::{dump, temp_store, write};
@@ -323,5 +332,94 @@ mod tests {
             let row = keys::entry_key(&namespace, &name);
             assert_eq!(rows.iter().any(|(_, key, _)| *key == row), has_row, "{entry:?}");
         }
+    }
+
+    /// Counts the rows that are loaded or listed.
+    struct CountedRows<R> {
+        rows: R,
+        count: Cell<usize>,
+    }
+
+    impl<S: RowSource> RowSource for CountedRows<S> {
+        fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+            self.count.set(self.count.get() + 1);
+            self.rows.get_record(family, key)
+        }
+
+        fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
+            self.rows.namespace(path)
+        }
+
+        fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
+            self.rows.namespaces_below(path)
+        }
+
+        fn cluster(&self) -> Option<Arc<ClusterRecord>> {
+            self.rows.cluster()
+        }
+
+        fn list_row_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError> {
+            let found = self.rows.list_row_keys(family, prefix, limit)?;
+            self.count.set(self.count.get() + found.len());
+            Ok(found)
+        }
+    }
+
+    fn put_request(id: &str, at: &str, state: RequestState) -> Change {
+        Change::PutRequest(Box::new(PublishRequest {
+            namespace: path(at),
+            ..request(id, state, 1)
+        }))
+    }
+
+    #[test]
+    fn rejection_reads_no_requests_of_other_namespaces() {
+        let (_dir, store) = temp_store();
+        let (mut payments, dan) = (pull_requests::namespace(), Principal::user("dan"));
+        payments
+            .settings
+            .governance
+            .roles
+            .insert(Role::Publisher, [dan.clone()].into());
+        let rejected = request("rejected", RequestState::PendingReview, 1);
+        let rejection = proposal(Command::RejectRequest(ReviewRequest {
+            request_id: rejected.id.clone(),
+            review: Review::Authenticated(AuthenticatedReview {
+                actor: Actor::new(dan),
+                digest: rejected.digest,
+                comment: None,
+            }),
+            verdict: None,
+        }));
+        let changes = vec![
+            Change::PutCluster(cluster_record()),
+            Change::PutNamespace(Box::new(namespace("/"))),
+            Change::PutNamespace(Box::new(payments)),
+            Change::PutRequest(Box::new(rejected)),
+        ];
+        write(&store, 1, changes);
+        let rows_read = || {
+            let view = View(CountedRows {
+                rows: View::with_overlay(store.stats.state.visible_state()).0,
+                count: Cell::new(0),
+            });
+            let transition = apply(&view, position(9), &rejection).expect("a read");
+            transition.result.expect("dan may reject it");
+            view.0.count.get()
+        };
+        let alone = rows_read();
+        let others = [
+            ("r1", "/teams"),
+            ("r2", "/teams/payments/eu"),
+            ("r3", "/teams/payments-eu"),
+        ];
+        write(
+            &store,
+            2,
+            others
+                .map(|(id, at)| put_request(id, at, RequestState::Approved))
+                .into(),
+        );
+        assert_eq!(rows_read(), alone);
     }
 }
