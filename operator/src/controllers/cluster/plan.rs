@@ -25,29 +25,24 @@ use crate::names::{ClusterNames, has_recorded_id};
 use crate::reason::{Cause, Reason};
 
 pub(super) fn plan(observed: &Observed) -> Plan {
-    let no_steps = |phase| Plan {
-        steps: Vec::new(),
-        phase,
-    };
     if observed.cluster.meta().deletion_timestamp.is_some() {
-        return no_steps(ClusterPhase::Deleting);
+        return Plan {
+            steps: Vec::new(),
+            phase: ClusterPhase::Deleting,
+        };
     }
-    if let Some(message) = other_cluster_secrets_message(observed) {
-        return no_steps(ClusterPhase::Stalled(Reason::SecretsOfAnotherCluster.with(message)));
-    }
-    // Certificates and stamp keys expire, so they are still renewed when an invalid spec or a name conflict stalls the
-    // cluster. They are not renewed during a stall on the CA or on another cluster's Secrets.
-    let stamp_key_steps = observed.new_stamp_keys.iter().cloned().map(Step::RegisterStampKey);
-    let stamp_key_steps =
-        stamp_key_steps.chain(observed.stamp_keys_to_retire.iter().cloned().map(Step::RetireStampKey));
+    // Stamp keys, certificates and the token issuer's keys expire, so no stall stops their renewal.
     let only_renewals = |phase| Plan {
-        steps: certificate_renewal_steps(observed)
+        steps: stamp_key_steps(observed)
             .into_iter()
-            .chain(stamp_key_steps.clone())
+            .chain(certificate_renewal_steps(observed))
             .chain(token_issuer_refresh_step(observed))
             .collect(),
         phase,
     };
+    if let Some(message) = other_cluster_secrets_message(observed) {
+        return only_renewals(ClusterPhase::Stalled(Reason::SecretsOfAnotherCluster.with(message)));
+    }
     let build_bootstrap_request = match prepare_bootstrap(observed) {
         Ok(build_bootstrap_request) => build_bootstrap_request,
         Err(error) => return only_renewals(ClusterPhase::Stalled(Reason::InvalidSpec.with(error))),
@@ -58,12 +53,11 @@ pub(super) fn plan(observed: &Observed) -> Plan {
         ));
     }
     if let Some(phase) = check_ca(observed) {
-        let steps = token_issuer_refresh_step(observed).into_iter().collect();
-        return Plan { steps, phase };
+        return only_renewals(phase);
     }
-    let mut steps = secret_steps(observed);
+    let mut steps = stamp_key_steps(observed);
+    steps.extend(secret_steps(observed));
     steps.extend(prunable_objects(observed).into_iter().map(Step::ProtectFromPruning));
-    steps.extend(stamp_key_steps);
     // During a restore, create no pods until the stamp key is available for the bootstrap Secret: a node that starts
     // without that Secret would skip the restore.
     if can_create_pods(observed) {
@@ -86,6 +80,14 @@ pub(super) fn plan(observed: &Observed) -> Plan {
     Plan { steps, phase }
 }
 
+/// Returns the steps that register and retire stamp keys. They go first in a plan, because they do not need the CA, and
+/// a step that finds it damaged ends the execution.
+fn stamp_key_steps(observed: &Observed) -> Vec<Step> {
+    let registrations = observed.new_stamp_keys.iter().cloned().map(Step::RegisterStampKey);
+    let retirements = observed.stamp_keys_to_retire.iter().cloned().map(Step::RetireStampKey);
+    registrations.chain(retirements).collect()
+}
+
 /// Returns the step that refreshes the `ConfigMap` with the keys of the `ServiceAccount` token issuer. A stalled
 /// cluster needs current keys too.
 fn token_issuer_refresh_step(observed: &Observed) -> Option<Step> {
@@ -96,7 +98,8 @@ fn token_issuer_refresh_step(observed: &Observed) -> Option<Step> {
     (observed.is_bootstrapped() && !has_name_conflict).then(|| Step::Apply(vec![config_map.clone()]))
 }
 
-/// Returns the steps that reissue the certificates that are due for renewal, provided that the CA Secret is valid.
+/// Returns the steps that reissue the certificates that are due for renewal, provided that the CA Secret is valid. A
+/// certificate from another CA is never due, so a replaced CA does not reach running nodes.
 fn certificate_renewal_steps(observed: &Observed) -> Vec<Step> {
     let mut steps = Vec::new();
     if observed.ca_secret == SecretState::Current && observed.node_certificates == SecretState::RenewalDue {
