@@ -153,11 +153,37 @@ impl RequestSpec {
 
     /// The minimum cluster version that supports this spec.
     pub(crate) fn min_cluster_version(&self) -> u16 {
-        if self.expected_revision.is_some() {
-            return EFFECTIVE_VIEWS_VERSION;
-        }
-        let key_versions = self.keys().map(ConfigKey::min_cluster_version);
-        key_versions.fold(1 + u16::from(self.is_change_set() || !self.terms.is_empty()), u16::max)
+        self.newest_feature().map_or(1, |(version, _)| version)
+    }
+
+    /// Among the features that this spec uses, returns the highest cluster version that one needs, and its name. `None`
+    /// if version 1 supports the spec.
+    pub fn newest_feature(&self) -> Option<(u16, &'static str)> {
+        // No `..`, so that a new field does not compile until its version is decided.
+        let Self {
+            namespace_ref: _,
+            key: _,
+            operation: _,
+            value: _,
+            expected_version: _,
+            reason: _,
+            on_behalf_of: _,
+            to_version: _,
+            draft: _,
+            more,
+            terms,
+            expected_revision,
+        } = self;
+        let key_version = self.keys().map(ConfigKey::min_cluster_version).max();
+        let features = [
+            key_version.map(|version| (version, "a wider key name")),
+            (!more.is_empty()).then_some((2, "a change set")),
+            expected_revision.map(|_| (EFFECTIVE_VIEWS_VERSION, "expectedRevision")),
+        ];
+        let features = features.into_iter().flatten().chain(terms.features());
+        features
+            .filter(|(version, _)| *version > 1)
+            .max_by_key(|(version, _)| *version)
     }
 
     /// Returns whether this is a change set, meaning that it has more than one key.

@@ -27,6 +27,22 @@ impl Terms {
         *self == Self::default()
     }
 
+    /// The terms that are set, each with the cluster version that introduced it.
+    pub(super) fn features(self) -> impl Iterator<Item = (u16, &'static str)> {
+        // No `..`, so that a new term does not compile until it has a row.
+        let Self {
+            undo_window,
+            auto_undo,
+            publish_at,
+        } = self;
+        let features = [
+            undo_window.map(|_| (2, "undoWindow")),
+            auto_undo.then_some((2, "autoUndo")),
+            publish_at.map(|_| (2, "publishAt")),
+        ];
+        features.into_iter().flatten()
+    }
+
     /// Returns `publish_at` if it is not after `now`.
     pub fn past_schedule(self, now: Timestamp) -> Option<Timestamp> {
         self.publish_at.filter(|at| *at <= now)

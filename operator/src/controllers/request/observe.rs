@@ -2,9 +2,8 @@
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::RequestId;
-use confman_api::publish_request::Terms;
 use confman_crds::PublishRequest;
-use confman_translate::terms;
+use confman_translate as translate;
 use confman_translate::text::truncate;
 use kube::ResourceExt as _;
 
@@ -42,15 +41,12 @@ pub(super) async fn observe(summary: &RequestSummary, context: &Context) -> Resu
     let uid = object.uid().unwrap_or_default();
     let id = RequestId::parse(&uid).map_err(|_| Error::Incomplete("usable uid"))?;
     let connection = connect::to_namespace(&namespace, &object.spec.namespace_ref.name, context).await?;
-    let required_version = 1 + u16::from(object.spec.changes.len() > 1);
-    let connection = connection.and_then(|connection| connection.require_version(required_version, "a change set"));
-    let has_terms = terms::from_request(&object.spec).is_ok_and(|terms| terms != Terms::default());
-    let connection = connection.and_then(|connection| {
-        connection.require_version(1 + u16::from(has_terms), "undoWindow, autoUndo or publishAt")
-    });
-    let required_version = object.spec.expected_revision.map_or(1, |_| 3);
-    let connection =
-        connection.and_then(|connection| connection.require_version(required_version, "spec.expectedRevision"));
+    // The planner reports an invalid spec.
+    let spec = translate::request_spec(&object.spec).ok();
+    let connection = match spec.and_then(|spec| spec.newest_feature()) {
+        Some((version, feature)) => connection.and_then(|connection| connection.require_version(version, feature)),
+        None => connection,
+    };
     let namespace_revision = connection.as_ref().ok().and_then(|connection| connection.revision);
     let (view, client) = match connection {
         Err(cause) => (RequestLookup::Unavailable(cause), None),
