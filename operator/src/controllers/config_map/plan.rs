@@ -250,6 +250,20 @@ mod tests {
     }
 
     #[test]
+    fn recreated_immutable_config_map_keeps_its_owner() {
+        let mut owner = owner("payments");
+        owner.metadata.uid = Some("u".to_owned());
+        owner.spec.deletion_policy = Some(DeletionPolicy::Delete);
+        let mut frozen = projected(7, "blue");
+        frozen.immutable = Some(true);
+        let Ok(ConfigMapWrite::Recreate(map)) = plan_write(&owner, "shop", &files(7, "blue"), Some(&frozen)) else {
+            unreachable!("it is immutable")
+        };
+        assert_eq!(map.owner_references().len(), 1);
+        assert_eq!(map.annotations()[PROJECTION_OWNER_ANNOTATION], "payments");
+    }
+
+    #[test]
     fn foreign_config_map_is_not_overwritten() {
         let bare: ConfigMap = serde_json::from_value(json!({"metadata": {"name": "shop"}})).expect("a ConfigMap");
         let Cause { reason, message } = replan(&files(7, "blue"), &bare).expect_err("it is not ours");
