@@ -51,8 +51,8 @@ async fn withdraw(request_ref: &RequestRef, client: &OperatorClient) -> Result<O
         request_id: RequestId::parse(&request_ref.uid).map_err(|_| Error::Incomplete("usable uid"))?,
         cause: WithdrawCause::ObjectDeleted,
     };
-    // Treat any rejection as "not published", so that the caller deletes the object. The usual cause is that the
-    // cluster never received the request.
+    // The nodes accept this withdrawal in any state of the request, and reject it only if they never received the
+    // request. A rejection therefore means "not published", and the caller deletes the object.
     let CommandResult::Accepted(recorded) = classify_response(client.withdraw(&command).await, "withdraw a request")?
     else {
         return Ok(None);
