@@ -40,7 +40,8 @@ pub use reqwest::Body as RelayBody;
 pub use watch::{Watch, WatchEvent, WatchOptions};
 pub use write::{NewValue, RollbackResult};
 
-/// Why a request failed. A write that may have taken effect is reported as `OutcomeUnknown`.
+/// Why a request failed. A write that may have taken effect is reported as `OutcomeUnknown`, except that a node's
+/// `internal` problem stays a `Problem`, which has the trace ID.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     /// The state machine rejected the write; nothing changed. A retry fails the same way until the state changes.
@@ -55,7 +56,8 @@ pub enum ClientError {
     /// The response to a read could not be parsed; nothing changed.
     #[error("the answer of the node cannot be read: {0}")]
     Unreadable(String),
-    /// A write was sent but no response arrived, so it may or may not have been applied. Retry it with the same ID.
+    /// A write was sent, but no response arrived or a proxy responded with a server error, so it may or may not have
+    /// been applied. Retry it with the same ID.
     #[error("the outcome is not known: {0}")]
     OutcomeUnknown(String),
 }

@@ -353,14 +353,17 @@ async fn parse_problem(mut response: Response) -> Option<Problem> {
 /// Converts an error response to a `ClientError`.
 async fn response_to_error(response: Response, kind: RequestKind) -> ClientError {
     let status = response.status();
-    let Some(problem) = parse_problem(response).await else {
-        // Not a Confman problem, so probably from a proxy. After a 502 or 504 the request may still have reached a
-        // node.
-        return match status.as_u16() {
-            502 | 504 => lost_response_error(kind, format!("a gateway answered {status}")),
-            _ => ClientError::Problem(Box::new(problem_from_status(status))),
-        };
+    let problem = parse_problem(response).await;
+    let problem = problem.unwrap_or_else(|| problem_from_status(status));
+    // Only a node knows that a write was not applied. A proxy may report a lost response with any server error: Envoy,
+    // for one, uses 503.
+    let may_be_lost = match kind {
+        RequestKind::Read => matches!(status.as_u16(), 502 | 504),
+        RequestKind::Write => status.is_server_error(),
     };
+    if may_be_lost && problem.kind().is_none() {
+        return lost_response_error(kind, format!("a gateway answered {status}: {}", problem.detail));
+    }
     if problem.kind() == Some(ProblemType::OutcomeUnknown) {
         return lost_response_error(kind, problem.detail);
     }
