@@ -118,6 +118,10 @@ impl RowSource for SnapshotRows<'_> {
                 .list_row_keys(family, prefix, limit, self.read_options()),
         )
     }
+
+    fn raise_fault_if_corrupt<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
+        self.shared.raise_fault_if_corrupt(read)
+    }
 }
 
 impl<'r> SnapshotRows<'r> {
@@ -193,7 +197,14 @@ impl StateReader {
             Ok(version) => return Ok(Some(version)),
             Err(epoch) => epoch,
         };
-        let live = view.get_live_version(namespace, key)?.map(Arc::new);
+        let live = match view.get_live_version(namespace, key) {
+            // Retention may have deleted the version between the two lookups. Only a snapshot tells that from damage.
+            Err(ReadError::Missing { .. }) => {
+                let live = self.read(|snapshot| snapshot.get_live_version(namespace, key))?;
+                return Ok(live.map(Arc::new));
+            }
+            live => live?.map(Arc::new),
+        };
         if let Some(version) = &live {
             cache.insert(row, version, epoch);
         }

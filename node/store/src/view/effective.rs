@@ -10,7 +10,7 @@ use super::listing::PageBudget;
 use super::{SnapshotRows, SnapshotView};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
-use crate::view::rows::{View, config_key_from_row};
+use crate::view::rows::{RowSource as _, View, config_key_from_row};
 
 /// Iterates over the live keys defined in one namespace, in order.
 struct OwnKeys<'v, 'r> {
@@ -24,16 +24,17 @@ impl Iterator for OwnKeys<'_, '_> {
 
     fn next(&mut self) -> Option<Self::Item> {
         let Some(row_key) = self.rows.key() else {
-            return self.rows.status().err().map(|error| Err(error.into()));
+            let status = self.rows.status().map_err(ReadError::from);
+            return self.view.0.raise_fault_if_corrupt(status).err().map(Err);
         };
-        let own =
-            config_key_from_row(self.namespace, row_key).and_then(|key| self.view.get_own_key(self.namespace, key));
+        let key = self
+            .view
+            .0
+            .raise_fault_if_corrupt(config_key_from_row(self.namespace, row_key));
+        let own = key.and_then(|key| self.view.get_own_key(self.namespace, key));
         self.rows.next();
         // A key with a live row must have a live entry.
-        let missing = ReadError::Missing {
-            prefix: keys::ENTRIES_PREFIX,
-        };
-        Some(own.and_then(|own| own.ok_or(missing)))
+        Some(own.and_then(|own| self.view.require_row(own, keys::ENTRIES_PREFIX)))
     }
 }
 
@@ -79,9 +80,7 @@ impl<'r> View<SnapshotRows<'r>> {
             Some(namespace) => self.get_live_version(namespace, &found.own.key)?,
             None => None,
         };
-        version.ok_or(ReadError::Missing {
-            prefix: keys::LIVE_VALUES_PREFIX,
-        })
+        self.require_row(version, keys::LIVE_VALUES_PREFIX)
     }
 
     /// Returns the live version number and final flag of `key`, or `None` if it has no live value.

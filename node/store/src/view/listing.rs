@@ -112,9 +112,7 @@ impl View<super::SnapshotRows<'_>> {
         budget: &mut PageBudget,
         visit: impl FnMut(&[u8], &[u8]) -> Result<usize, ReadError>,
     ) -> Result<bool, ReadError> {
-        self.0
-            .shared
-            .raise_fault_if_corrupt(self.scan_rows(scan, budget, visit))
+        self.0.raise_fault_if_corrupt(self.scan_rows(scan, budget, visit))
     }
 
     fn scan_rows(

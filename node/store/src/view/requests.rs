@@ -45,7 +45,9 @@ impl SnapshotView<'_> {
     pub fn list_request_ids(&self, state: RequestState) -> Result<Vec<RequestId>, ReadError> {
         let prefix = keys::request_state_index_prefix(state);
         let rows = self.0.list_row_keys(Family::State, &prefix, usize::MAX)?;
-        rows.iter().map(|row| parse_request_id(&row[prefix.len()..])).collect()
+        rows.iter()
+            .map(|row| self.parse_request_id(&row[prefix.len()..]))
+            .collect()
     }
 
     pub fn count_requests(&self, state: RequestState, limit: usize) -> Result<usize, ReadError> {
@@ -109,22 +111,19 @@ impl SnapshotView<'_> {
 
     /// Loads the request that an index row names, and estimates its size in bytes.
     fn load_indexed_request(&self, id: &[u8]) -> Result<(PublishRequest, usize), ReadError> {
-        let request = self.request(&parse_request_id(id)?)?.ok_or(MISSING_REQUEST_ERROR)?;
+        let request = self.request(&self.parse_request_id(id)?)?;
+        let request = self.require_row(request, keys::REQUESTS_PREFIX)?;
         let sizes = request
             .changes()
             .map(|change| 64 + change.value.map_or(0, |value| value.canonical_bytes().len()));
         let bytes = sizes.sum::<usize>() + 448;
         Ok((request, bytes))
     }
-}
 
-const MISSING_REQUEST_ERROR: ReadError = ReadError::Missing {
-    prefix: keys::REQUESTS_PREFIX,
-};
-
-fn parse_request_id(bytes: &[u8]) -> Result<RequestId, ReadError> {
-    let id = std::str::from_utf8(bytes).ok().and_then(|id| RequestId::parse(id).ok());
-    id.ok_or(MISSING_REQUEST_ERROR)
+    fn parse_request_id(&self, bytes: &[u8]) -> Result<RequestId, ReadError> {
+        let id = std::str::from_utf8(bytes).ok().and_then(|id| RequestId::parse(id).ok());
+        self.require_row(id, keys::REQUESTS_PREFIX)
+    }
 }
 
 #[cfg(test)]

@@ -35,6 +35,11 @@ pub trait RowSource {
     }
     /// Returns the first `limit` row keys that start with `prefix`.
     fn list_row_keys(&self, family: Family, prefix: &[u8], limit: usize) -> Result<Vec<Vec<u8>>, ReadError>;
+    /// Returns `read`, which interprets rows of this source, unchanged. Only a snapshot raises a storage fault here:
+    /// the latest rows may disagree because of a concurrent write, and the state machine raises its own faults.
+    fn raise_fault_if_corrupt<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
+        read
+    }
 }
 
 /// Iterates over the namespaces in `map` that are strictly below `path`.
@@ -78,7 +83,15 @@ impl<R: RowSource> View<R> {
     ) -> Result<Vec<ConfigKey>, ReadError> {
         let row_prefix = keys::live_values_prefix(namespace, prefix);
         let rows = self.0.list_row_keys(Family::State, &row_prefix, limit)?;
-        rows.iter().map(|row| config_key_from_row(namespace, row)).collect()
+        let found = rows.iter().map(|row| config_key_from_row(namespace, row));
+        self.0.raise_fault_if_corrupt(found.collect())
+    }
+
+    /// Returns `found`, which another row refers to, so that its absence is corruption. `prefix` is the first byte of
+    /// its row key.
+    pub(super) fn require_row<T>(&self, found: Option<T>, prefix: u8) -> Result<T, ReadError> {
+        self.0
+            .raise_fault_if_corrupt(found.ok_or(ReadError::Missing { prefix }))
     }
 
     pub(crate) fn resolve_live_row(
@@ -89,9 +102,7 @@ impl<R: RowSource> View<R> {
     ) -> Result<Version, ReadError> {
         match row {
             LiveRow::Inline(version) => Ok(*version),
-            LiveRow::Stored(number) => self.version(namespace, key, number)?.ok_or(ReadError::Missing {
-                prefix: keys::VERSIONS_PREFIX,
-            }),
+            LiveRow::Stored(number) => self.require_row(self.version(namespace, key, number)?, keys::VERSIONS_PREFIX),
         }
     }
 
@@ -157,11 +168,8 @@ impl<R: RowSource> StateView for View<R> {
         let rows = self
             .0
             .list_row_keys(Family::State, &[keys::OPEN_REQUESTS_PREFIX], usize::MAX)?;
-        let missing = ReadError::Missing {
-            prefix: keys::OPEN_REQUESTS_PREFIX,
-        };
         let ids = rows.iter().map(|row| keys::parse_open_request_id(row));
-        ids.collect::<Option<Vec<_>>>().ok_or(missing)
+        self.require_row(ids.collect::<Option<Vec<_>>>(), keys::OPEN_REQUESTS_PREFIX)
     }
 
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, ReadError> {
@@ -254,9 +262,7 @@ impl<R: RowSource> StateView for View<R> {
                 let version: Option<VersionHead> = self
                     .0
                     .get_record(Family::History, &keys::version_key(namespace, key, number))?;
-                version.map(Some).ok_or(ReadError::Missing {
-                    prefix: keys::VERSIONS_PREFIX,
-                })
+                self.require_row(version, keys::VERSIONS_PREFIX).map(Some)
             }
         }
     }

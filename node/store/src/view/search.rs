@@ -5,7 +5,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 
 use super::SnapshotView;
 use super::listing::{Page, PageBudget, RangeScan};
-use super::rows::config_key_from_row;
+use super::rows::{RowSource as _, config_key_from_row};
 use crate::codec::HEADER_BYTES;
 use crate::generation::{ReadError, decode_row};
 use crate::keys::{self, Family};
@@ -43,7 +43,8 @@ impl SnapshotView<'_> {
             items.push(version);
             Ok(bytes.len().max(size))
         })?;
-        let next = more.then(|| config_key_from_row(namespace, &last_row)).transpose()?;
+        let next = more.then(|| config_key_from_row(namespace, &last_row)).transpose();
+        let next = self.0.raise_fault_if_corrupt(next)?;
         Ok(Page { items, next })
     }
 }
