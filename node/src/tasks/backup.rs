@@ -212,7 +212,9 @@ impl Backups {
             }
         }
         match self.take().await {
-            Ok(_) | Err(TakeBackupError::Busy) => Ok(interval),
+            Ok(_) => Ok(interval),
+            // The running backup may still fail, so this one stays due.
+            Err(TakeBackupError::Busy) => Ok(Duration::ZERO),
             Err(error) => Err(error),
         }
     }
