@@ -59,6 +59,20 @@ pub trait StateView {
     }
     /// The IDs of the requests that await review or publication.
     fn open_requests(&self) -> Result<Vec<RequestId>, Self::Error>;
+    /// The IDs of the open requests in `namespace` itself, in the order of [`Self::open_requests`]. The default
+    /// implementation loads every open request, so a store with an index should override it.
+    fn open_requests_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, Self::Error> {
+        let mut ids = Vec::new();
+        for id in self.open_requests()? {
+            if self
+                .request(&id)?
+                .is_some_and(|request| request.namespace == *namespace)
+            {
+                ids.push(id);
+            }
+        }
+        Ok(ids)
+    }
     /// A live key, draft or open request that prevents deleting the namespace, if any. Descendants are not considered.
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, Self::Error>;
     /// Returns whether any key has history at `path`, including keys of a deleted namespace.

@@ -114,6 +114,13 @@ impl<R: RowSource> View<R> {
         }
     }
 
+    /// Returns the IDs in the part of the open-request index that starts with `prefix`.
+    fn open_request_ids(&self, prefix: &[u8]) -> Result<Vec<RequestId>, ReadError> {
+        let rows = self.0.list_row_keys(Family::State, prefix, usize::MAX)?;
+        let ids = rows.iter().map(|row| keys::parse_open_request_id(row));
+        self.require_row(ids.collect::<Option<Vec<_>>>(), keys::OPEN_REQUESTS_PREFIX)
+    }
+
     /// Finds the first row key that starts with `prefix`, and returns the part after the prefix.
     fn first_key_suffix(&self, prefix: &[u8]) -> Result<Option<String>, ReadError> {
         let first = self.0.list_row_keys(Family::State, prefix, 1)?;
@@ -165,11 +172,11 @@ impl<R: RowSource> StateView for View<R> {
     }
 
     fn open_requests(&self) -> Result<Vec<RequestId>, ReadError> {
-        let rows = self
-            .0
-            .list_row_keys(Family::State, &[keys::OPEN_REQUESTS_PREFIX], usize::MAX)?;
-        let ids = rows.iter().map(|row| keys::parse_open_request_id(row));
-        self.require_row(ids.collect::<Option<Vec<_>>>(), keys::OPEN_REQUESTS_PREFIX)
+        self.open_request_ids(&[keys::OPEN_REQUESTS_PREFIX])
+    }
+
+    fn open_requests_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, ReadError> {
+        self.open_request_ids(&keys::open_request_index_prefix(namespace))
     }
 
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, ReadError> {
@@ -297,6 +304,7 @@ mod tests {
     use confman_core::access::Role;
     use confman_core::apply::apply;
     use confman_core::entry::EntryMeta;
+    use confman_core::memory::MemoryState;
     use confman_core::principal::{Actor, Principal};
     use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest};
     use confman_core::publish_request::RequestState;
@@ -427,5 +435,26 @@ mod tests {
                 .into(),
         );
         assert_eq!(rows_read(), alone);
+    }
+
+    #[test]
+    fn open_requests_of_namespace_match_memory_state() {
+        let (_dir, store) = temp_store();
+        let changes = vec![
+            put_request("r2", "/a", RequestState::Approved),
+            put_request("r10", "/a", RequestState::PendingReview),
+            put_request("r3", "/a", RequestState::Rejected),
+            put_request("r4", "/a/b", RequestState::Approved),
+            put_request("r5", "/a-b", RequestState::Approved),
+        ];
+        let mut memory = MemoryState::default();
+        memory.commit(changes.clone());
+        write(&store, 1, changes);
+        let ids = store
+            .reader
+            .read(|view| view.open_requests_in(&path("/a")))
+            .expect("a read");
+        assert_eq!(ids.iter().map(RequestId::as_str).collect::<Vec<_>>(), ["r10", "r2"]);
+        assert_eq!(memory.open_requests_in(&path("/a")), Ok(ids));
     }
 }

@@ -55,11 +55,11 @@ fn supersede_copies<V: StateView>(
     lineage: &Lineage,
 ) -> ApplyResult<(), V> {
     let values: BTreeMap<_, _> = rejected.effective_changes().map(|it| (it.key, it.value)).collect();
-    for id in context.view.open_requests().map_err(ApplyError::Storage)? {
+    let open = context.view.open_requests_in(&rejected.namespace);
+    for id in open.map_err(ApplyError::Storage)? {
         let mut other = context.load_request(&id)?;
         if id != rejected.id
             && other.state == RequestState::Approved
-            && other.namespace == rejected.namespace
             && other
                 .effective_changes()
                 .any(|it| values.get(it.key) == Some(&it.value))
