@@ -38,6 +38,8 @@ pub(crate) struct VisibleState {
     pub(crate) cluster: Option<Arc<ClusterRecord>>,
     /// The API keys that callers have presented, by token digest. Cached until a log entry changes an API key.
     pub(crate) api_keys: Arc<RwLock<BTreeMap<Digest, Arc<ApiKeyRecord>>>>,
+    /// No request was opened or closed after this position. Not stored, so it starts as the applied position.
+    pub(crate) open_requests_changed_at: Option<LogPosition>,
     pub(crate) applied: AppliedRow,
 }
 
@@ -67,6 +69,7 @@ impl VisibleState {
             namespaces: Arc::new(namespaces),
             cluster,
             api_keys: Arc::default(),
+            open_requests_changed_at: applied.last_applied.as_ref().map(to_log_position),
             applied,
         })
     }

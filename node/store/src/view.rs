@@ -161,6 +161,11 @@ impl StateReader {
         self.shared.visible_state().applied_position()
     }
 
+    /// Returns false only if no request was opened or closed after `position`. Reads no rows.
+    pub fn open_requests_changed_since(&self, position: Option<LogPosition>) -> bool {
+        self.shared.visible_state().open_requests_changed_at > position
+    }
+
     pub fn watch_applied_position(&self) -> watch::Receiver<Option<LogPosition>> {
         self.shared.watch_position()
     }

@@ -45,11 +45,13 @@ pub(super) struct Queue {
 }
 
 impl Queue {
+    /// Returns whether anything that `refresh` depends on has changed. Most log entries change none of it.
     pub(super) fn is_outdated(&self, state: &StateReader) -> bool {
-        if self.lineages.is_empty() {
-            return !Arc::ptr_eq(&self.namespaces, &state.namespaces());
+        if !Arc::ptr_eq(&self.namespaces, &state.namespaces()) {
+            return true;
         }
-        self.position != state.applied_position()
+        let has_same_cluster = self.cluster.as_ref().map(Arc::as_ptr) == state.cluster().as_ref().map(Arc::as_ptr);
+        !self.lineages.is_empty() && (!has_same_cluster || state.open_requests_changed_since(self.position))
     }
 
     /// Adds the new requests, drops those that are decided, and makes those due whose settings have changed.

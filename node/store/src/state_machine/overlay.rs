@@ -19,6 +19,7 @@ use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InlineLiveRow, Li
 use crate::crash_point;
 use crate::generation::{LARGE_VALUE_BYTES, ReadError, RowChanges, decode_row};
 use crate::keys::{self, Family};
+use crate::model::to_log_position;
 use crate::replica_hash::RowHash;
 use crate::state::VisibleState;
 use crate::view::rows::{RowSource, View, descendant_namespaces};
@@ -34,6 +35,7 @@ pub(crate) struct Overlay {
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
     cluster: Option<Arc<ClusterRecord>>,
     changes_api_keys: bool,
+    changes_open_requests: bool,
     /// The new head of the audit chain, if an event was appended. Its row is written once, at commit.
     audit_head: Option<AuditHead>,
     /// Hash of the rows written by the current entry.
@@ -110,6 +112,7 @@ impl View<Overlay> {
             staged_bytes: 0,
             namespaces: BTreeMap::new(),
             changes_api_keys: false,
+            changes_open_requests: false,
             audit_head: None,
             row_hash: RowHash::default(),
         })
@@ -264,6 +267,7 @@ impl View<Overlay> {
     /// Indexes the request under its namespace and each ancestor, and in the open-request index while it is open.
     fn index_request_in_subtrees(&mut self, before: Option<RequestState>, request: &PublishRequest) {
         let (was_open, is_open) = (before.is_some_and(|state| !state.is_final()), !request.state.is_final());
+        self.0.changes_open_requests |= was_open != is_open;
         if before.is_some() && was_open == is_open {
             return;
         }
@@ -330,6 +334,7 @@ impl View<Overlay> {
             cluster,
             rows,
             changes_api_keys,
+            changes_open_requests,
             ..
         } = self.0;
         crash_point::reach("apply-before-write");
@@ -355,6 +360,11 @@ impl View<Overlay> {
                 Arc::default()
             } else {
                 Arc::clone(&base.api_keys)
+            },
+            open_requests_changed_at: if changes_open_requests {
+                applied.last_applied.as_ref().map(to_log_position)
+            } else {
+                base.open_requests_changed_at
             },
             applied,
         })
