@@ -101,6 +101,9 @@ pub struct RequestReference {
 pub struct RequestPage {
     /// The requests on this page.
     pub items: Vec<RequestReference>,
+    /// For each open governance request of a `ConfigNamespace` object on this page, the release that withdraws it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub releases: Vec<ReleaseNamespace>,
     /// The `after` parameter for the next page; `None` on the last page.
     pub next: Option<RequestId>,
 }

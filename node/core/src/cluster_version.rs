@@ -6,3 +6,5 @@ pub const EFFECTIVE_VIEWS_VERSION: u16 = 3;
 pub const REVIEW_RULES_VERSION: u16 = 3;
 /// From this cluster version on, requests have comments, and a draft can be a deletion or have an expected version.
 pub(crate) const COLLABORATION_VERSION: u16 = 3;
+/// From this cluster version on, releasing a claim also withdraws the governance request of its object.
+pub(crate) const RELEASE_WITHDRAWS_VERSION: u16 = 4;

@@ -6,8 +6,10 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
+use crate::cluster_version::RELEASE_WITHDRAWS_VERSION;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
+use crate::namespace::Claim;
 use crate::principal::Principal;
 use crate::value::ConfigValue;
 
@@ -280,6 +282,18 @@ impl PublishRequest {
     /// The verified pull requests behind this request, whether or not they still count.
     pub fn evidence(&self) -> Option<&Evidence> {
         self.pull_request_check.as_ref()?.evidence()
+    }
+
+    /// The claim of the `ConfigNamespace` object that made this open request, if releasing it withdraws the request.
+    pub fn releasable_claim(&self, cluster_version: u16) -> Option<&Claim> {
+        let Subject::Governance(change) = &self.subject else {
+            return None;
+        };
+        let GovernanceChange::Settings(change) = change.as_ref() else {
+            return None;
+        };
+        let is_releasable = cluster_version >= RELEASE_WITHDRAWS_VERSION && !self.state.is_final();
+        change.claim.as_ref().filter(|_| is_releasable)
     }
 
     /// The object UID and requester that a review stamp must name, or `None` if the request did not come from an

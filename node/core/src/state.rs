@@ -73,7 +73,8 @@ pub trait StateView {
         }
         Ok(ids)
     }
-    /// A live key, draft or open request that prevents deleting the namespace, if any. Descendants are not considered.
+    /// A live key, draft or open request that prevents deleting the namespace, preferred in that order. Descendants
+    /// are not considered.
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, Self::Error>;
     /// Returns whether any key has history at `path`, including keys of a deleted namespace.
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, Self::Error>;

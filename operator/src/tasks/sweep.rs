@@ -9,6 +9,7 @@ use std::time::Duration;
 use confman_api::client::OperatorClient;
 use confman_api::internal::{self, ReleaseNamespace, RequestReference, RequestState, WithdrawCause, WithdrawRequest};
 use confman_crds::{ConfigNamespace, ConfmanCluster};
+use confman_translate::namespace_path;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Resource, ResourceExt as _};
@@ -89,39 +90,53 @@ where
 
 /// Runs each step of the sweep for one cluster. A failure in one step is logged and does not block the others.
 async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
-    let log_failure = |what: &str, error: Error| {
+    let log_failure = |action: &str, error: Error| {
         let (cluster, error) = (cluster.name_any(), with_causes(&error));
-        tracing::warn!(cluster, error, "{what} could not be listed");
+        tracing::warn!(cluster, error, "cannot {action}");
     };
     let client = match context.node_clients().get(cluster).await {
         Ok(client) => client,
-        Err(error) => return log_failure("deleted objects", error.into()),
+        Err(error) => return log_failure("connect to the nodes to look for deleted objects", error.into()),
     };
-    if let Err(error) = withdraw_orphaned_requests(context, &client).await {
-        log_failure("deleted requests", error);
+    if let Err(error) = withdraw_orphaned_requests(context, cluster, &client).await {
+        log_failure("withdraw the requests of deleted objects", error);
     }
     match client.list_namespaces().await {
         Ok(namespaces) => {
             if let Err(error) = port_forward::grant_access(context, cluster, &namespaces).await {
-                log_failure("role holders", error);
+                log_failure("grant port-forward access", error);
             }
             if let Err(error) = release_orphaned_namespaces(context, cluster, &client, namespaces).await {
-                log_failure("deleted namespaces", error);
+                log_failure("release the namespaces of deleted objects", error);
             }
         }
-        Err(error) => log_failure("deleted namespaces", Error::node("list namespaces")(error)),
+        Err(error) => log_failure("look for deleted objects", Error::node("list namespaces")(error)),
     }
     if let Err(error) = expiry::delete_expired_requests(context, cluster).await {
-        log_failure("expired requests", error);
+        log_failure("delete expired requests", error);
     }
 }
 
-/// Withdraws open requests whose `PublishRequest` object has been deleted.
-async fn withdraw_orphaned_requests(context: &SharedContext, client: &OperatorClient) -> Result<(), Error> {
-    let mut open = Vec::new();
+/// Withdraws open requests whose `PublishRequest` or `ConfigNamespace` object has been deleted.
+async fn withdraw_orphaned_requests(
+    context: &SharedContext,
+    cluster: &ConfmanCluster,
+    client: &OperatorClient,
+) -> Result<(), Error> {
+    let (mut open, mut releases) = (Vec::new(), Vec::new());
     for state in RequestState::ALL.into_iter().filter(|state| !state.is_final()) {
-        let listed = client.list_publish_requests(state).await;
-        open.extend(listed.map_err(Error::node("list open requests"))?);
+        let listed = client.list_request_objects(state).await;
+        let listed = listed.map_err(Error::node("list open requests"))?;
+        open.extend(listed.items);
+        releases.extend(listed.releases);
+    }
+    for command in releases {
+        // A new object for the same path replaces the request when it is reconciled.
+        let has_path = |object: &ConfigNamespace| namespace_path(&object.spec).is_ok_and(|path| path == command.path);
+        release_unless_found(context, client, &command, |object| {
+            refers_to(object, cluster) && has_path(object)
+        })
+        .await?;
     }
     for request in open {
         let uid = request.id.to_string();
@@ -159,28 +174,37 @@ async fn release_orphaned_namespaces(
         let Some(claim) = namespace.claim else {
             continue;
         };
-        let (kubernetes_namespace, name) = (&claim.kubernetes_namespace, &claim.name);
         // A new object with the same name takes over or releases the path when it is reconciled.
-        let object = ObjectRef::new(name).within(kubernetes_namespace);
-        let cached = context.stores().namespaces.get(&object);
-        if cached.is_some_and(|object| refers_to(&object, cluster)) {
-            continue;
-        }
-        let api = context.namespaced_api::<ConfigNamespace>(kubernetes_namespace);
-        let found = api.get_opt(name).await;
-        let found = found.map_err(Error::kubernetes("look for a ConfigNamespace"))?;
-        if found.is_some_and(|object| refers_to(&object, cluster)) {
-            continue;
-        }
         let path = namespace.path;
         let command = ReleaseNamespace { path, claim };
-        let response = client.release_namespace(&command).await;
-        let ReleaseNamespace { path, claim } = &command;
-        match classify_response(response, "release a namespace")? {
-            CommandResult::Accepted(_) => tracing::info!(%path, %claim, "released: its object is gone"),
-            CommandResult::Refused(reason, message) => {
-                tracing::warn!(%path, %claim, reason, message, "its object is gone, and it stays claimed");
-            }
+        release_unless_found(context, client, &command, |object| refers_to(object, cluster)).await?;
+    }
+    Ok(())
+}
+
+/// Sends `command`, unless a `ConfigNamespace` object with the name in its claim exists and satisfies `is_owner`.
+async fn release_unless_found(
+    context: &SharedContext,
+    client: &OperatorClient,
+    command: &ReleaseNamespace,
+    is_owner: impl Fn(&ConfigNamespace) -> bool,
+) -> Result<(), Error> {
+    let ReleaseNamespace { path, claim } = command;
+    let object = ObjectRef::new(&claim.name).within(&claim.kubernetes_namespace);
+    let cached = context.stores().namespaces.get(&object);
+    if cached.is_some_and(|object| is_owner(&object)) {
+        return Ok(());
+    }
+    let api = context.namespaced_api::<ConfigNamespace>(&claim.kubernetes_namespace);
+    let found = api.get_opt(&claim.name).await;
+    let found = found.map_err(Error::kubernetes("look for a ConfigNamespace"))?;
+    if found.is_some_and(|object| is_owner(&object)) {
+        return Ok(());
+    }
+    match classify_response(client.release_namespace(command).await, "release a namespace")? {
+        CommandResult::Accepted(_) => tracing::info!(%path, %claim, "released: its object is gone"),
+        CommandResult::Refused(reason, message) => {
+            tracing::warn!(%path, %claim, reason, message, "its object is gone, and it stays claimed");
         }
     }
     Ok(())

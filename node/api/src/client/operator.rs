@@ -162,17 +162,20 @@ impl OperatorClient {
 
     /// Lists references to all publish requests in `state`, fetching every page. Each page is linearizable.
     pub async fn list_publish_requests(&self, state: RequestState) -> Result<Vec<RequestReference>, ClientError> {
+        Ok(self.list_request_objects(state).await?.items)
+    }
+
+    /// Like [`Self::list_publish_requests`], with the requests of `ConfigNamespace` objects too, as one page.
+    pub async fn list_request_objects(&self, state: RequestState) -> Result<RequestPage, ClientError> {
         let first_page = format!("/internal/v1/publish-requests?state={state}&limit={REFERENCE_PAGE_SIZE}");
-        let mut path = first_page.clone();
-        let mut references = Vec::new();
-        loop {
-            let RequestPage { items, next } = self.get(path).await?;
-            references.extend(items);
-            match next {
-                Some(last) => path = format!("{first_page}&after={last}"),
-                None => return Ok(references),
-            }
+        let mut all: RequestPage = self.get(first_page.clone()).await?;
+        while let Some(last) = all.next {
+            let RequestPage { items, releases, next } = self.get(format!("{first_page}&after={last}")).await?;
+            all.items.extend(items);
+            all.releases.extend(releases);
+            all.next = next;
         }
+        Ok(all)
     }
 
     /// Relays a stamped review of a request. The stamp contains the decision.

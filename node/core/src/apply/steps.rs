@@ -12,6 +12,9 @@ use super::caller::Caller;
 use super::context::Context;
 use super::journal::{AuditEventBuilder, Journal};
 
+/// Audit comment on a withdrawal caused by the deletion of the request's Kubernetes object.
+pub(crate) const OBJECT_DELETED: &str = "object-deleted";
+
 pub(crate) fn new_step<V: StateView>(
     context: &Context<'_, V>,
     kind: StepKind,

@@ -165,7 +165,14 @@ pub async fn list_publish_requests(app: &App, ctx: &RequestContext) -> Result<Re
     app.read_barrier().await?;
     let page = app.read_blocking(move |view| view.list_requests_by_state(state, after.as_ref(), limit));
     let page = page.await?;
+    let version = app.reader.state().cluster_version();
+    let release = |request: &PublishRequest| {
+        let claim = request.releasable_claim(version)?.clone();
+        let path = request.namespace.clone();
+        Some(ReleaseNamespace { path, claim })
+    };
     reply::json(&RequestPage {
+        releases: page.items.iter().filter_map(release).collect(),
         items: page.items.into_iter().filter_map(object_reference).collect(),
         next: page.next,
     })

@@ -6,13 +6,13 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize
 use crate::apply::governance::rules;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
-use crate::ids::NamespacePath;
+use crate::ids::{NamespacePath, RequestId};
 use crate::loosening::Loosening;
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Actor;
 use crate::proposal::DeleteNamespace;
-use crate::state::{Change, StateView};
+use crate::state::{Change, Occupant, StateView};
 
 use super::put_namespace::check_revision;
 
@@ -31,7 +31,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
             owner: claim.to_string(),
         })?;
     }
-    check_deletable(context, &caller.actor, &lineage)?;
+    check_deletable(context, &caller.actor, &lineage, None)?;
     let groups = granting_groups(&caller.actor, Action::DeleteNamespace, &lineage);
     let mut journal = Journal::new(context);
     let event = AuditEventBuilder::new(AuditAction::NamespaceDeleted, caller.principal(), &command.path);
@@ -44,14 +44,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
 }
 
 /// Rejects the deletion of the first namespace of `lineage` if it is not empty, or if deleting it would loosen
-/// governance.
+/// governance. `withdrawn` is a request that the same log entry withdraws.
 pub(crate) fn check_deletable<V: StateView>(
     context: &Context<'_, V>,
     actor: &Actor,
     lineage: &Lineage,
+    withdrawn: Option<&RequestId>,
 ) -> ApplyResult<(), V> {
     let namespace = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
-    check_namespace_is_empty(context, actor, &namespace.path)?;
+    check_namespace_is_empty(context, actor, &namespace.path, withdrawn)?;
     Ok(check_deletion_is_not_loosening(context, namespace, lineage)?)
 }
 
@@ -85,13 +86,19 @@ fn check_namespace_is_empty<V: StateView>(
     context: &Context<'_, V>,
     actor: &Actor,
     path: &NamespacePath,
+    withdrawn: Option<&RequestId>,
 ) -> ApplyResult<(), V> {
     let descendants = context.view.namespaces_below(path).map_err(ApplyError::Storage)?;
     let occupant = match descendants.first() {
         Some(child) if context.can_read(actor, &child.path)? => Some(format!("the namespace {} below it", child.path)),
         Some(_) => Some("a namespace below it that you may not read".to_owned()),
         None => {
-            let occupant = context.view.occupant(path).map_err(ApplyError::Storage)?;
+            let mut occupant = context.view.occupant(path).map_err(ApplyError::Storage)?;
+            // A request is reported only if there is no key or draft.
+            if matches!(&occupant, Some(Occupant::Request(id)) if Some(id) == withdrawn) {
+                let open = context.view.open_requests_in(path).map_err(ApplyError::Storage)?;
+                occupant = open.into_iter().find(|id| Some(id) != withdrawn).map(Occupant::Request);
+            }
             occupant.map(|occupant| occupant.to_string())
         }
     };

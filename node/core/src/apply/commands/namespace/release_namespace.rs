@@ -1,43 +1,57 @@
-//! Releases the claim of a deleted `ConfigNamespace` object. Settings and values are kept, unless the namespace is
-//! empty and set to be deleted with its object.
+//! Releases the claim of a deleted `ConfigNamespace` object, and withdraws its open governance request. Settings and
+//! values are kept, unless the namespace is empty and set to be deleted with its object.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::governance::rules;
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::steps::{OBJECT_DELETED, withdraw_open_request};
 use crate::audit::AuditAction;
-use crate::ids::NamespacePath;
+use crate::ids::{NamespacePath, RequestId};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::{Actor, Principal};
 use crate::proposal::ReleaseNamespace;
+use crate::publish_request::PublishRequest;
 use crate::state::{Change, StateView};
 
 use super::delete_namespace::check_deletable;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNamespace) -> ApplyResult<StateUpdate, V> {
-    context.cluster()?;
+    let version = context.cluster()?.version;
     let path = &command.path;
     let outcome = Outcome::NamespaceReleased { path: path.clone() };
     let namespace = context.namespace(path)?.ok_or_else(|| Rejection::NamespaceNotFound {
         namespace: path.to_string(),
     })?;
-    match &namespace.claim {
-        None => return Ok(StateUpdate::unchanged(outcome)),
-        Some(claim) if *claim != command.claim => Err(Rejection::PathClaimed {
+    let mut journal = Journal::new(context);
+    let last_request = namespace.governance_request.as_ref().map(|id| context.load_request(id));
+    let is_own = |request: &PublishRequest| request.releasable_claim(version) == Some(&command.claim);
+    let mut withdrawn = last_request.transpose()?.filter(is_own);
+    if let Some(request) = &mut withdrawn {
+        withdraw_open_request(context, &mut journal, None, Some(OBJECT_DELETED), request);
+    }
+    match (&namespace.claim, &withdrawn) {
+        (None, None) => return Ok(StateUpdate::unchanged(outcome)),
+        // The object's claim was still waiting for approval.
+        (None, Some(_)) => {}
+        (Some(claim), _) if *claim == command.claim => journal.put(Change::DeleteClaim {
+            kubernetes_namespace: claim.kubernetes_namespace.clone(),
+            name: claim.name.clone(),
+        }),
+        (Some(_), Some(_)) => return Ok(journal.finish(outcome)),
+        (Some(claim), None) => Err(Rejection::PathClaimed {
             path: path.clone(),
             owner: claim.to_string(),
         })?,
-        Some(_) => {}
     }
-    let mut journal = Journal::new(context);
-    journal.put(Change::DeleteClaim {
-        kubernetes_namespace: command.claim.kubernetes_namespace.clone(),
-        name: command.claim.name.clone(),
-    });
-    if namespace.settings.governance.goes_with_object && is_deletable(context, path)? {
+    let withdrawn = withdrawn.as_ref().map(|request| &request.id);
+    if namespace.settings.governance.goes_with_object && is_deletable(context, path, withdrawn)? {
         journal.put(Change::DeleteNamespace(path.clone()));
         let event = AuditEventBuilder::new(AuditAction::NamespaceDeleted, &Principal::operator(), path);
         journal.record_event(event.change(rules::deletion_audit_change(&namespace.settings)));
+        return Ok(journal.finish(outcome));
+    }
+    if namespace.claim.is_none() {
         return Ok(journal.finish(outcome));
     }
     // Leave `updated_at` alone: it records when the settings last changed, and the next stamp must be later than that.
@@ -53,8 +67,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
 }
 
 /// Returns whether deleting the namespace would lose no data and loosen no governance.
-fn is_deletable<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> ApplyResult<bool, V> {
-    match check_deletable(context, &Actor::new(Principal::operator()), &context.lineage(path)?) {
+fn is_deletable<V: StateView>(
+    context: &Context<'_, V>,
+    path: &NamespacePath,
+    withdrawn: Option<&RequestId>,
+) -> ApplyResult<bool, V> {
+    let operator = Actor::new(Principal::operator());
+    match check_deletable(context, &operator, &context.lineage(path)?, withdrawn) {
         Ok(()) => Ok(!path.is_root()),
         Err(ApplyError::Rejected(_)) => Ok(false),
         Err(fault @ ApplyError::Storage(_)) => Err(fault),

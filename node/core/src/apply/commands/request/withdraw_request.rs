@@ -4,16 +4,13 @@ use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, check_digest_matches, check_length, invalid_field, invalid_stamp};
 use crate::apply::journal::Journal;
-use crate::apply::steps::withdraw_open_request;
+use crate::apply::steps::{OBJECT_DELETED, withdraw_open_request};
 use crate::apply::workflow::review::verify_review_stamp;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::{AuthenticatedReview, WithdrawCause, WithdrawRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
-
-/// Audit comment on a withdrawal caused by the deletion of the `PublishRequest` object.
-const OBJECT_DELETED: &str = "object-deleted";
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRequest) -> ApplyResult<StateUpdate, V> {
     let mut request = context.load_request(&command.request_id)?;
