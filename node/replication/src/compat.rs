@@ -15,7 +15,22 @@ pub(crate) mod membership {
     };
 }
 pub(crate) mod progress {
+    use std::collections::BTreeSet;
+    use std::time::Duration;
+
+    use openraft::{RaftMetrics, RaftTypeConfig};
+
+    use crate::NodeId;
     pub use crate::progress::time_since_last_response as heard_ago;
+
+    pub fn has_quorum<C: RaftTypeConfig<NodeId = NodeId>>(
+        metrics: &RaftMetrics<C>,
+        voters: &BTreeSet<NodeId>,
+        window: Duration,
+    ) -> bool {
+        let has_responded = |id: NodeId| id == metrics.id || heard_ago(metrics, id).is_some_and(|ago| ago <= window);
+        voters.iter().filter(|id| has_responded(**id)).count() > voters.len() / 2
+    }
 }
 pub(crate) mod settings {
     pub use crate::settings::{RaftTiming as Pace, raft_config as config};

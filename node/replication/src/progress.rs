@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use openraft::alias::InstantOf;
+use openraft::type_config::TypeConfigExt as _;
 use openraft::{Instant as _, RaftMetrics, RaftTypeConfig};
 
 use crate::NodeId;
@@ -27,13 +29,29 @@ pub fn matched_index<C: RaftTypeConfig<NodeId = NodeId>>(metrics: &RaftMetrics<C
     replication.get(&id)?.as_ref().map(|log_id| log_id.index)
 }
 
-/// Returns true if a majority of `voters` responded to this leader within the last `window`.
-pub fn has_quorum<C: RaftTypeConfig<NodeId = NodeId>>(
-    metrics: &RaftMetrics<C>,
-    voters: &BTreeSet<NodeId>,
-    window: Duration,
-) -> bool {
-    let has_responded =
-        |id: NodeId| id == metrics.id || time_since_last_response(metrics, id).is_some_and(|ago| ago <= window);
-    voters.iter().filter(|id| has_responded(**id)).count() > voters.len() / 2
+/// Asks which members could store an entry now. A member whose disk hangs still responds to heartbeats, and an earlier
+/// response may come from one that has just died. Trigger a heartbeat after starting a probe.
+pub struct Probe<C: RaftTypeConfig> {
+    started: InstantOf<C>,
+    last_log_index: Option<u64>,
+}
+
+impl<C: RaftTypeConfig<NodeId = NodeId>> Probe<C> {
+    pub fn start(metrics: &RaftMetrics<C>) -> Self {
+        Self {
+            started: C::now(),
+            last_log_index: metrics.last_log_index,
+        }
+    }
+
+    /// Returns true if member `id` has responded since the start, and has stored the leader's log of that time.
+    pub fn has_passed(&self, metrics: &RaftMetrics<C>, id: NodeId) -> bool {
+        let waited = self.started.elapsed();
+        let has_responded = id == metrics.id || time_since_last_response(metrics, id).is_some_and(|ago| ago <= waited);
+        has_responded && matched_index(metrics, id) >= self.last_log_index
+    }
+
+    pub fn has_quorum(&self, metrics: &RaftMetrics<C>, voters: &BTreeSet<NodeId>) -> bool {
+        voters.iter().filter(|id| self.has_passed(metrics, **id)).count() > voters.len() / 2
+    }
 }

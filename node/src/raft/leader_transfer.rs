@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use confman_replication::progress::{matched_index, time_since_last_response};
+use confman_replication::progress::{Probe, matched_index, time_since_last_response};
 use confman_store::types::NodeId;
 use confman_store::{StoreStats, TypeConfig};
 use openraft::RaftMetrics;
@@ -42,26 +42,22 @@ pub async fn transfer_leadership(raft: &Raft, is_eligible: impl Fn(NodeId) -> bo
 /// Returns the best eligible voter that still responds.
 pub(crate) async fn find_successor(raft: &Raft, is_eligible: impl Fn(NodeId) -> bool) -> Option<NodeId> {
     let preferred = best_successor(raft, &is_eligible)?;
-    if responds_to_heartbeat(raft, preferred).await {
+    if passes_probe(raft, preferred).await {
         return Some(preferred);
     }
     // That wait outlasted the liveness window, so any candidate has responded meanwhile.
     best_successor(raft, |id| id != preferred && is_eligible(id))
 }
 
-/// Waits until voter `id` acknowledges a message sent after this call, since an earlier response may come from a node
-/// that has just died. This node accepts writes meanwhile.
-pub(crate) async fn responds_to_heartbeat(raft: &Raft, id: NodeId) -> bool {
-    let started = Instant::now();
+/// Waits until voter `id` passes a [`Probe`]. This node accepts writes meanwhile.
+pub(crate) async fn passes_probe(raft: &Raft, id: NodeId) -> bool {
+    let probe = Probe::start(&raft.metrics().borrow_watched());
     // openraft skips the heartbeat if it has just sent one, so allow for the next regular one.
     let timeout = LIVENESS_WINDOW.max(Duration::from_millis(2 * raft.config().heartbeat_interval));
     if raft.trigger().heartbeat().await.is_err() {
         return false;
     }
-    let has_responded = move |metrics: &RaftMetrics<TypeConfig>| {
-        let waited = started.elapsed();
-        time_since_last_response(metrics, id).is_some_and(|ago| ago <= waited)
-    };
+    let has_responded = move |metrics: &RaftMetrics<TypeConfig>| probe.has_passed(metrics, id);
     let wait = raft.wait(Some(timeout));
     wait.metrics(has_responded, "a response of the successor").await.is_ok()
 }
@@ -81,9 +77,7 @@ pub async fn transfer_leadership_to(raft: &Raft, successor: NodeId) -> Option<No
         if leads {
             // A transfer expires after an election timeout, and this node may then be elected again. Another attempt
             // refuses writes for as long, so it needs a successor that is still there.
-            if std::mem::replace(&mut term, current_term) != current_term
-                && !responds_to_heartbeat(raft, successor).await
-            {
+            if std::mem::replace(&mut term, current_term) != current_term && !passes_probe(raft, successor).await {
                 break;
             }
             if let Err(error) = raft.trigger().transfer_leader(successor).await {

@@ -22,7 +22,7 @@ use confman_replication::leader::leader_retry_delay;
 use confman_replication::membership::{
     self as plan, CHANGE_TIMEOUT, JoinDecision, MembershipAction, QUORUM_TIMEOUT, RemovalPlan, VolumeInfo,
 };
-use confman_replication::progress::has_quorum;
+use confman_replication::progress::Probe;
 use confman_store::types::{LogId, NodeId};
 use confman_store::{Member, StateReader, TypeConfig};
 use openraft::async_runtime::WatchReceiver as _;
@@ -202,9 +202,9 @@ impl MembershipManager {
         if !view.voters().contains(&to) {
             return Err(MembershipError::NotFound(to));
         }
-        // A transfer cannot be cancelled, and writes stop until it completes, so check the target first.
+        // Writes stop until a transfer completes or expires, so check the target first.
         let raft = &self.inner.raft;
-        if !(leader_transfer::responds_to_heartbeat(raft, to).await && leader_transfer::can_lead(raft, to)) {
+        if !(leader_transfer::passes_probe(raft, to).await && leader_transfer::can_lead(raft, to)) {
             let detail = format!("node {to} does not answer, or lacks entries; the leadership stays");
             return Err(MembershipError::Refused(detail));
         }
@@ -224,15 +224,14 @@ impl MembershipManager {
         new_leader.ok_or_else(incomplete_transfer_error)
     }
 
-    /// Rejects a change that could never complete, because no majority of the new `voters` responds. Sends a fresh
-    /// heartbeat, since an earlier response may come from a node that has just died.
+    /// Rejects a change that could never complete, because no majority of the new `voters` stores entries.
     async fn check_quorum(&self, voters: &BTreeSet<NodeId>) -> Result<(), MembershipError> {
         let raft = &self.inner.raft;
-        let sent_at = Instant::now();
+        let probe = Probe::start(&raft.metrics().borrow_watched());
         let stopped = |error: Fatal<TypeConfig>| MembershipError::Unknown(error.to_string());
         raft.trigger().heartbeat().await.map_err(stopped)?;
         let voters = voters.clone();
-        let majority = move |metrics: &RaftMetrics<TypeConfig>| has_quorum(metrics, &voters, sent_at.elapsed());
+        let majority = move |metrics: &RaftMetrics<TypeConfig>| probe.has_quorum(metrics, &voters);
         let reached = raft
             .wait(Some(QUORUM_TIMEOUT))
             .metrics(majority, "a majority of the new voters")

@@ -29,7 +29,8 @@ const IDLE_WINDOW: Duration = Duration::from_secs(3);
 /// Timeout for opening a stream, which includes connecting and the TLS handshake.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(3);
 /// A heartbeat is abandoned after this many heartbeat intervals. openraft sends the next one only after that, and a
-/// follower whose disk delays its response starts an election after five and a half at the earliest.
+/// follower starts an election after five and a half at the earliest. Before 0.4.0, a follower responds only once its
+/// disk has synced.
 const HEARTBEAT_TIMEOUT_INTERVALS: u32 = 3;
 const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
 
@@ -85,7 +86,7 @@ impl PeerNetwork {
             tracker.record_request(&request);
             Frame::new(wire::encode_append_request(&request))
         });
-        let incoming = with_timeout(SETUP_TIMEOUT, append.append(outgoing.boxed())).await;
+        let incoming = with_timeout(SETUP_TIMEOUT, append.append(outgoing)).await;
         let incoming = incoming.inspect_err(|error| health.record_failure(error))?.into_inner();
         Ok(response_stream(incoming, progress))
     }

@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use confman_api::cluster::TransferBody;
+use confman_api::cluster::{MembershipBody, TransferBody};
 use confman_launcher::processes::Process;
 use confman_launcher::wait::eventually;
 use futures::future::join_all;
@@ -107,6 +107,35 @@ async fn follower_with_hung_disk_is_unready_despite_leader_change() {
     disk.release().await;
     cluster.wait_ready(hung).await;
     wait_written(&cluster, hung, "colour", "green").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn follower_with_hung_disk_counts_neither_for_a_new_quorum_nor_as_successor() {
+    let mut cluster = crate::catch_up::cluster(Settings::nodes(3).fast_elections()).await;
+    let leader = cluster.leader().await;
+    let (healthy, hung) = ((leader + 1) % 3, (leader + 2) % 3);
+    let healthy_id = cluster.status(healthy).await.expect("the status is served").node_id;
+    let hung_id = cluster.status(hung).await.expect("the status is served").node_id;
+    let disk = HungDisk::attach(&mut cluster, hung).await;
+    wait_written(&cluster, leader, "colour", "blue").await;
+
+    // The node still responds to heartbeats.
+    let client = cluster.operator_client(leader);
+    let removal = MembershipBody {
+        add: None,
+        remove: Some(healthy_id),
+    };
+    let refused = client.change_membership(&removal).await.expect_err("a refusal");
+    assert!(refused.to_string().contains("would lose quorum"), "{refused}");
+    let refused = client.transfer_leader(&TransferBody { to: Some(hung_id) }).await;
+    let refused = refused.expect_err("a refusal");
+    assert!(refused.to_string().contains("the leadership stays"), "{refused}");
+    wait_written(&cluster, leader, "colour", "green").await;
+
+    disk.release().await;
+    cluster.wait_ready(hung).await;
+    let removed = client.change_membership(&removal).await;
+    removed.expect("the same change has a quorum now");
 }
 
 #[tokio::test(flavor = "multi_thread")]

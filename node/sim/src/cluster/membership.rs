@@ -6,12 +6,12 @@ use confman_replication::membership::{
     self as plan, CHANGE_TIMEOUT, JoinDecision, MembershipAction, QUORUM_TIMEOUT, RECONCILE_INTERVAL, RemovalPlan,
     ReplacementAction,
 };
-use confman_replication::progress::has_quorum;
+use confman_replication::progress::Probe;
 use openraft::{ChangeMembers, RaftMetrics};
 
 use crate::cluster::{Cluster, Process};
 use crate::model::{LogId, Member, NodeId, TypeConfig};
-use crate::runtime::{now, sleep, timeout};
+use crate::runtime::{sleep, timeout};
 
 type View = plan::ObservedMembership<LogId>;
 
@@ -89,10 +89,13 @@ fn observe(process: &Process) -> Option<View> {
     plan::observe(&process.metrics(), |member| member.address.clone())
 }
 
-/// Changes the voters if a majority of the new set responds to a heartbeat.
+/// Changes the voters if a majority of the new set passes a probe.
 async fn change_voters(process: &Process, view: &View, voters: BTreeSet<NodeId>) -> bool {
-    let (started, wait) = (now(), process.raft.wait(Some(QUORUM_TIMEOUT)));
-    let quorum = |metrics: &RaftMetrics<TypeConfig>| has_quorum(metrics, &voters, now() - started);
+    let (probe, wait) = (
+        Probe::start(&process.metrics()),
+        process.raft.wait(Some(QUORUM_TIMEOUT)),
+    );
+    let quorum = |metrics: &RaftMetrics<TypeConfig>| probe.has_quorum(metrics, &voters);
     let has_responded =
         process.raft.trigger().heartbeat().await.is_ok() && wait.metrics(quorum, "a quorum").await.is_ok();
     has_responded && submit(process, view, ChangeMembers::ReplaceAllVoters(voters)).await
