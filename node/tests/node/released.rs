@@ -231,7 +231,9 @@ async fn dev_mode_opens_released_volume() {
         let node = started.expect("the node starts");
         let cluster = node.app().reader.state().cluster().expect("the recorded cluster");
         assert_eq!(cluster.cluster_id.as_str(), CLUSTER_ID);
-        assert_eq!(cluster.initial_version, None);
+        // Recorded from cluster version 3 on, and not raised by an upgrade.
+        let created_at = Some(recording.release.cluster_version).filter(|version| *version >= 3);
+        assert_eq!(cluster.initial_version, created_at);
         node.stop().await;
     }
 }

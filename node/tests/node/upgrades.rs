@@ -170,7 +170,8 @@ async fn previous_release_accepts_change_sets_after_version_raise() {
     });
     let mut cluster = ready.await;
     let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
-    let governance = json!({"inherit": true, "workflow": {"requireApproval": true, "minApprovers": 1}});
+    // A cluster created at version 3 would refuse the writer's changes of `/` if this namespace inherited them.
+    let governance = json!({"inherit": false, "workflow": {"requireApproval": true, "minApprovers": 1}});
     ada.put_namespace("/db", governance).await;
     let writer = BackgroundWriter::start(&cluster);
     let set =

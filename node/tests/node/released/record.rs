@@ -227,7 +227,7 @@ async fn record_released_data() {
     write_stamped_requests(&cluster).await;
     write("open-request", &write_http_requests(&cluster, &people).await);
     if release.cluster_version >= 2 {
-        let requests = version_two::record(&cluster, &people).await;
+        let requests = version_two::record(&cluster, &people, release).await;
         write(version_two::REQUESTS_FILE, &requests.to_string());
     }
     let mut extra_paths = Vec::new();

@@ -1,8 +1,9 @@
-//! Additional data recorded for releases at cluster version 3 or later: approver rules, comments, drafts of deletions,
-//! and the evidence of a pull request.
+//! Additional data recorded for releases at cluster version 3 or later: protected inherited values, approver rules,
+//! comments, drafts of deletions, and the evidence of a pull request.
 
 use std::path::Path;
 
+use confman_api::problem::ProblemType;
 use confman_core::identity::Identity;
 use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
@@ -40,6 +41,7 @@ fn subject(name: &str) -> String {
 pub(super) async fn record(cluster: &Cluster, people: &DevUsers, github: &Github) -> Value {
     let team = Team::new(cluster, people);
     record_pull_request(cluster, &team, github).await;
+    record_hierarchy(cluster, &team).await;
 
     let rule = json!({"keys": ["db.*"], "subjects": [subject("ada")], "count": 1});
     create(
@@ -69,6 +71,23 @@ pub(super) async fn record(cluster: &Cluster, people: &DevUsers, github: &Github
     json!({"id": request["id"], "digest": request["digest"]})
 }
 
+/// Creates an unreviewed parent whose changes need the review of its protected child, which also makes a key secret.
+async fn record_hierarchy(cluster: &Cluster, team: &Team) {
+    create(cluster, "/env", json!({"governance": {}})).await;
+    let schema = json!({"properties": {"timeout": {"maximum": 60}, "token": {"x-confman-encrypted": true}}});
+    let governance = json!({"workflow": {}, "schema": {"inline": schema.to_string()}});
+    create(cluster, "/env/prod", json!({"governance": governance})).await;
+    let changes = json!([{"key": "timeout", "value": 30}, {"key": "region", "value": "eu"},
+        {"key": "token", "value": "secret"}]);
+    team.submit_and_approve(json!({"namespace": "/env", "changes": changes}))
+        .await;
+    let changes = json!([{"key": "timeout", "value": 3}, {"key": "region", "value": "us"}]);
+    team.submit_and_approve(json!({"namespace": "/env/prod", "changes": changes}))
+        .await;
+    let marked = team.ada.patch("/config/env/region:meta", json!({"final": true})).await;
+    team.approve_governance(marked).await;
+}
+
 /// Publishes a machine's request through a pull request that Bob approved.
 async fn record_pull_request(cluster: &Cluster, team: &Team, github: &Github) {
     github.state.lock().repositories.push(Repository::new(1));
@@ -91,10 +110,13 @@ async fn record_pull_request(cluster: &Cluster, team: &Team, github: &Github) {
     .await;
 }
 
-/// Checks that the recorded rule still binds new requests, and completes the one that waits for it.
+/// Checks that the recorded rules still bind new changes, and completes the request that waits for one.
 pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     let request: Value = serde_json::from_str(&recording.read(REQUEST_FILE)).expect("JSON");
     let team = Team::new(cluster, &recording.people());
+    let inherited = cluster.api(0).put("/config/env/colour", "blue").await;
+    inherited.assert_problem(ProblemType::ApprovalRequired);
+
     let comments = format!("{}/comments", request_path(&request));
     let added = team.bob.post(&comments, json!({"comment": "Thanks."})).await;
     assert_eq!(added.json()["id"], 3, "{}", added.text);
@@ -111,7 +133,7 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
         .await;
     let mut found = Vec::new();
     for id in published.item_fields("id") {
-        found.push(team.read(&json!({"id": id})).await["pullRequests"]["items"][0]["approvers"].take());
+        found.push(team.read(&json!({"id": id})).await["pullRequests"]["items"][0]["approvers"].clone());
     }
     assert!(found.contains(&json!([subject("bob")])), "{found:?}");
 }

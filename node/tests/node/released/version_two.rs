@@ -6,8 +6,8 @@ use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::Recording;
 use super::record::{create, send};
+use super::{Recording, Release};
 use crate::bodies::request_path;
 use crate::cluster::Cluster;
 use crate::http::{ApiClient, HttpResponse};
@@ -57,13 +57,15 @@ impl Team {
 }
 
 /// Creates the version 2 data and returns its requests, keyed by purpose.
-pub(super) async fn record(cluster: &Cluster, people: &DevUsers) -> Value {
+pub(super) async fn record(cluster: &Cluster, people: &DevUsers, release: Release) -> Value {
     // An undo window lasts at most a week. Log time never goes back, so a window opened in the future stays open in
     // tests.
     let year = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).year();
     assert!(year >= 2090, "record under faketime, as e2e/testdata/README.md shows");
     let team = Team::new(cluster, people);
-    write_hierarchy(cluster, &team).await;
+    if release.cluster_version == 2 {
+        write_hierarchy(cluster, &team).await;
+    }
 
     create(cluster, "/shop", json!({"governance": {"workflow": {}}})).await;
     let changes = json!([{"key": "host", "value": "db-1"}, {"key": "port", "value": 5432},
@@ -148,8 +150,10 @@ pub(super) async fn finish(recording: &Recording, cluster: &Cluster) {
     assert_eq!(scheduled["review"]["waiting"]["reason"], "Scheduled");
 
     // After an upgrade, the parent does not need its child's review, and the existing violation blocks no writes.
-    let written = cluster.api(0).put("/config/env/colour", "blue").await;
-    written.assert_status(200);
+    if recording.release.cluster_version == 2 {
+        let written = cluster.api(0).put("/config/env/colour", "blue").await;
+        written.assert_status(200);
+    }
 
     for (key, expected) in [
         ("shop/host", Some(json!("db-1"))),
