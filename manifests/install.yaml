@@ -595,7 +595,7 @@ spec:
                     values:
                       description: |-
                         Whether messages about requests include old and new values; secrets are never included. Needs cluster version 3.
-                        Default: true in a cluster created at cluster version 3, false in an upgraded one.
+                        Default: true in a cluster created at cluster version 3 or later, false in an upgraded one.
                       nullable: true
                       type: boolean
                   required:
@@ -695,7 +695,7 @@ spec:
                     description: |-
                       Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
                       binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
-                      in a cluster created at cluster version 3 and false in an upgraded one.
+                      in a cluster created at cluster version 3 or later, and false in an upgraded one.
                     nullable: true
                     type: boolean
                   publish:
@@ -2550,7 +2550,7 @@ spec:
                         description: |-
                           Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
                           binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
-                          in a cluster created at cluster version 3 and false in an upgraded one.
+                          in a cluster created at cluster version 3 or later, and false in an upgraded one.
                         nullable: true
                         type: boolean
                       publish:

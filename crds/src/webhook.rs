@@ -43,7 +43,7 @@ pub struct Webhook {
     ))]
     pub headers: BTreeMap<String, String>,
     /// Whether messages about requests include old and new values; secrets are never included. Needs cluster version 3.
-    /// Default: true in a cluster created at cluster version 3, false in an upgraded one.
+    /// Default: true in a cluster created at cluster version 3 or later, false in an upgraded one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values: Option<bool>,
 }

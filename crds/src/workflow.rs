@@ -50,7 +50,7 @@ pub struct Workflow {
     pub max_undo_window: Option<String>,
     /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
     /// binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
-    /// in a cluster created at cluster version 3 and false in an upgraded one.
+    /// in a cluster created at cluster version 3 or later, and false in an upgraded one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
     /// Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,

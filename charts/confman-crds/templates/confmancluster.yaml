@@ -258,7 +258,7 @@ spec:
                         description: |-
                           Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. `true` also
                           binds its descendants, and turning it off needs approval. Needs cluster version 3. Default: inherited, else true
-                          in a cluster created at cluster version 3 and false in an upgraded one.
+                          in a cluster created at cluster version 3 or later, and false in an upgraded one.
                         nullable: true
                         type: boolean
                       publish:

@@ -13,13 +13,13 @@ use std::time::Duration;
 use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::delegation::Delegations;
 use confman_core::ids::ClusterId;
 use confman_core::namespace::Workflow;
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, InitialiseCluster};
 use confman_store::Member;
+use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use openraft::errors::{InitializeError, RaftError};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -209,7 +209,7 @@ async fn bootstrap(node: &Node, cluster_id: ClusterId, users: &DevUsers) -> anyh
         stamp_key: None,
         identity: users.identity().with_defaults(),
         delegations: Delegations::default(),
-        initial_version: Some(EFFECTIVE_VIEWS_VERSION),
+        initial_version: Some(SUPPORTED_CLUSTER_VERSION),
     });
     let origin = WriteOrigin {
         credential: Credential::Courier,

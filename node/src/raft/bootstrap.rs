@@ -131,7 +131,7 @@ impl Bootstrap {
             if version > FIRST_VERSION {
                 body.identity = body.identity.with_defaults();
             }
-            initial_version = (version >= EFFECTIVE_VIEWS_VERSION).then_some(EFFECTIVE_VIEWS_VERSION);
+            initial_version = (version >= EFFECTIVE_VIEWS_VERSION).then_some(version);
             let needed = body
                 .identity
                 .min_cluster_version()

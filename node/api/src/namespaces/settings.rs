@@ -120,7 +120,7 @@ pub struct WorkflowSchema {
     #[schema(pattern = "^([0-9]+[dhms])+$", example = "1d")]
     max_undo_window: Option<String>,
     /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. Default: inherited,
-    /// else true in a cluster created at cluster version 3 and false in an upgraded one.
+    /// else true in a cluster created at cluster version 3 or later, and false in an upgraded one.
     protect_inherited: Option<bool>,
     /// Approver rules: at most 32. Every rule that matches a changed key applies, as do those of the ancestors.
     #[schema(required = false)]
@@ -235,6 +235,6 @@ pub struct WebhookTargetSchema {
     #[schema(required = false)]
     headers: BTreeMap<String, String>,
     /// Whether messages about requests include old and new values; secrets are never included. Default: true in a
-    /// cluster created at cluster version 3, false in an upgraded one.
+    /// cluster created at cluster version 3 or later, false in an upgraded one.
     values: Option<bool>,
 }
