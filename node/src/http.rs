@@ -17,6 +17,7 @@ use std::time::Instant;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
 use confman_core::causes::with_causes;
+use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
 use confman_core::principal::Principal;
@@ -46,7 +47,7 @@ use crate::tasks::backup::Backups;
 use crate::tasks::rotation::RotationTracker;
 use crate::tasks::watch::Feed;
 use crate::telemetry::metrics::Metrics;
-use crate::validate::Validator;
+use crate::validate::{Gate, Validator};
 
 /// The node's components and limits, shared by all handlers. The `#[doc(hidden)]` fields keep their released names for
 /// compatibility; use their accessor methods instead.
@@ -251,6 +252,27 @@ impl App {
         let state = self.reader.state().clone();
         let result = run_blocking(move || state.read(read)).await?;
         result.map_err(|error| storage_problem(&error))
+    }
+
+    /// Like [`Self::read_blocking`], for a response that has values.
+    pub(crate) async fn read_values<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Gate<'_, '_>) -> Result<T, confman_store::ReadError> + Send + 'static,
+    ) -> Result<T, Problem> {
+        let validator = self.validator().clone();
+        self.read_blocking(move |view| read(&Gate::new(view, &validator))).await
+    }
+
+    /// Returns the cache key of a rendered view with entity tag `etag`, without cursor inputs or compression.
+    pub(crate) fn view_key(&self, etag: Digest) -> ViewKey {
+        let validator = self.validator();
+        ViewKey {
+            etag,
+            cursor_inputs: None,
+            sealing_keys_digest: validator.secrets().fingerprint(),
+            schemas_fingerprint: validator.schemas_fingerprint(&self.reader.state().namespaces()),
+            accepts_gzip: false,
+        }
     }
 }
 

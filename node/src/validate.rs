@@ -4,12 +4,15 @@
 //! attaches a `Verdict` that records the result and the revisions it was based on. The state machine compares those
 //! revisions when it applies the command, and does not accept an outdated verdict.
 //!
-//! Handlers also use the validator for dry runs, warnings and schema lookups.
+//! Handlers also use the validator for dry runs, warnings and schema lookups, and its `Gate` to tell which values are
+//! secret.
 
 mod active_schemas;
+mod gate;
 mod namespaces;
 mod plain_secrets;
 mod schemas;
+mod secret_schemas;
 mod spec;
 mod spring_overrides;
 #[cfg(test)]
@@ -39,8 +42,10 @@ use confman_store::{ReadError, SnapshotView, StateReader};
 use parking_lot::RwLock;
 
 use self::active_schemas::ActiveSchemaCache;
+pub(crate) use self::gate::{Gate, MaskedRequest, is_withheld_from_projection};
 pub use self::namespaces::SchemaImpact;
 pub use self::schemas::{compile_with_references, own_schema_text};
+use self::secret_schemas::SecretSchemaCache;
 use self::spec::{http_reviewer, reject_plain_secrets};
 use self::verdict::validates_effective_views;
 use self::violations::ValidationPurpose;
@@ -89,6 +94,7 @@ pub struct Validator {
     may_block: bool,
     memory: MemoryBudget,
     active_schemas: Arc<RwLock<ActiveSchemaCache>>,
+    secret_schemas: Arc<SecretSchemaCache>,
 }
 
 impl Validator {
@@ -105,6 +111,7 @@ impl Validator {
             may_block: true,
             memory,
             active_schemas: Arc::new(RwLock::new(ActiveSchemaCache::new(memory.schema_cache_bytes() / 4))),
+            secret_schemas: Arc::default(),
         }
     }
 

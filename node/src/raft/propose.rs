@@ -132,6 +132,10 @@ impl Proposer {
         }
     }
 
+    pub(crate) fn validator(&self) -> &Validator {
+        self.inner.checks.validator()
+    }
+
     pub(crate) fn writes_in_flight(&self) -> u64 {
         limits::PENDING_WRITES
             .value

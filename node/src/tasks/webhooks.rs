@@ -211,7 +211,9 @@ impl WebhookDispatcher {
         let target = outbox
             .find_target(delivery)
             .ok_or(PrepareError::Failed(FailureCause::TargetRemoved))?;
-        let details = outbox.load_event_details(delivery)?;
+        let (reader, pending) = (outbox.clone(), delivery.clone());
+        let details = tokio::task::spawn_blocking(move || reader.load_event_details(&pending)).await;
+        let details = details.map_err(|_| OutboxError::Stopping)??;
         let dir = self.inner.secrets_dir.as_deref();
         let loaded = WebhookSecrets::load(dir, &target.secret, &delivery.namespace).await;
         let usable = loaded.and_then(|secrets| match target.format {

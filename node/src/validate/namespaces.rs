@@ -87,6 +87,7 @@ impl Validator {
     ) -> Result<Vec<Violation>, ValidationError> {
         let layers = validated_layers(view, path)?;
         let mut violations = schema_set.violations(ViewObject::new(self, view).load(layers.iter())?);
+        self.mask_violations(view, &layers, schema_set, &mut violations)?;
         let remaining = MAX_VIOLATIONS.saturating_sub(violations.len());
         let plain = plain_secrets::find(view, &layers, schema_set)?;
         violations.extend(plain.iter().take(remaining).map(PlainSecret::to_violation));
@@ -126,11 +127,14 @@ impl Validator {
         {
             return Ok(());
         }
-        let schema_set = self.schema_set_in(view, &parent.path)?;
-        self.defer_if(schema_set.has_secrets())?;
-        let layers = inheritance_layers(view.namespaces(), &parent.path);
-        if let Some((owner, key)) =
-            plain_secrets::find_unprotected(view, &layers, &schema_set, KeyRules::is_masked)?.first()
+        let (layers, mut exposed) = (inheritance_layers(view.namespaces(), &parent.path), Vec::new());
+        for owner in &layers {
+            let schemas = self.secret_schemas(view, owner)?;
+            self.defer_if(!schemas.is_empty())?;
+            let keys = plain_secrets::find_unprotected(view, &layers, owner, &schemas, KeyRules::is_masked)?;
+            exposed.extend(keys.into_iter().map(|key| (owner, key)));
+        }
+        if let Some((owner, key)) = exposed.first()
             && let Ok(Outcome::NamespaceDeclared { .. }) = self.dry_run(view, command.clone())?
         {
             Err(Rejection::LooseningNeedsApproval {

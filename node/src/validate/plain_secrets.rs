@@ -53,25 +53,27 @@ impl PlainSecret {
     }
 }
 
-/// Finds the effective values whose key rules match `filter`, but that are stored without the protection those rules
-/// require.
+/// Finds the keys that `owner` contributes to the view over `layers` whose rules match `filter`, but whose values are
+/// stored without the protection that those rules require.
 pub(super) fn find_unprotected(
     state: &SnapshotView<'_>,
     layers: &[NamespacePath],
+    owner: &NamespacePath,
     schema_set: &SchemaSet,
     filter: fn(&KeyRules) -> bool,
-) -> Result<Vec<(NamespacePath, ConfigKey)>, ReadError> {
+) -> Result<Vec<ConfigKey>, ReadError> {
     let mut found = Vec::new();
-    for owner in layers.iter().filter(|_| schema_set.has_secrets()) {
-        for key in state.live_keys(owner, "", super::MAX_KEYS)? {
-            let rules = schema_set.key_rules(key.as_str());
-            if filter(&rules)
-                && let Some(effective) = state.effective_version(layers, &key)?
-                && effective.namespace == *owner
-                && effective.value.is_some_and(|value| !rules.is_protected(&value))
-            {
-                found.push((effective.namespace, key));
-            }
+    if !schema_set.has_secrets() {
+        return Ok(found);
+    }
+    for key in state.live_keys(owner, "", super::MAX_KEYS)? {
+        let rules = schema_set.key_rules(key.as_str());
+        if filter(&rules)
+            && let Some(effective) = state.effective_version(layers, &key)?
+            && effective.namespace == *owner
+            && effective.value.is_some_and(|value| !rules.is_protected(&value))
+        {
+            found.push(key);
         }
     }
     Ok(found)
@@ -83,7 +85,11 @@ pub(super) fn find(
     layers: &[NamespacePath],
     schema_set: &SchemaSet,
 ) -> Result<Vec<PlainSecret>, ReadError> {
-    let found = find_unprotected(state, layers, schema_set, |rules| rules.encrypted)?;
+    let mut found = Vec::new();
+    for owner in layers {
+        let keys = find_unprotected(state, layers, owner, schema_set, |rules| rules.encrypted)?;
+        found.extend(keys.into_iter().map(|key| (owner.clone(), key)));
+    }
     let described = found.into_iter().take(Warning::MAX_LISTED).map(|(owner, key)| {
         let history = state.list_versions(&owner, &key, None, MAX_VERSIONS)?.items.into_iter();
         let plain = history.rev().filter(|it| it.value.as_ref().is_some_and(is_plain_text));

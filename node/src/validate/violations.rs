@@ -103,6 +103,11 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             if is_shared {
                 without_overrides.entry(set).or_insert_with(|| violations.clone());
             }
+            if !violations.is_empty() {
+                let layers: Vec<_> = view.layers().map(|layer| layer.path.clone()).collect();
+                self.validator
+                    .mask_violations(self.state, &layers, schema_set, &mut violations)?;
+            }
             report.forbids_undo |= violations.iter().any(forbids_undo);
             // Deprecation forbids only writing a key in the edited namespace, not inheriting it.
             violations.retain(|it| it.keyword != DEPRECATED || (own.is_none() && self.is_written(view, it)));

@@ -23,7 +23,7 @@ use confman_store::{ReadError, SnapshotView};
 
 pub use self::rendering::projection_layout;
 use super::verdict::validates_effective_views;
-use super::{MayRead, ValidationError, Validator};
+use super::{Gate, MayRead, ValidationError, Validator};
 use crate::auth::access::lineage;
 use crate::budget::large_work;
 
@@ -137,7 +137,7 @@ impl Validator {
         let (Edit::Values(values), namespace) = (edit, effect.own_view().path()) else {
             return Ok(Vec::new());
         };
-        let active = self.active_schemas(view, namespace).ok();
+        let (active, gate) = (self.active_schemas(view, namespace).ok(), Gate::new(view, self));
         let (mut warnings, mut puts, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
         for &(key, value) in values {
             let stored = |origin: Option<&Origin>| match origin {
@@ -146,24 +146,23 @@ impl Validator {
             };
             let change = effect.own_view().key(key);
             let before = stored(change.and_then(KeyEffect::before))?;
-            let rules = active.as_ref().map(|found| found.schema_set.key_rules(key.as_str()));
-            let is_secret_key = rules.is_none_or(|rules| rules.is_masked());
-            let is_secret = is_secret_key || before.as_ref().is_some_and(Version::is_secret);
+            let is_secret = gate.is_secret_key(namespace, key) || gate.has_secrets(&before);
             let old = before
                 .as_ref()
                 .and_then(|it| ComparedValue::from_version(it, namespace));
             let Some(value) = value else {
                 let after = stored(change.and_then(KeyEffect::after))?;
-                let is_hidden = is_secret || after.as_ref().is_some_and(Version::is_secret);
+                let is_hidden = is_secret || gate.has_secrets(&after);
                 let sides = old.zip(after.as_ref().and_then(|it| ComparedValue::from_version(it, namespace)));
                 warnings.extend(sides.and_then(|(old, new)| type_change_warning(key, old, new, is_hidden)));
                 deleted.push(key);
                 continue;
             };
+            let rules = active.as_ref().map(|found| found.schema_set.key_rules(key.as_str()));
             let put = WrittenValue {
                 key,
                 value: self.secrets.decrypt_or_original(namespace, key, value),
-                is_hidden: value.protection().is_some() || is_secret_key,
+                is_hidden: value.protection().is_some() || rules.is_none_or(|rules| rules.is_masked()),
             };
             if let Some(old) = old {
                 if old.origin.is_none()
@@ -177,7 +176,7 @@ impl Validator {
                 };
                 warnings.extend(type_change_warning(key, old, new, is_secret || put.is_hidden));
             }
-            warnings.extend(invalid_syntax_warning(&put));
+            warnings.extend(invalid_syntax_warning(&put, is_secret || put.is_hidden));
             puts.push(put);
         }
         warnings.extend(rendering::render_warnings(view, effect, &puts, &deleted, may_read)?);
@@ -222,14 +221,14 @@ fn has_same_content(one: &ConfigValue, other: &ConfigValue) -> bool {
     one.value_type() == other.value_type() && one.canonical_bytes() == other.canonical_bytes()
 }
 
-fn invalid_syntax_warning(put: &WrittenValue<'_>) -> Option<Warning> {
+fn invalid_syntax_warning(put: &WrittenValue<'_>, is_secret: bool) -> Option<Warning> {
     let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
     let text = std::str::from_utf8(put.value.canonical_bytes()).ok();
     let text = text.filter(|_| is_file && !put.value.is_encrypted())?;
     let (_, extension) = put.key.as_str().rsplit_once('.')?;
     let error = large_work::run(text.len(), || check_syntax(put.key.as_str(), text)).err()?;
     let format = extension.to_ascii_uppercase().replace("YML", "YAML");
-    let message = if put.is_hidden {
+    let message = if is_secret {
         format!("the value is not valid {format}")
     } else {
         format!("the value is not valid {format}: {error}")

@@ -55,6 +55,7 @@ mod routes;
 mod s3;
 mod schemas;
 mod search;
+mod secret_marker;
 mod secrets;
 mod spans;
 mod spring;

@@ -37,6 +37,8 @@ pub(crate) struct ViewKey {
     pub(crate) cursor_inputs: Option<(String, u16)>,
     /// A digest of the keys that decrypt secret values.
     pub(crate) sealing_keys_digest: Option<Digest>,
+    /// Identifies the schemas that make values secret, which include those outside the view's lineage.
+    pub(crate) schemas_fingerprint: Digest,
     pub(crate) accepts_gzip: bool,
 }
 
@@ -233,6 +235,7 @@ mod tests {
             etag: Digest::of(&number.to_be_bytes()),
             cursor_inputs: None,
             sealing_keys_digest: None,
+            schemas_fingerprint: Digest::of(b""),
             accepts_gzip: false,
         }
     }

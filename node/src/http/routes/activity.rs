@@ -20,6 +20,7 @@ use super::scan::{self, Scan, ScanResult};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
+use crate::validate::Gate;
 
 /// These can change what applications read, through `inherit` and `final`, without publishing a version.
 const SETTINGS_ACTIONS: [AuditAction; 2] = [AuditAction::NamespaceUpdated, AuditAction::EntryDescribed];
@@ -47,7 +48,8 @@ fn time_parameter(ctx: &RequestContext, name: &str) -> Result<Option<Timestamp>,
 
 fn read_page(scan: &Scan<'_, '_>, from: Option<Timestamp>, before: Option<AuditPosition>) -> ScanResult<ActivityView> {
     let mut events = MergedEvents::new(scan, before)?;
-    let mut values = ValueLoader::new(scan.view, scan.validator);
+    let gate = Gate::new(scan.view, scan.validator);
+    let mut values = ValueLoader::new(&gate);
     let mut items: Vec<ActivityView> = Vec::new();
     let (mut request, mut keys, mut last, mut next) = (None, 0, None, None);
     while let Some((event, is_visible)) = events.pop_newest()? {

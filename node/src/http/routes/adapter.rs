@@ -14,7 +14,7 @@ use super::effective::view_layers;
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::http::App;
 use crate::http::extract::context::RequestContext;
-use crate::http::response::view_cache::{RenderedView, ViewKey};
+use crate::http::response::view_cache::RenderedView;
 use crate::readers::ReadScope;
 
 /// The size limit of a response that has no pages.
@@ -66,12 +66,7 @@ pub(super) async fn cached(
     inputs: &str,
     render: impl Future<Output = Result<RenderedView, Problem>>,
 ) -> Result<RenderedView, Problem> {
-    let key = ViewKey {
-        etag: Digest::of([ctx.path(), inputs].join(" ").as_bytes()),
-        cursor_inputs: None,
-        sealing_keys_digest: app.validator().secrets().fingerprint(),
-        accepts_gzip: false,
-    };
+    let key = app.view_key(Digest::of([ctx.path(), inputs].join(" ").as_bytes()));
     app.cached_view(ctx, &key, render).await
 }
 

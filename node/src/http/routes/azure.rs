@@ -12,9 +12,8 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::spring::{child_path, parse_root};
 use confman_api::{cursor, limits, target};
 use confman_core::digest::Digest;
-use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_store::{PageBudget, ReadError, SnapshotView};
+use confman_store::{PageBudget, ReadError};
 use http::header::{IF_MATCH, IF_NONE_MATCH, LINK};
 use http::{HeaderValue, Method, Response, StatusCode};
 use serde::Serialize;
@@ -28,6 +27,7 @@ use crate::http::response::view_cache::RenderedView;
 use crate::http::response::{negotiate, reply};
 use crate::http::{App, decrypt_version, run_blocking};
 use crate::secrets::Secrets;
+use crate::validate::Gate;
 
 const ITEM_TYPE: HeaderValue = HeaderValue::from_static("application/vnd.microsoft.appconfig.kv+json; charset=utf-8");
 const LIST_TYPE: HeaderValue =
@@ -80,7 +80,7 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let render = async {
         let (labels, secrets) = (labels.clone(), app.validator().secrets().clone());
         let page = app
-            .read_blocking(move |view| read_page(view, labels, &keys, after.as_ref()))
+            .read_values(move |gate| read_page(gate, labels, &keys, after.as_ref()))
             .await?;
         let query = key.is_none().then(|| query.to_owned());
         run_blocking(move || render(page, query.as_deref(), changed, &secrets)).await?
@@ -188,24 +188,26 @@ async fn check_unchanged(app: &App, labels: &Labels, expected: u64, read_at: u64
 struct Page {
     selections: Vec<(String, Selection)>,
     has_more: bool,
+    has_secrets: bool,
     revision: u64,
 }
 
 fn read_page(
-    view: &SnapshotView<'_>,
+    gate: &Gate<'_, '_>,
     labels: Labels,
     keys: &[NamePattern],
     after: Option<&PageStart>,
 ) -> Result<Page, ReadError> {
     let (mut page, mut budget) = (Page::default(), PageBudget::for_items(limits::PAGE_SIZE.value));
     for (label, namespace) in labels {
-        page.revision = page.revision.max(view_revision(view, &namespace)?);
+        page.revision = page.revision.max(view_revision(gate.view, &namespace)?);
         if !page.has_more && after.is_none_or(|start| start.label <= label) {
             let after = after
                 .filter(|start| start.label == label)
                 .map(|start| start.key.clone());
-            let selection = adapter::select_values(view, &namespace, keys, after, &mut budget)?;
+            let selection = adapter::select_values(gate.view, &namespace, keys, after, &mut budget)?;
             page.has_more = selection.has_more;
+            page.has_secrets |= gate.has_secrets(&selection.versions);
             page.selections.push((label, selection));
         }
     }
@@ -222,9 +224,8 @@ struct KeyValueList<'l> {
 
 /// Renders `page` as the list for `list_query`, or without one as a single key-value.
 fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets) -> Result<RenderedView, Problem> {
-    let (mut items, mut has_secrets) = (Vec::new(), false);
+    let (mut items, has_secrets) = (Vec::new(), page.has_secrets);
     for (label, selection) in page.selections {
-        has_secrets |= selection.versions.iter().any(Version::is_secret);
         for version in selection.versions {
             items.extend(KeyValue::new(decrypt_version(secrets, version)?, &label));
         }

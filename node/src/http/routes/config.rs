@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use confman_api::config;
-use confman_api::history::is_value_hidden;
 use confman_api::problem::Problem;
 use confman_api::reading::Representation;
 use confman_api::target::{self, KeyTarget};
@@ -109,7 +108,7 @@ async fn read_value(
     if number.is_none() {
         app.record_read(ctx, &target.namespace, ReadScope::Own, read_point.index);
     }
-    let is_secret = is_value_hidden(&version);
+    let is_secret = app.validator().marked_keys(&target.namespace).await.is_secret(&version);
     let version = app.decrypt(version)?;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()

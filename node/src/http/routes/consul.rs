@@ -171,14 +171,15 @@ struct KvPair {
 async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64) -> Result<RenderedView, Problem> {
     let (namespace, patterns, mut budget) = (query.namespace.clone(), [query.pattern.clone()], WHOLE_VIEW);
     let is_profile = query.folder.contains(',');
-    let selection = app.read_blocking(move |view| {
+    let selection = app.read_values(move |gate| {
+        let view = gate.view;
         let mut selection = adapter::select_values(view, &namespace, &patterns, None, &mut budget)?;
         if is_profile {
             retain_profile_keys(view, &namespace, &mut selection.versions)?;
         }
-        Ok(selection)
+        Ok((gate.has_secrets(&selection.versions), selection))
     });
-    let selection = selection.await?;
+    let (has_secrets, selection) = selection.await?;
     if selection.has_more {
         return Err(super::effective::view_too_large("read a longer prefix"));
     }
@@ -197,7 +198,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
                 false,
             ));
         }
-        let (has_secrets, mut pairs) = (versions.iter().any(Version::is_secret), Vec::new());
+        let mut pairs = Vec::new();
         for version in versions {
             let version = decrypt_version(&secrets, version)?;
             let bytes = version.value.as_ref().map_or(&[][..], |value| value.canonical_bytes());

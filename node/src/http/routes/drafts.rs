@@ -13,10 +13,8 @@ use confman_core::proposal::{Command, DeleteDraft, PutDraft};
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
-use confman_store::SnapshotView;
 use http::{Response, StatusCode};
 
-use super::audit::values::ValueLoader;
 use super::write;
 use crate::auth::access::Namespaces;
 use crate::http::App;
@@ -27,6 +25,7 @@ use crate::http::extract::context::{
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::{negotiate, reply};
 use crate::raft::read::ReadPoint;
+use crate::validate::Gate;
 use crate::validate::ValidationError;
 
 const PREFIX: &str = "/api/v1/drafts";
@@ -57,8 +56,7 @@ async fn read_draft(
     let draft = draft.map_err(|error| storage_problem(&error))?.ok_or_else(not_found)?;
     let digest = draft.digest();
     let violations = find_violations(app, target, draft.new_value()).await?;
-    let validator = app.validator().clone();
-    let masked = app.read_blocking(move |view| Ok(draft_view(view, &mut ValueLoader::new(view, &validator), draft)));
+    let masked = app.read_values(move |gate| Ok(draft_view(gate, draft)));
     let view_with_violations = DraftView {
         violations,
         ..masked.await?
@@ -70,9 +68,9 @@ async fn read_draft(
 }
 
 /// Converts a draft to its API form, masking it if the key or its live value is secret, or that cannot be read.
-fn draft_view(view: &SnapshotView<'_>, secrets: &mut ValueLoader<'_, '_>, draft: Draft) -> DraftView {
-    let is_secret = secrets.is_secret_now(&draft.namespace, &draft.key).unwrap_or(true);
-    let live = view.get_live_version(&draft.namespace, &draft.key);
+fn draft_view(gate: &Gate<'_, '_>, draft: Draft) -> DraftView {
+    let is_secret = gate.is_secret_key(&draft.namespace, &draft.key);
+    let live = gate.view.get_live_version(&draft.namespace, &draft.key);
     let was_secret = live.map_or(true, |live| live.is_some_and(|live| live.is_secret()));
     DraftView::from_draft(draft, is_secret || was_secret)
 }

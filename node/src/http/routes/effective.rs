@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use confman_api::effective::EffectiveValueView;
-use confman_api::history::is_value_hidden;
 use confman_api::limits;
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
@@ -22,7 +21,6 @@ use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::header::VARY;
 use http::{HeaderValue, Response};
 
-use super::audit::values::{is_secret_now, with_loader};
 use super::collisions::sort_oldest_first;
 use super::config::value_response;
 use super::view_index::{current_revision, view_revision};
@@ -96,17 +94,20 @@ async fn read_value(
         matches!(representation, Representation::Json | Representation::Yaml),
     )?;
     let target = key.clone();
-    let mut version = app
-        .read_blocking(move |view| view.effective_version(&view_layers(view, &target.namespace), &target.key))
-        .await?
-        .ok_or_else(not_found)?;
-    version.is_sensitive |= masks_secrets && is_secret_now(app, &version.namespace, &version.key).await?;
+    let found = app.read_values(move |gate| {
+        let version = gate
+            .view
+            .effective_version(&view_layers(gate.view, &target.namespace), &target.key)?;
+        Ok(version.map(|version| gate.mask(version)))
+    });
+    let version = found.await?.ok_or_else(not_found)?;
+    let is_secret = version.is_secret();
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;
-    let is_secret = is_value_hidden(&version);
     let schemas = app.deprecation_schemas(&key.namespace).await;
     let deprecated = schemas.key_rules(key.key.as_str()).deprecated;
-    let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
+    // The digest is the same as before the key became a secret, when the response had the value.
+    let mut response = if !(masks_secrets && is_secret) && negotiate::is_not_modified(ctx.headers(), &digest) {
         reply::not_modified()
     } else {
         let version = if masks_secrets {
@@ -136,17 +137,6 @@ fn masks_secrets(ctx: &RequestContext, has_metadata: bool) -> Result<bool, Probl
         reject_parameters(ctx, &["secrets"], "is for JSON and YAML")?;
     }
     ctx.masks_secrets()
-}
-
-/// Marks the versions whose keys became secret after they were published.
-async fn mark_secrets(app: &App, mut versions: Vec<Version>) -> Result<Vec<Version>, Problem> {
-    let marked = with_loader(app, move |mut loader| {
-        for version in &mut versions {
-            version.is_sensitive |= loader.is_secret_now(&version.namespace, &version.key)?;
-        }
-        Ok(versions)
-    });
-    marked.await
 }
 
 fn value_view(version: &Version, schemas: &SchemaSet, masks_secrets: bool) -> Option<EffectiveValueView> {
@@ -192,9 +182,8 @@ impl ViewFormat {
         }
         if self.masks_secrets {
             // Schemas outside the view's lineage can mask its keys, and do not raise its revision.
-            let namespaces = app.reader.state().namespaces();
-            let newest = namespaces.values().map(|namespace| namespace.revision).max();
-            return format!("{media_type} masked {} {}", namespaces.len(), newest.unwrap_or(0));
+            let schemas = app.validator().schemas_fingerprint(&app.reader.state().namespaces());
+            return format!("{media_type} masked {schemas}");
         }
         media_type.to_owned()
     }
@@ -227,11 +216,10 @@ async fn read_view(
     // Compute the entity tag before reading the values. A tag older than its values only causes an extra fetch; a newer
     // one would hide a change.
     let key = ViewKey {
-        etag: view_etag(app, &query)?,
         cursor_inputs: (representation == ViewRepresentation::Json)
             .then(|| (cursor::query_fingerprint(ctx), state.cluster_version())),
-        sealing_keys_digest: app.validator().secrets().fingerprint(),
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
+        ..app.view_key(view_etag(app, &query)?)
     };
     let is_not_modified = negotiate::is_not_modified(ctx.headers(), &key.etag);
     // Only a first page can return 304 this early; a later page must first be checked against the first page's
@@ -270,20 +258,20 @@ async fn load_and_render(
 ) -> Result<RenderedView, Problem> {
     let (view_format, limit) = (query.format, query.budget.items);
     let schemas = app.deprecation_schemas(&query.namespace).await;
-    let ((mut versions, next), revision) = app
-        .read_blocking(move |view| Ok((read_versions(view, &query)?, view_revision(view, &query.namespace)?)))
-        .await?;
+    let loaded = app.read_values(move |gate| {
+        let (versions, next) = read_versions(gate.view, &query)?;
+        let versions: Vec<_> = versions.into_iter().map(|version| gate.mask(version)).collect();
+        Ok((versions, next, view_revision(gate.view, &query.namespace)?))
+    });
+    let (versions, next, revision) = loaded.await?;
+    let has_secrets = !view_format.masks_secrets && versions.iter().any(Version::is_secret);
     let suffix = cursor::index_suffix(app.reader.state(), revision);
     let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));
     if next_cursor.is_some() && view_format.representation != ViewRepresentation::Json {
         return Err(view_too_large("JSON is paginated").field("Accept"));
     }
-    if view_format.masks_secrets {
-        versions = mark_secrets(app, versions).await?;
-    }
     let secrets = app.validator().secrets().clone();
     let rendered = run_blocking(move || {
-        let has_secrets = !view_format.masks_secrets && versions.iter().any(is_value_hidden);
         let versions = if view_format.masks_secrets {
             versions
         } else {

@@ -3,17 +3,16 @@
 
 use axum::body::Body;
 use confman_api::diff::DiffView;
-use confman_api::history::{VersionDiffView, VersionView, is_value_hidden};
+use confman_api::history::{VersionDiffView, VersionView};
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
 use confman_core::entry::{ConfigEntry, Version};
 use confman_core::state::StateView as _;
-use confman_store::{ReadError, SnapshotView};
+use confman_store::ReadError;
 use http::Response;
 
-use super::audit::values::is_secret_now;
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::budget::large_work::diff;
 use crate::http::App;
@@ -21,6 +20,7 @@ use crate::http::extract::context::{RequestContext, bad_parameter, not_found, re
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
 use crate::raft::read::ReadPoint;
+use crate::validate::Gate;
 
 const PREFIX: &str = "/api/v1/history";
 
@@ -37,12 +37,12 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     if !may_read(&app.reader.state().namespaces()) {
         return Err(not_found());
     }
-    // Versions from before the key became a secret are stored in plain text.
-    let masks_all = ctx.masks_secrets()? && is_secret_now(app, &key.namespace, &key.key).await?;
+    // Secrets are masked whether or not the caller asks.
+    ctx.masks_secrets()?;
     if is_diff {
-        compare(app, ctx, key, masks_all, read_point).await
+        compare(app, ctx, key, read_point).await
     } else {
-        list(app, ctx, key, masks_all, read_point).await
+        list(app, ctx, key, read_point).await
     }
 }
 
@@ -53,7 +53,6 @@ async fn list(
     app: &App,
     ctx: &RequestContext,
     key: KeyTarget,
-    masks_all: bool,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     reject_parameters(ctx, &["from", "to"], "is for KEY:diff")?;
@@ -63,35 +62,31 @@ async fn list(
         .map(|text| parse_version("cursor", &text))
         .transpose()?;
     let (entry, page) = app
-        .read_blocking(move |view| read_versions(view, &key, before, limit))
+        .read_values(move |gate| read_versions(gate, &key, before, limit))
         .await?
         .ok_or_else(not_found)?;
     let next_cursor = page.next.map(|number| cursor::encode(ctx, &number.to_string()));
     let to_view = |version: Version| VersionView {
         live: entry.live == Some(version.number),
         pinned: entry.meta.pins.contains(&version.number),
-        ..VersionView::from_version(
-            Version {
-                is_sensitive: masks_all || version.is_sensitive,
-                ..version
-            },
-            with_values,
-        )
+        ..VersionView::from_version(version, with_values)
     };
     let items = page.items.into_iter().map(to_view).collect();
     listing::respond(ctx.headers(), read_point, Page::new(items, limit, next_cursor)).await
 }
 
 fn read_versions(
-    view: &SnapshotView<'_>,
+    gate: &Gate<'_, '_>,
     KeyTarget { namespace, key }: &KeyTarget,
     before: Option<u64>,
     limit: usize,
 ) -> Result<Option<EntryVersions>, ReadError> {
+    let view = gate.view;
     let Some(entry) = view.entry(namespace, key)? else {
         return Ok(None);
     };
-    let page = view.list_versions(namespace, key, before, limit)?;
+    let mut page = view.list_versions(namespace, key, before, limit)?;
+    page.items = page.items.into_iter().map(|version| gate.mask(version)).collect();
     Ok(Some((entry, page)))
 }
 
@@ -112,7 +107,6 @@ async fn compare(
     app: &App,
     ctx: &RequestContext,
     key: KeyTarget,
-    masks_all: bool,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     let reason = "is for the versions of a key, not for KEY:diff";
@@ -121,7 +115,7 @@ async fn compare(
     let (from, to) = (version_parameter("from")?, version_parameter("to")?);
     let target = key.clone();
     let lookup = app
-        .read_blocking(move |view| load_version_pair(view, &target, from, to))
+        .read_values(move |gate| load_version_pair(gate, &target, from, to))
         .await?;
     let (before, after) = match lookup {
         VersionLookup::Found(sides) => *sides,
@@ -133,7 +127,7 @@ async fn compare(
     };
     let number_of = |side: &DiffSide| side.as_ref().map_or(0, |version| version.number);
     let (from, to) = (number_of(&before), number_of(&after));
-    let diff = crate::http::run_blocking(move || diff_versions(before.as_ref(), after.as_ref(), masks_all)).await?;
+    let diff = crate::http::run_blocking(move || diff_versions(before.as_ref(), after.as_ref())).await?;
     let view = VersionDiffView {
         namespace: key.namespace,
         key: key.key,
@@ -145,8 +139,8 @@ async fn compare(
 }
 
 /// Diffs two versions. If either is secret, the diff shows only whether the value changed.
-fn diff_versions(before: Option<&Version>, after: Option<&Version>, masks_all: bool) -> DiffView {
-    let masked = masks_all || before.is_some_and(is_value_hidden) || after.is_some_and(is_value_hidden);
+fn diff_versions(before: Option<&Version>, after: Option<&Version>) -> DiffView {
+    let masked = before.into_iter().chain(after).any(Version::is_secret);
     let before = before.and_then(|version| version.value.as_ref());
     let after = after.and_then(|version| version.value.as_ref());
     DiffView::from_diff(diff(before, after, masked), masked)
@@ -155,11 +149,12 @@ fn diff_versions(before: Option<&Version>, after: Option<&Version>, masks_all: b
 /// Loads the two versions to diff. `to` defaults to the live version, or to the last one of a deleted key. `from`
 /// defaults to the version before `to`.
 fn load_version_pair(
-    view: &SnapshotView<'_>,
+    gate: &Gate<'_, '_>,
     KeyTarget { namespace, key }: &KeyTarget,
     from: Option<u64>,
     to: Option<u64>,
 ) -> Result<VersionLookup, ReadError> {
+    let view = gate.view;
     let Some(entry) = view.entry(namespace, key)? else {
         return Ok(VersionLookup::UnknownKey);
     };
@@ -178,7 +173,10 @@ fn load_version_pair(
     };
     match from {
         Some(number) if number != 0 && before.is_none() => Ok(VersionLookup::UnknownVersion("from", number)),
-        Some(_) | None => Ok(VersionLookup::Found(Box::new((before, after)))),
+        Some(_) | None => {
+            let sides = [before, after].map(|side| side.map(|version| gate.mask(version)));
+            Ok(VersionLookup::Found(Box::new(sides.into())))
+        }
     }
 }
 

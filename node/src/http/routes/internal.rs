@@ -283,10 +283,16 @@ fn outcome_response(result: Result<WriteResult, ProposeError>) -> Result<Respons
 /// Removes the data that the operator may not see from `request`, such as a value taken from a draft.
 fn redact_for_operator(request: &mut PublishRequest) {
     request.value = None;
+    for state in &mut request.key_states {
+        state.value = None;
+    }
     // `inheritance` names descendant namespaces, and operators of release 0.2 reject the field.
     request.inheritance = None;
     if let Subject::Key(spec) = &mut request.subject {
         spec.value = None;
+        for change in &mut spec.more {
+            change.value = None;
+        }
     }
 }
 

@@ -14,7 +14,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::ValueType;
 use confman_formats::options::Options;
 use confman_formats::{ImportResult, Message, SourceFile, import};
-use confman_store::{ReadError, SnapshotView};
+use confman_store::ReadError;
 use http::Response;
 use tokio::time::timeout;
 
@@ -24,6 +24,7 @@ use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found};
 use crate::http::response::reply;
+use crate::validate::Gate;
 
 const FILE_NAME_PARAMETER: &str = "fileName";
 const NAMESPACE_PARAMETER: &str = "namespace";
@@ -68,7 +69,7 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         })
     });
     let permit = permit.await?;
-    let parsed = app.read_blocking(move |state| {
+    let parsed = app.read_values(move |gate| {
         // The task holds the permit, because it keeps running if the client disconnects.
         let _permit = permit;
         let source = SourceFile {
@@ -77,7 +78,7 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             key: None,
         };
         let imported = large_work::run(bytes.len(), || import(&[source], &options));
-        let view = parsed_view(state, namespace.as_ref(), imported)?;
+        let view = parsed_view(gate, namespace.as_ref(), imported)?;
         Ok(reply::json(&view))
     });
     let mut response = parsed.await??;
@@ -86,10 +87,11 @@ pub async fn parse(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
 }
 
 fn parsed_view(
-    state: &SnapshotView<'_>,
+    gate: &Gate<'_, '_>,
     namespace: Option<&NamespacePath>,
     mut imported: ImportResult,
 ) -> Result<ParsedView, ReadError> {
+    let state = gate.view;
     if let Some(namespace) = namespace {
         let (layers, mut live) = (super::effective::view_layers(state, namespace), BTreeMap::new());
         for key in &imported.placeholders {
@@ -99,8 +101,10 @@ fn parsed_view(
                     .map(|version| (key.clone(), version)),
             );
         }
-        let messages = imported
-            .keep_live_credentials(|key| live.get(key).and_then(|it| Some((it.value.clone()?, it.is_secret()))));
+        let messages = imported.keep_live_credentials(|key| {
+            live.get(key)
+                .and_then(|it| Some((it.value.clone()?, gate.is_secret(it))))
+        });
         imported.messages.extend(messages);
     }
     let entries = imported.entries.iter();
@@ -109,8 +113,9 @@ fn parsed_view(
         .collect();
     if let Some(namespace) = namespace {
         let own_keys = state.live_keys(namespace, "", usize::MAX)?;
-        let is_plain =
-            |live: Version| !live.is_secret() && live.value.is_some_and(|it| it.value_type() != ValueType::SecretRef);
+        let is_plain = |live: Version| {
+            !gate.is_secret(&live) && live.value.is_some_and(|it| it.value_type() != ValueType::SecretRef)
+        };
         // A value that cannot be read is kept and reported, like a secret.
         let is_secret = |key: &ConfigKey| {
             !state

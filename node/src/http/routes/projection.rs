@@ -32,6 +32,7 @@ use crate::http::extract::context::{RequestContext, bad_parameter, storage_probl
 use crate::http::response::reply;
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
+use crate::validate::is_withheld_from_projection;
 use crate::validate::{ValidationError, projection_layout};
 
 /// Returns the published values of a namespace that has a projection, in a linearizable read.
@@ -197,10 +198,7 @@ fn render_projection(
     format: ProjectionFormat,
 ) -> Result<Projection, Problem> {
     let total = versions.len();
-    let is_public = |version: &Version| {
-        let is_protected = version.value.as_ref().is_none_or(|value| value.protection().is_some());
-        !version.is_sensitive && !is_protected && !schemas.key_rules(version.key.as_str()).is_masked()
-    };
+    let is_public = |version: &Version| version.value.is_some() && !is_withheld_from_projection(version, schemas);
     let public: Vec<_> = versions.into_iter().filter(is_public).collect();
     let values = || {
         public

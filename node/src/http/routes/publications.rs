@@ -24,6 +24,7 @@ use super::projection::{check_operator_may_read, namespace_parameter};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
+use crate::validate::is_withheld_from_projection;
 
 /// Maximum number of versions read per key, newest first. Older versions were superseded long ago and are ignored.
 const MAX_VERSIONS: usize = 64;
@@ -92,7 +93,7 @@ fn find_publications(
                 before = Some(version.number);
                 let index = version.position.index;
                 if range.contains(&index) {
-                    let is_withheld = version.is_secret() || schemas.key_rules(key.as_str()).is_masked();
+                    let is_withheld = is_withheld_from_projection(&version, schemas);
                     let publication = match by_index.entry(index) {
                         Entry::Occupied(occupied) => occupied.into_mut(),
                         Entry::Vacant(vacant) => vacant.insert(build_publication(view, version)?),

@@ -26,14 +26,13 @@ use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
 use http::Response;
 
-use super::audit::values::ValueLoader;
 use crate::auth::access::{Namespaces, is_allowed, lineage};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext, not_found, storage_problem};
 use crate::http::response::reply;
 use crate::raft::read::ReadPoint;
-use crate::validate::Validator;
+use crate::validate::MaskedRequest;
 
 const PREFIX: &str = "/api/v1/publish-requests/";
 
@@ -106,21 +105,20 @@ pub(super) async fn view_with_review(
 ) -> Result<PublishRequestView, Problem> {
     let (caller, validator) = (caller.cloned(), app.validator().clone());
     let (review, warnings, request) = app
-        .read_blocking(move |view| {
+        .read_values(move |gate| {
+            let view = gate.view;
             // Reload the request, so that it comes from the same snapshot as the rest of the view.
-            let mut request = view.request(&loaded.id)?.unwrap_or(loaded);
-            if caller.is_some() {
-                mask_new_secrets(view, &validator, &mut request);
-            }
+            let request = view.request(&loaded.id)?.unwrap_or(loaded);
+            let request = gate.marked_keys(&request.namespace).mask_request(request);
             let may_read = |path: &NamespacePath| may_read(view, caller.as_ref(), path);
             if request.state.is_final() {
-                let mut review = review::review_view(view, &request, None, &may_read)?;
+                let mut review = review::review_view(gate, &request, None, &may_read)?;
                 if caller.is_some() && request.state == RequestState::Superseded {
-                    review.conflicts = conflicts::find(view, &validator, &request, &[])?;
+                    review.conflicts = conflicts::find(gate, &request, &[])?;
                 }
                 return Ok((review, Vec::new(), request));
             }
-            let mut current = request.clone();
+            let mut current = PublishRequest::clone(&request);
             let effect = request.compute_effect(view, &lineage(view.namespaces(), &request.namespace))?;
             let cluster = view
                 .cluster()?
@@ -128,14 +126,14 @@ pub(super) async fn view_with_review(
             if let Some((effect, cluster)) = effect.as_ref().zip(cluster) {
                 current.raise_requirements(effect, &cluster);
             }
-            let mut review = review::review_view(view, &current, effect.as_ref(), &may_read)?;
+            let mut review = review::review_view(gate, &current, effect.as_ref(), &may_read)?;
             if caller.is_some() && review.outdated.is_some() {
-                review.conflicts = conflicts::find(view, &validator, &request, &review.outdated_keys)?;
+                review.conflicts = conflicts::find(gate, &request, &review.outdated_keys)?;
             }
             let warnings = validator.warnings_for_effect(view, &current, effect.as_ref(), &may_read)?;
             if let Some(effect) = &effect {
                 review.impact = caller.is_some().then(|| impact::impact_view(effect, &may_read));
-                let indirect = impact::indirect_changes(&validator, view, &request, effect, &may_read)?;
+                let indirect = impact::indirect_changes(gate, &request, effect, &may_read)?;
                 review.effective.extend(indirect);
             }
             Ok((review, warnings, request))
@@ -167,19 +165,6 @@ pub(super) async fn view_with_review(
     })
 }
 
-/// Masks the keys that a schema has marked as secret since the request was submitted.
-fn mask_new_secrets(view: &SnapshotView<'_>, validator: &Validator, request: &mut PublishRequest) {
-    let mut secrets = ValueLoader::new(view, validator);
-    let is_secret: Vec<bool> = request
-        .changes()
-        .map(|change| secrets.is_secret_now(&request.namespace, change.key).unwrap_or(true))
-        .collect();
-    request.is_sensitive |= is_secret == [true];
-    for (state, is_secret) in request.key_states.iter_mut().zip(is_secret) {
-        state.is_sensitive |= is_secret;
-    }
-}
-
 fn uses_pull_requests(app: &App, path: &NamespacePath) -> bool {
     let namespace = app.reader.state().namespace(path);
     namespace.is_some_and(|namespace| namespace.settings.governance.review_rules.pull_requests.is_some())
@@ -190,12 +175,15 @@ fn uses_pull_requests(app: &App, path: &NamespacePath) -> bool {
 pub(super) async fn view_after_write(
     app: &App,
     ctx: &RequestContext,
-    mut request: PublishRequest,
+    request: PublishRequest,
     index: u64,
 ) -> Result<PublishRequestView, Problem> {
-    // Publishing has just checked the values against the current schemas.
+    let mask = async |request: PublishRequest| {
+        let marked = app.validator().marked_keys(&request.namespace).await;
+        marked.mask_request(request)
+    };
     if (request.state == RequestState::Published && request.undone.is_none()) || request.spec().is_none() {
-        return request_view(request);
+        return request_view(mask(request).await);
     }
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let is_caught_up = !request.state.is_final() && app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok();
@@ -203,19 +191,19 @@ pub(super) async fn view_after_write(
         return view_with_review(app, request, Some(ctx.authenticated()?)).await;
     }
     let (caller, validator) = (ctx.authenticated()?.clone(), app.validator().clone());
-    let annotate = move |view: &SnapshotView<'_>, request: &mut PublishRequest| {
-        mask_new_secrets(view, &validator, request);
+    let request = mask(request).await;
+    let annotate = move |view: &SnapshotView<'_>, request: &PublishRequest| {
         let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
         validator.request_warnings(view, request, &may_read)
     };
     let inline = app.reader.state().read(|view| {
         let is_cheap = app.validator().has_cheap_warnings(view, &request)?;
-        is_cheap.then(|| annotate(view, &mut request)).transpose()
+        is_cheap.then(|| annotate(view, &request)).transpose()
     });
     let (warnings, request) = match inline.map_err(|error| storage_problem(&error))? {
         Some(warnings) => (warnings, request),
         None => {
-            app.read_blocking(move |view| Ok((annotate(view, &mut request)?, request)))
+            app.read_blocking(move |view| Ok((annotate(view, &request)?, request)))
                 .await?
         }
     };
@@ -232,7 +220,7 @@ fn may_read(view: &SnapshotView<'_>, caller: Option<&AuthenticatedCaller>, path:
 }
 
 /// Converts a request to its API view, without the review details.
-fn request_view(request: PublishRequest) -> Result<PublishRequestView, Problem> {
+fn request_view(request: MaskedRequest) -> Result<PublishRequestView, Problem> {
     let corrupt = || Problem::new(ProblemType::Internal, "the stored request cannot be shown");
-    PublishRequestView::from_request(request).ok_or_else(corrupt)
+    PublishRequestView::from_request(request.into_inner()).ok_or_else(corrupt)
 }

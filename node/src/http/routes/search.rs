@@ -11,12 +11,12 @@ use confman_core::value::ValueType;
 use confman_store::{PageBudget, ReadError};
 use http::Response;
 
-use super::audit::values::{LoadError, ValueLoader};
 use super::scan::{self, Scan, ScanResult};
 use crate::auth::access::inheritance_layers;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
+use crate::validate::Gate;
 
 const MAX_QUERY_CHARS: usize = 256;
 /// Longer than any query with its leading context, so that an excerpt contains the whole match.
@@ -57,7 +57,7 @@ fn parse_position(text: &str) -> Option<Position> {
 }
 
 fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<SearchMatch> {
-    let mut values = ValueLoader::new(scan.view, scan.validator);
+    let gate = Gate::new(scan.view, scan.validator);
     let (mut matches, mut has_advanced) = (Vec::new(), false);
     for (namespace, inheritors) in sources(scan).split_off(&start.namespace) {
         let position = |key: Option<&ConfigKey>| Some(format!("{namespace} {}", key.map_or("", ConfigKey::as_str)));
@@ -68,7 +68,7 @@ fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<S
             }
             let batch = scan.view.search_candidates(&namespace, after.as_ref(), query, BATCH)?;
             for version in batch.items {
-                if let Some(mut found) = match_version(&mut values, &version, query)? {
+                if let Some(mut found) = match_version(&gate, &version, query) {
                     found.inherited_by = find_inheritor(scan, &inheritors, &version)?;
                     if !inheritors.is_empty() && found.inherited_by.is_none() {
                         continue;
@@ -118,20 +118,14 @@ fn find_inheritor(
     Ok(None)
 }
 
-fn match_version(
-    values: &mut ValueLoader<'_, '_>,
-    version: &Version,
-    query: &str,
-) -> Result<Option<SearchMatch>, LoadError> {
-    let Some(value) = &version.value else {
-        return Ok(None);
-    };
-    let sensitive = version.is_secret() || values.is_secret_now(&version.namespace, &version.key)?;
+fn match_version(gate: &Gate<'_, '_>, version: &Version, query: &str) -> Option<SearchMatch> {
+    let value = version.value.as_ref()?;
+    let sensitive = gate.is_secret(version);
     let is_text = !sensitive && value.value_type() != ValueType::Binary;
     let text = is_text.then(|| String::from_utf8_lossy(value.canonical_bytes()));
     let found = text.as_deref().and_then(|text| find_ignoring_case(text, query));
     let is_match = found.is_some() || version.key.as_str().to_uppercase().contains(query);
-    Ok(is_match.then(|| SearchMatch {
+    is_match.then(|| SearchMatch {
         namespace: version.namespace.clone(),
         inherited_by: None,
         key: version.key.clone(),
@@ -140,7 +134,7 @@ fn match_version(
         value_type: value.value_type(),
         excerpt: text.map(|text| excerpt(&text, found.unwrap_or(0))),
         sensitive,
-    }))
+    })
 }
 
 /// Returns the number of characters before the first match of `query`, which is in upper case.

@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use axum::body::Body;
-use confman_api::history::is_value_hidden;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::RouteId;
 use confman_api::spring::{SpringEnvironment, SpringFileFormat, SpringTarget};
@@ -26,6 +25,7 @@ use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
 use crate::http::{App, decrypt_version, run_blocking};
 use crate::secrets::Secrets;
+use crate::validate::Gate;
 
 /// A namespace that becomes a Spring property source.
 #[derive(Clone)]
@@ -48,6 +48,7 @@ struct SourceKey {
 struct SourceContents {
     sources: Vec<(SourceNamespace, Vec<SourceKey>)>,
     revision: u64,
+    has_secrets: bool,
 }
 
 /// Returns an application's environment, or its merged properties as a file. `Accept` is ignored, because this JSON
@@ -73,7 +74,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     }
     let render = async {
         let (sources, secrets) = (sources.clone(), app.validator().secrets().clone());
-        let contents = app.read_blocking(move |view| read_sources(view, sources)).await?;
+        let contents = app.read_values(move |gate| read_sources(gate, sources)).await?;
         let contents = contents.ok_or_else(|| SpringError::TooLarge.to_problem())?;
         let keys = contents.sources.iter().flat_map(|(_, keys)| keys);
         let bytes = large_work::value_bytes(keys.filter_map(|key| key.version.value.as_ref()));
@@ -168,7 +169,8 @@ fn source_namespaces(
 
 /// Reads the keys that each source namespace defines itself. Returns `None` if together they exceed the size limits of
 /// an effective view.
-fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Result<Option<SourceContents>, ReadError> {
+fn read_sources(gate: &Gate<'_, '_>, sources: Vec<SourceNamespace>) -> Result<Option<SourceContents>, ReadError> {
+    let view = gate.view;
     // The effective views through which the caller inherits keys from sources that they may not read directly.
     let readable = sources.iter().filter(|source| source.is_readable);
     let mut views: Vec<_> = readable
@@ -184,6 +186,7 @@ fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Resul
     let mut contents = SourceContents {
         sources: Vec::new(),
         revision: 0,
+        has_secrets: false,
     };
     for source in sources {
         let (mut versions, own) = (Vec::new(), std::slice::from_ref(&source.namespace));
@@ -192,6 +195,7 @@ fn read_sources(view: &SnapshotView<'_>, sources: Vec<SourceNamespace>) -> Resul
         if has_no_room || next_key.is_some() {
             return Ok(None);
         }
+        contents.has_secrets |= gate.has_secrets(&versions);
         let keys = versions.into_iter().map(|version| {
             let entry = view.entry(&source.namespace, &version.key)?;
             Ok(SourceKey {
@@ -228,7 +232,7 @@ fn render(
     contents: SourceContents,
     secrets: &Secrets,
 ) -> Result<RenderedView, Problem> {
-    let (mut layers, mut has_secrets) = (Vec::new(), false);
+    let mut layers = Vec::new();
     for (source, rows) in contents.sources {
         let (namespace, profile) = (source.namespace, source.profile);
         // Reject an empty profile that does not inherit. Creating one needs no review, and it would make the
@@ -239,7 +243,6 @@ fn render(
         }
         let mut keys = Vec::new();
         for row in rows {
-            has_secrets |= is_value_hidden(&row.version);
             let version = decrypt_version(secrets, row.version)?;
             keys.extend(version.value.map(|value| LayerKey {
                 name: version.key,
@@ -267,6 +270,6 @@ fn render(
     };
     Ok(RenderedView {
         revision: contents.revision,
-        ..RenderedView::new(body, has_secrets)
+        ..RenderedView::new(body, contents.has_secrets)
     })
 }

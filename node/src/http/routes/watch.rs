@@ -55,7 +55,8 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .then(|| app.reader_entry(ctx, &scope.namespace, ReadScope::Own))
         .flatten();
     let watcher = app.feed.watch(permit, scope, filter, start.position());
-    let stream = EventStream::new(watcher, StreamRecipient::for_request(app, ctx)?, values, start);
+    let validator = values.then(|| Box::new(app.validator().clone()));
+    let stream = EventStream::new(watcher, StreamRecipient::for_request(app, ctx)?, validator, start);
     let response = stream_response(ctx, stream);
     let Some(reader) = reader else {
         return Ok(response);
@@ -84,7 +85,7 @@ pub async fn open_for_operator(app: &App, ctx: &RequestContext) -> Result<Respon
     let permit = acquire_permit(app, &Principal::operator())?;
     let start = resolve_start(app, resume_position(ctx)?).await?;
     let watcher = app.feed.watch(permit, scope, filter, start.position());
-    let stream = EventStream::new(watcher, StreamRecipient::Operator, false, start);
+    let stream = EventStream::new(watcher, StreamRecipient::Operator, None, start);
     Ok(stream_response(ctx, stream))
 }
 

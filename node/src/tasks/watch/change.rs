@@ -104,7 +104,7 @@ impl Change {
 
     fn encode_with_value(&self, version: &Version) -> Option<Vec<u8>> {
         let value = version.value.as_ref()?;
-        if version.is_sensitive || value.is_encrypted() || value.canonical_bytes().len() > limits::WATCH_VALUE.value {
+        if version.is_secret() || value.canonical_bytes().len() > limits::WATCH_VALUE.value {
             return None;
         }
         let head = self.frame.strip_suffix(FRAME_END)?;

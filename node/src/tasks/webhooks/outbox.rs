@@ -11,7 +11,7 @@ use confman_core::proposal::{Command, RecordDelivery};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, DeliveryResult, WebhookEvent, WebhookTarget};
-use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView, StateReader};
+use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, StateReader};
 use tokio::sync::watch;
 
 use super::payload::EventDetails;
@@ -20,6 +20,7 @@ use crate::changes;
 pub use crate::compat::tasks_webhooks_outbox::*;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::raft::read::Reader;
+use crate::validate::Gate;
 
 /// Maximum number of a request's changed keys shown in a message.
 const MAX_CHANGE_LINES: usize = 10;
@@ -130,6 +131,7 @@ impl Outbox {
         targets.find(|target| target.name == delivery.target).cloned()
     }
 
+    /// Blocking, since it may compile schemas.
     pub fn load_event_details(&self, delivery: &Delivery) -> Result<EventDetails, OutboxError> {
         let cluster = self.state.cluster().ok_or(OutboxError::NoCluster)?;
         let audit_event = self.read_audit_event(&delivery.event_id)?;
@@ -142,7 +144,8 @@ impl Outbox {
                 return Ok::<_, ReadError>(());
             };
             if has_values && delivery.event != WebhookEvent::Commented {
-                details.changes = summarise_changes(view, &request, &audit_event)?;
+                details.changes =
+                    summarise_changes(&Gate::new(view, self.proposer.validator()), &request, &audit_event)?;
             }
             if let Some(evidence) = request.evidence().filter(|_| delivery.event == WebhookEvent::Published) {
                 details.pull_requests = evidence.pull_requests.iter().map(|pull| pull.record.clone()).collect();
@@ -188,13 +191,13 @@ impl Outbox {
 
 /// Summarises the first changes of the event's publish request.
 fn summarise_changes(
-    view: &SnapshotView<'_>,
+    gate: &Gate<'_, '_>,
     request: &PublishRequest,
     event: &AuditEvent,
 ) -> Result<Vec<String>, ReadError> {
     let is_undo = request.undone.as_ref().is_some_and(|it| it.position == event.position);
     let lines = request.effective_changes().take(MAX_CHANGE_LINES).map(|change| {
-        let mut result = changes::diff_for_request(view, request, &change, None)?;
+        let mut result = changes::diff_for_request(gate, request, &change, None)?;
         if is_undo {
             std::mem::swap(&mut result.before, &mut result.after);
         }

@@ -30,6 +30,7 @@ impl Validator {
             && request.terms.undo_window.is_none()
             && written_list(change.key, change.value).is_none()
             && self.cached_schemas(view.namespaces(), namespace).is_some()
+            && self.cached_secret_schemas(view.namespaces(), namespace).is_some()
             && view.namespaces_below(namespace)?.is_empty();
         if !is_simple {
             return Ok(false);

@@ -8,6 +8,7 @@ use confman_core::proposal::{Command, PutNamespace};
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, TargetHealth};
 use confman_launcher::wait::{ensure, eventually};
+use confman_node::cli::dev::DevUsers;
 use confman_node::node::Node;
 use confman_node::tasks::webhooks::Options;
 use confman_node::tasks::webhooks::address::AddressRules;
@@ -164,6 +165,38 @@ async fn delivery_includes_effective_values_unless_target_opts_out() {
     let without = body(&opted_out).await;
     assert_eq!(without["data"]["keys"], 2);
     assert_eq!(without["data"].get("changes"), None);
+    node.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn delivery_masks_key_that_became_secret_during_its_request() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let node = start(dir.path()).await;
+    put_settings(&node, json!({"governance": {}})).await;
+    publish(&node, "live-canary").await;
+    let request = json!({"namespace": "/teams", "key": "motto", "value": "proposed-canary"});
+    let request = api(&node).post("/publish-requests", request).await.json();
+
+    let mut receivers = Vec::new();
+    let mut targets = Vec::new();
+    for format in ["generic", "slack", "teams"] {
+        let receiver = Receiver::plain(Behaviour::status(200, "")).await;
+        let mut target = target(format, &receiver);
+        target["format"] = json!(format);
+        targets.push(target);
+        receivers.push(receiver);
+    }
+    let schema = json!({"properties": {"motto": {"x-confman-encrypted": true}}}).to_string();
+    let settings = json!({"governance": {"schema": {"inline": schema}}, "webhooks": targets});
+    put_settings(&node, settings).await;
+    let users = DevUsers::load(&dir.path().join("data")).expect("the node wrote its key");
+    let bob = api(&node).with_token(&users.issue_token("bob"));
+    bob.decide(&request, "reject").await.assert_status(200);
+
+    for receiver in &receivers {
+        let body = String::from_utf8(wait_first_request(receiver).await.body).expect("text");
+        assert!(body.contains("(secret)") && !body.contains("canary"), "{body}");
+    }
     node.stop().await;
 }
 

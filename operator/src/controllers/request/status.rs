@@ -157,6 +157,9 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
         status.diff = Some(changes::render_for_status(diff, &request.id));
         status.effective = inheritance::truncate_for_status(&inheritance::effective_lines(request));
+    } else if request.sensitive {
+        // The last one may be from before the key became a secret.
+        (status.diff, status.effective) = Default::default();
     }
     status.needs_admin = needs_admin(request);
     // The cluster reports no warnings for a decided request, so keep those that the reviewers saw.

@@ -13,7 +13,6 @@ use confman_core::value::ConfigValue;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
 
-use super::super::audit::values::ValueLoader;
 use super::draft_view;
 use crate::http::App;
 use crate::http::extract::context::RequestContext;
@@ -30,14 +29,13 @@ pub(super) async fn list(
 ) -> Result<Response<Body>, Problem> {
     let limit = ctx.page_limit()?;
     let after = cursor::decode_key(ctx)?;
-    let (namespace, validator) = (namespace.clone(), app.validator().clone());
-    let page = app.read_blocking(move |view| {
-        let page = view.list_drafts(&namespace, after.as_ref(), limit)?;
-        let mut submitted = find_open_requests(view, &namespace, &page.items)?;
-        let mut secrets = ValueLoader::new(view, &validator);
+    let namespace = namespace.clone();
+    let page = app.read_values(move |gate| {
+        let page = gate.view.list_drafts(&namespace, after.as_ref(), limit)?;
+        let mut submitted = find_open_requests(gate.view, &namespace, &page.items)?;
         let items = page.items.into_iter().map(|draft| DraftView {
             submitted_in: submitted.remove(&draft.key),
-            ..draft_view(view, &mut secrets, draft)
+            ..draft_view(gate, draft)
         });
         Ok((items.collect::<Vec<_>>(), page.next))
     });

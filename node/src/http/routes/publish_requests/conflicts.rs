@@ -7,22 +7,19 @@ use confman_api::publish_request::ConflictView;
 use confman_core::ids::ConfigKey;
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
-use confman_store::{ReadError, SnapshotView};
+use confman_store::ReadError;
 
-use super::super::audit::values::ValueLoader;
 use crate::auth::access::inheritance_layers;
-use crate::validate::Validator;
+use crate::validate::Gate;
 
 /// Covers the keys of `request` that have a newer version, and `outdated_keys`.
 pub(super) fn find(
-    view: &SnapshotView<'_>,
-    validator: &Validator,
+    gate: &Gate<'_, '_>,
     request: &PublishRequest,
     outdated_keys: &[ConfigKey],
 ) -> Result<Vec<ConflictView>, ReadError> {
-    let namespace = &request.namespace;
+    let (view, namespace) = (gate.view, &request.namespace);
     let layers = inheritance_layers(view.namespaces(), namespace);
-    let mut secrets = ValueLoader::new(view, validator);
     let mut changes: BTreeMap<_, _> = outdated_keys.iter().map(|key| (key, None)).collect();
     changes.extend(request.changes().map(|change| (change.key, Some(change))));
     let mut conflicts = Vec::new();
@@ -33,10 +30,9 @@ pub(super) fn find(
             continue;
         }
         let winner = view.version(namespace, key, last)?.filter(|_| is_newer);
-        let is_secret =
-            change.is_some_and(|change| change.is_masked()) || secrets.is_secret_now(namespace, key).unwrap_or(true);
+        let is_secret = change.is_some_and(|change| change.is_masked()) || gate.is_secret_key(namespace, key);
         let live = view.effective_version(&layers, key)?.map(|live| EffectiveValue {
-            is_secret: is_secret || live.is_secret(),
+            is_secret: is_secret || gate.is_secret(&live),
             namespace: live.namespace,
             version: Some(live.number),
             value: live.value,

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use confman_api::effective_change::EffectiveChangeView;
 use confman_api::publish_request::ImpactView;
 use confman_core::effect::Effect;
-use confman_core::publish_request::{PublishRequest, RequestedChange};
-use confman_store::{ReadError, SnapshotView};
+use confman_core::publish_request::PublishRequest;
+use confman_store::ReadError;
 
 use crate::changes;
-use crate::validate::{MayRead, Validator};
+use crate::validate::{Gate, MayRead};
 
 /// Maximum number of indirect changes in a response.
 const MAX_INDIRECT_CHANGES: usize = 200;
@@ -28,14 +28,13 @@ pub(super) fn impact_view(effect: &Effect, may_read: MayRead<'_>) -> ImpactView 
 /// Lists the effective values that `request` changes through `final` or `inherit`. A descendant's change is listed only
 /// if it differs from the change in the request's own namespace.
 pub(super) fn indirect_changes(
-    validator: &Validator,
-    state: &SnapshotView<'_>,
+    gate: &Gate<'_, '_>,
     request: &PublishRequest,
     effect: &Effect,
     may_read: MayRead<'_>,
 ) -> Result<Vec<EffectiveChangeView>, ReadError> {
     let own = effect.own_view();
-    let current_layers = crate::auth::access::inheritance_layers(state.namespaces(), own.path());
+    let current_layers = crate::auth::access::inheritance_layers(gate.view.namespaces(), own.path());
     // Until `inherit` is enabled, this namespace's readers may not see the ancestors' keys.
     let is_visible = |path: &_| current_layers.contains(path) || may_read(path);
     let mut listed = Vec::new();
@@ -54,12 +53,8 @@ pub(super) fn indirect_changes(
             if listed.len() == MAX_INDIRECT_CHANGES {
                 return Ok(listed);
             }
-            let schemas = validator.schema_set_in(state, view.path()).ok();
-            let requested = requested.get(change.key());
-            let is_secret = schemas.is_none_or(|it| it.key_rules(change.key().as_str()).is_masked())
-                || requested.is_some_and(RequestedChange::is_masked);
-            let diff = changes::diff_for_effect(state, change, requested.and_then(|it| it.value))?;
-            listed.push(diff.mask_if(is_secret).to_view(view.path()));
+            let diff = changes::diff_for_effect(gate, view.path(), change, requested.get(change.key()))?;
+            listed.push(diff.to_view(view.path()));
         }
     }
     Ok(listed)

@@ -26,16 +26,17 @@ use crate::auth::access::lineage;
 use crate::budget::large_work::diff;
 use crate::changes::{self, KeyDiff};
 use crate::time::now;
-use crate::validate::MayRead;
+use crate::validate::{Gate, MayRead};
 
 /// Builds the review details of `request` from one snapshot. `effect` is given if the request is open and can change an
 /// effective view.
 pub(super) fn review_view(
-    view: &SnapshotView<'_>,
+    gate: &Gate<'_, '_>,
     request: &PublishRequest,
     effect: Option<&Effect>,
     may_read: MayRead<'_>,
 ) -> Result<ReviewView, ReadError> {
+    let view = gate.view;
     let lineage = lineage(view.namespaces(), &request.namespace);
     let cluster = view.cluster()?;
     let default_identity = Identity::default();
@@ -72,7 +73,7 @@ pub(super) fn review_view(
     }
     let key_diffs = request
         .effective_changes()
-        .map(|change| changes::diff_for_request(view, request, &change, effect));
+        .map(|change| changes::diff_for_request(gate, request, &change, effect));
     let key_diffs = key_diffs.collect::<Result<Vec<_>, _>>()?;
     let inherited = key_diffs
         .iter()

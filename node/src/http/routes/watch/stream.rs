@@ -25,6 +25,7 @@ use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext, missing_credential};
 use crate::tasks::watch::{Change, Feed, WatchStart, Watcher, WatcherEvent};
 use crate::time::now;
+use crate::validate::Validator;
 
 const HEARTBEAT: Bytes = Bytes::from_static(b":\n\n");
 /// Base reconnect delay in milliseconds. Each stream adds up to as much again as jitter, so that clients do not all
@@ -106,7 +107,8 @@ impl ClientSession {
 pub(super) struct EventStream {
     watcher: Watcher,
     recipient: StreamRecipient,
-    with_values: bool,
+    /// Tells which values are secret, if the recipient asked for values.
+    with_values: Option<Box<Validator>>,
     /// The first frame, until it has been sent.
     opening_frame: Option<Bytes>,
     /// When the next heartbeat and credential check are due.
@@ -115,7 +117,12 @@ pub(super) struct EventStream {
 }
 
 impl EventStream {
-    pub(super) fn new(watcher: Watcher, recipient: StreamRecipient, with_values: bool, start: WatchStart) -> Self {
+    pub(super) fn new(
+        watcher: Watcher,
+        recipient: StreamRecipient,
+        with_values: Option<Box<Validator>>,
+        start: WatchStart,
+    ) -> Self {
         Self {
             watcher,
             recipient,
@@ -169,7 +176,8 @@ impl EventStream {
                 WatcherEvent::Change(change) => {
                     self.check_access()?;
                     if self.recipient.may_read(self.watcher.feed(), &change.namespace) {
-                        return self.encode_change(&change);
+                        let with_value = self.may_show_value(&change).await;
+                        return self.encode_change(&change, with_value);
                     }
                 }
                 WatcherEvent::Woken => self.check_access()?,
@@ -188,21 +196,29 @@ impl EventStream {
         }
     }
 
+    async fn may_show_value(&self, change: &Change) -> bool {
+        let (Some(validator), Some(key)) = (&self.with_values, &change.key) else {
+            return false;
+        };
+        // Boxed, to keep the future of an idle stream small.
+        !Box::pin(validator.marked_keys(&change.namespace)).await.contains(key)
+    }
+
     /// Encodes `change`, followed by the end marker of its change set if it is the set's last value.
-    fn encode_change(&self, change: &Change) -> Result<Bytes, ClosedReason> {
+    fn encode_change(&self, change: &Change, with_value: bool) -> Result<Bytes, ClosedReason> {
         match &change.end_of_set {
-            None => self.encode_event(change),
+            None => self.encode_event(change, with_value),
             Some(end) if self.watcher.filter().matches(change) => {
-                Ok([self.encode_event(change)?, end.clone()].concat().into())
+                Ok([self.encode_event(change, with_value)?, end.clone()].concat().into())
             }
             Some(end) => Ok(end.clone()),
         }
     }
 
-    fn encode_event(&self, change: &Change) -> Result<Bytes, ClosedReason> {
+    fn encode_event(&self, change: &Change, with_value: bool) -> Result<Bytes, ClosedReason> {
         match &self.recipient {
             StreamRecipient::Operator => return Ok(change.frame_with_actor()),
-            StreamRecipient::Client(_) if !self.with_values => return Ok(change.frame()),
+            StreamRecipient::Client(_) if !with_value => return Ok(change.frame()),
             StreamRecipient::Client(_) => {}
         }
         let frame = change.frame_with_value(self.watcher.feed().state());
