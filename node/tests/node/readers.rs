@@ -118,7 +118,9 @@ async fn masked_reads_omit_current_and_former_secrets() {
         format!("/history{parent}/old?values=true&"),
         format!("/history{parent}/old:diff?"),
     ] {
-        pat.get(&path).await.assert_contains("hunter");
+        // History masks secrets without being asked.
+        let unmasked = pat.get(&path).await;
+        assert_eq!(unmasked.text.contains("hunter"), path.starts_with(&view), "{path}");
         let masked = pat.get(&format!("{path}secrets=masked")).await;
         masked.assert_status(200);
         masked.assert_omits("hunter");

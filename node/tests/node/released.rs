@@ -108,7 +108,11 @@ impl Recording {
 
     /// Returns the release's recorded responses by path.
     fn responses(&self) -> BTreeMap<String, Value> {
-        serde_json::from_str(&self.read("responses.json")).expect("JSON")
+        let mut responses = serde_json::from_str(&self.read("responses.json")).expect("JSON");
+        if self.release.cluster_version == 2 {
+            version_two::flag_plain_secret(&mut responses);
+        }
+        responses
     }
 
     async fn open(&self, volume: &str, settings: Settings) -> Cluster {

@@ -1,6 +1,8 @@
 //! Additional data recorded for releases at cluster version 2 or later: change sets, undo, schedules, freezes and
 //! inherited values.
 
+use std::collections::BTreeMap;
+
 use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
@@ -124,6 +126,17 @@ async fn write_hierarchy(cluster: &Cluster, team: &Team) {
         .await
         .to_string();
     assert!(effective.contains("\"ap\"") && effective.contains("999"), "{effective}");
+}
+
+/// Corrects the recorded responses for `/env/token`, which the child's schema marks. The release did not report it as a
+/// secret, because it is stored in plain text.
+pub(super) fn flag_plain_secret(responses: &mut BTreeMap<String, Value>) {
+    for path in ["/effective/env", "/effective/env/prod", "/history/env/token"] {
+        let items = responses.get_mut(path).and_then(|page| page["items"].as_array_mut());
+        let mut items = items.expect("a recorded page").iter_mut();
+        let token = items.find(|item| item["key"] == "token" || item["key"].is_null());
+        token.expect("the recorded value")["sensitive"] = json!(true);
+    }
 }
 
 /// Undoes, approves and unfreezes the requests that the release left open. The scheduled request stays waiting.
