@@ -2,12 +2,12 @@
 
 use confman_store::EncodedProposal;
 use confman_store::types::Entry;
-use confman_store_samples::{initialise, key, path, proposal, put};
+use confman_store_samples::{key, path, proposal, put};
 use futures::TryStreamExt as _;
 use openraft::storage::RaftStateMachine as _;
 use openraft::{EntryPayload, RaftLogReader as _};
 
-use crate::fixtures::{append_durably, entry, open, temp_dir};
+use crate::fixtures::{append_durably, entry, initialise_unreviewed, open, temp_dir};
 
 const VALUE_BYTES: usize = 256 << 10;
 
@@ -21,7 +21,7 @@ fn proposal_bytes(entry: &Entry) -> usize {
 #[tokio::test]
 async fn backlog_of_large_entries_is_applied_without_being_held_in_memory() {
     let large = (0..16).map(|number| put("/", &format!("K{number}"), &"x".repeat(VALUE_BYTES)));
-    let commands = std::iter::once(initialise(false)).chain(large);
+    let commands = std::iter::once(initialise_unreviewed()).chain(large);
     let payloads = commands.map(|command| {
         let mut proposal = proposal(command);
         proposal.idempotency = None;

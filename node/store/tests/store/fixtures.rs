@@ -3,8 +3,14 @@
 use std::fs;
 use std::path::Path;
 
+use confman_core::delegation::Delegations;
+use confman_core::identity::Identity;
+use confman_core::namespace::Workflow;
+use confman_core::principal::Principal;
+use confman_core::proposal::{Command, InitialiseCluster};
 use confman_store::types::{CommittedLeaderId, Entry, LogId, Payload};
 use confman_store::{OpenError, Options, Store, TypeConfig};
+use confman_store_samples::cluster_id;
 use openraft::storage::{IOFlushed, RaftLogStorage as _};
 use openraft::type_config::TypeConfigExt as _;
 use tempfile::TempDir;
@@ -34,6 +40,25 @@ pub(crate) fn entry(term: u64, index: u64, payload: Payload) -> Entry {
         log_id: log_id(term, index),
         payload,
     }
+}
+
+/// Creates a cluster that accepts the samples' direct writes.
+pub(crate) fn initialise_unreviewed() -> Command {
+    Command::InitialiseCluster(InitialiseCluster {
+        cluster_id: cluster_id(),
+        kubernetes_namespace: "confman".to_owned(),
+        name: "main".to_owned(),
+        root_admins: vec![Principal::user("ada")],
+        workflow: Workflow {
+            require_approval: false,
+            ..Workflow::REVIEWED
+        },
+        history_retention: None,
+        stamp_key: None,
+        identity: Identity::default(),
+        delegations: Delegations::default(),
+        initial_version: None,
+    })
 }
 
 pub(crate) async fn append_durably(store: &mut Store, entries: Vec<Entry>) {

@@ -11,13 +11,10 @@ use std::sync::Arc;
 
 use confman_core::audit::AuditEvent;
 use confman_core::cluster::ClusterRecord;
-use confman_core::delegation::Delegations;
 use confman_core::entry::Version;
-use confman_core::identity::Identity;
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::{ConfigNamespace, Workflow};
-use confman_core::principal::Principal;
-use confman_core::proposal::{Command, InitialiseCluster, Proposal};
+use confman_core::namespace::ConfigNamespace;
+use confman_core::proposal::{Command, Proposal};
 use confman_store::types::{Entry, LogId, Membership, Vote};
 use confman_store::{
     AuditRange, EncodedProposal, FilterAction, LiveRange, Member, Options, PageBudget, ReadError, ScanOrder,
@@ -29,7 +26,9 @@ use openraft::{EntryPayload, RaftLogReader as _, RaftSnapshotBuilder as _, Stora
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use crate::fixtures::{append_durably, copy_dir, entry, error_chain, log_id, temp_dir, try_open};
+use crate::fixtures::{
+    append_durably, copy_dir, entry, error_chain, initialise_unreviewed, log_id, temp_dir, try_open,
+};
 
 const DEFAULT_CASES: u64 = 200;
 const LAST_INDEX: u64 = 400;
@@ -65,21 +64,7 @@ fn command(index: u64) -> Command {
         let value = format!("{index}-{}", "v".repeat(length));
         return put("/", &format!("K{}", index % 23), &value);
     }
-    Command::InitialiseCluster(InitialiseCluster {
-        cluster_id: cluster_id(),
-        kubernetes_namespace: "confman".to_owned(),
-        name: "main".to_owned(),
-        root_admins: vec![Principal::user("ada")],
-        workflow: Workflow {
-            require_approval: false,
-            ..Workflow::REVIEWED
-        },
-        history_retention: None,
-        stamp_key: None,
-        identity: Identity::default(),
-        delegations: Delegations::default(),
-        initial_version: None,
-    })
+    initialise_unreviewed()
 }
 
 fn entry_at(index: u64) -> Entry {
