@@ -297,11 +297,12 @@ large-state: prepare ## Take snapshots of 1 GiB and replace a member that has it
 	@$(STEP) "large state" $(CARGO_TARGET_DIR)/release/large-state --mib "$(or $(MIB),1024)" --rate "$(or $(RATE),1000)"
 
 .PHONY: many-requests
-many-requests: prepare build ## Decide many PublishRequests at once; measure time, memory and API calls (REQUESTS="100 1000 10000")
+many-requests: prepare ## Decide many PublishRequests at once; measure time, memory and API calls (REQUESTS="100 1000 10000"; release build)
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@for count in $(or $(REQUESTS),100 1000 10000); do \
 	$(STEP) "$$count requests" env REQUESTS=$$count \
-	cargo test --workspace --locked --test controllers -- --ignored --nocapture many_requests_at_once; done
+	e2e/scripts/release test --workspace --locked --release --test controllers -- --ignored --nocapture many_requests_at_once; done
 
 ##@ Release
 
