@@ -80,8 +80,17 @@ impl Validator {
             Err(ValidationError::TakesLong) => {}
             loaded => return loaded,
         }
+        self.load_on_blocking_thread(namespace, Self::active_schemas).await
+    }
+
+    /// Runs `load`, which may compile schemas, for `namespace` on a new snapshot.
+    pub(super) async fn load_on_blocking_thread<T: Send + 'static>(
+        &self,
+        namespace: &NamespacePath,
+        load: fn(&Self, &SnapshotView<'_>, &NamespacePath) -> Result<T, ValidationError>,
+    ) -> Result<T, ValidationError> {
         let (validator, namespace) = (self.clone(), namespace.clone());
-        let load = move || validator.state.read(|view| validator.active_schemas(view, &namespace));
+        let load = move || validator.state.read(|view| load(&validator, view, &namespace));
         // The task fails only if it panics or the node is stopping.
         let loaded = tokio::task::spawn_blocking(load).await;
         loaded.map_err(|_| ValidationError::TakesLong)?

@@ -130,11 +130,7 @@ impl Validator {
         if let Some(cached) = self.cached_secret_schemas(&self.state.namespaces(), owner) {
             return Ok(cached);
         }
-        let (validator, owner) = (self.clone(), owner.clone());
-        let load = move || validator.state.read(|view| validator.secret_schemas(view, &owner));
-        // The task fails only if it panics or the node is stopping.
-        let loaded = tokio::task::spawn_blocking(load).await;
-        loaded.map_err(|_| ValidationError::TakesLong)?
+        self.load_on_blocking_thread(owner, Self::secret_schemas).await
     }
 
     /// Returns the schemas that mark any key, among those that apply to `owner` or to a descendant that inherits from it.

@@ -25,8 +25,7 @@ use crate::http::extract::context::{
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::{negotiate, reply};
 use crate::raft::read::ReadPoint;
-use crate::validate::Gate;
-use crate::validate::ValidationError;
+use crate::validate::{Gate, ValidationError};
 
 const PREFIX: &str = "/api/v1/drafts";
 

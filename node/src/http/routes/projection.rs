@@ -32,8 +32,7 @@ use crate::http::extract::context::{RequestContext, bad_parameter, storage_probl
 use crate::http::response::reply;
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
-use crate::validate::is_withheld_from_projection;
-use crate::validate::{ValidationError, projection_layout};
+use crate::validate::{ValidationError, is_withheld_from_projection, projection_layout};
 
 /// Returns the published values of a namespace that has a projection, in a linearizable read.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
