@@ -1,7 +1,7 @@
 //! A fair queue that paces the reconciles of publish requests.
 //!
 //! Requests are grouped into lanes by config namespace and stage. Dispatch alternates between two policies: round-robin
-//! over all lanes, and serving the namespace that has enqueued the fewest requests, new requests first. So a burst of
+//! over all lanes, and serving the lane that has enqueued the fewest requests, new requests first. So a burst of
 //! ten thousand requests, over any number of namespaces, neither floods the API server nor delays a single request in
 //! another namespace.
 
@@ -50,11 +50,11 @@ pub struct FairQueue {
 struct QueueState {
     /// The non-empty lanes, in round-robin order.
     round_robin: VecDeque<Lane>,
-    /// Whether the next dispatch serves the namespace with the fewest requests. Flips on every dispatch; starts false.
+    /// Whether the next dispatch serves the lane with the fewest requests. Flips on every dispatch; starts false.
     prefer_fewest: bool,
     queues: HashMap<Lane, VecDeque<ObjectRef<RequestSummary>>>,
-    /// How many requests each config namespace has enqueued since its lanes were last empty.
-    enqueue_counts: HashMap<NamespacedName, u64>,
+    /// How many requests each lane has enqueued since it was last empty.
+    enqueue_counts: HashMap<Lane, u64>,
     /// All queued requests, for deduplication.
     queued: HashSet<NamespacedName>,
     /// Requests that have been dispatched and whose reconcile has not started yet.
@@ -75,7 +75,7 @@ impl FairQueue {
                 (namespace, request.spec.namespace_ref.name.clone()),
                 RequestStage::from_request(request),
             );
-            *state.enqueue_counts.entry(lane.0.clone()).or_default() += 1;
+            *state.enqueue_counts.entry(lane.clone()).or_default() += 1;
             let queue = state.queues.entry(lane.clone()).or_default();
             queue.push_back(ObjectRef::from_obj(request));
             if queue.len() == 1 {
@@ -125,7 +125,7 @@ impl FairQueue {
         let next = queue.pop_front()?;
         if queue.is_empty() {
             state.queues.remove(&lane);
-            state.reset_count_if_empty(&lane.0);
+            state.enqueue_counts.remove(&lane);
         } else {
             state.round_robin.push_back(lane);
         }
@@ -147,20 +147,12 @@ impl RequestStage {
 }
 
 impl QueueState {
-    fn reset_count_if_empty(&mut self, name: &NamespacedName) {
-        let stages = [RequestStage::New, RequestStage::Submitted, RequestStage::Decided];
-        let is_waiting = |stage| self.queues.contains_key(&(name.clone(), stage));
-        if !stages.into_iter().any(is_waiting) {
-            self.enqueue_counts.remove(name);
-        }
-    }
-
     fn next_lane(&mut self) -> Option<Lane> {
         self.prefer_fewest = !self.prefer_fewest;
         if self.prefer_fewest {
             return self.round_robin.pop_front();
         }
-        let rank = |(name, stage): &Lane| (*stage == RequestStage::Decided, self.enqueue_counts.get(name), *stage);
+        let rank = |lane: &Lane| (lane.1 == RequestStage::Decided, self.enqueue_counts.get(lane), lane.1);
         let fewest = self.round_robin.iter().enumerate().min_by_key(|(_, lane)| rank(lane));
         let position = fewest.map(|(position, _)| position)?;
         self.round_robin.remove(position)
@@ -248,6 +240,19 @@ mod tests {
             assert!(!fair_queue.admit_or_enqueue(&in_stage("calm", "lone", state)));
             assert!(dispatch(&fair_queue, 2).contains(&"lone".to_owned()), "{state:?}");
         }
+    }
+
+    #[test]
+    fn new_request_is_not_delayed_by_submitted_request_of_its_own_namespace() {
+        let fair_queue = FairQueue::default();
+        let namespaces = (0..500).map(|number| format!("team-{number}"));
+        for namespace in namespaces.chain(["calm".to_owned()]) {
+            let mut submitted = request(&namespace, &namespace);
+            submitted.status.state = Some("PendingReview".to_owned());
+            assert!(!fair_queue.admit_or_enqueue(&submitted));
+        }
+        assert!(!fair_queue.admit_or_enqueue(&request("calm", "new")));
+        assert_eq!(dispatch(&fair_queue, 2), ["team-0", "new"]);
     }
 
     #[test]
