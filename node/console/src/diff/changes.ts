@@ -125,6 +125,16 @@ function takeInlineSchema(settings: unknown): unknown {
   return text;
 }
 
+/** Whether `entry` can have led to `after`. */
+function leadsTo(after: unknown, { op, path, value }: DiffEntry): boolean {
+  const child = (node: unknown, token: string): unknown => (node as Record<string, unknown> | undefined)?.[token];
+  const sorted = (_: string, node: unknown): unknown =>
+    isObject(node) ? Object.fromEntries(Object.entries(node).sort(([a], [b]) => (a < b ? -1 : 1))) : node;
+  const tokens = pointerTokens(path);
+  if (op === "remove") return tokens.slice(0, -1).reduce(child, after) != null;
+  return JSON.stringify(tokens.reduce(child, after), sorted) === JSON.stringify(value, sorted);
+}
+
 function governanceChanges(change: GovernanceChange, diff: Schemas["DiffView"] | null | undefined): Change[] {
   const { settings, cluster, entry, identity, stampKey } = change;
   const [key, value] = settings
@@ -137,6 +147,10 @@ function governanceChanges(change: GovernanceChange, diff: Schemas["DiffView"] |
           ? ["Identity", identity]
           : ["Stamp key", stampKey ?? change];
   const isKnown = diff && !diff.truncated;
+  // The diff starts from the settings in force, which may have changed since these were requested.
+  if (settings && isKnown && !diff.entries.every((each) => leadsTo(value, each))) {
+    return diff.entries.map((each) => ({ key: pointerTokens(each.path).join("."), ...replacedSides(each, undefined) }));
+  }
   const [before, after] = [isKnown ? undoPatch(value, diff.entries) : undefined, structuredClone(value)];
   const [schemaBefore, schemaAfter] = [takeInlineSchema(before), takeInlineSchema(after)];
   const pair = (name: string, earlier: unknown, later: unknown): Change => ({

@@ -1,6 +1,7 @@
 import { expect, test } from "@playwright/test";
 
-import { applyPatch, undoPatch } from "../../src/diff/changes";
+import type { PublishRequest } from "../../src/api/types";
+import { applyPatch, changesOf, undoPatch } from "../../src/diff/changes";
 import { alignLines, changedWords, foldRows, type Row } from "../../src/diff/rows";
 import { INVISIBLE } from "../../src/text";
 import { formatJson } from "../../src/values";
@@ -77,4 +78,21 @@ test("invisible characters are found, and ordinary text is not", () => {
   ];
   expect(hidden.join("x").match(INVISIBLE)).toEqual(hidden);
   expect("tab\t line\n שלום é 日本 😀".match(INVISIBLE)).toBeNull();
+});
+
+test("a request for settings shows its diff after other settings have changed", () => {
+  const changes = (entry: object): unknown =>
+    changesOf({
+      governance: { settings: { settings: { roles: { viewer: ["user:b"], admin: [] } } } },
+      review: { diff: { entries: [entry] } },
+    } as unknown as PublishRequest);
+  expect(changes({ op: "add", path: "/roles", value: { admin: [], viewer: ["user:b"] } })).toMatchObject([
+    { key: "Namespace settings" },
+  ]);
+  expect(changes({ op: "add", path: "/roles/viewer/1", value: "user:b" })).toMatchObject([
+    { key: "roles.viewer.1", before: { kind: "absent" }, after: { value: "user:b" } },
+  ]);
+  expect(changes({ op: "remove", path: "/freeze/until", before: "soon" })).toMatchObject([
+    { key: "freeze.until", before: { value: "soon" }, after: { kind: "absent" } },
+  ]);
 });
