@@ -5,6 +5,8 @@ interface Summary {
   key?: string | null;
   keys?: number | null;
   reason?: string | null;
+  deletesNamespace?: boolean;
+  recoversAdmins?: boolean;
 }
 
 const MAX_TITLE = 100;
@@ -18,6 +20,8 @@ export function subjectOf({ operation, key, keys }: Summary): string {
 
 /** The first line of the reason, like the subject of a commit. */
 export function titleOf(request: Summary, maxLength = MAX_TITLE): string {
+  if (request.deletesNamespace) return "Delete this namespace";
+  if (request.recoversAdmins) return "Recover root admins";
   const line = Array.from(request.reason?.trim().split(/\r?\n/)[0] ?? "");
   if (line.length === 0) return subjectOf(request);
   return line.slice(0, maxLength).join("") + (line.length > maxLength ? "…" : "");

@@ -66,7 +66,7 @@ test("kubectl confman ui gives an admin YAML that Kubernetes accepts, and relays
   await button(page, "Issue key").click();
   await tab("Grant a role");
   await patch();
-  await page.getByRole("status").filter({ hasText: "waiting for approval" }).getByRole("link").click();
+  await page.getByRole("status").filter({ hasText: "1 open governance request" }).getByRole("link").click();
   await button(page, "Approve").click();
   await expectState(page, "Published");
   await page.goBack();

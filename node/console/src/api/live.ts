@@ -87,6 +87,14 @@ async function watch(namespace: string, signal: AbortSignal, setConnected: (is: 
   }
 }
 
+/** Polls requests and comments, for a request in a namespace that this login cannot watch. */
+export function useWorkflowPolling(isEnabled: boolean): void {
+  useEffect(() => {
+    const poll = isEnabled ? setInterval(() => noteChange("workflow"), POLL_MS) : undefined;
+    return () => clearInterval(poll);
+  }, [isEnabled]);
+}
+
 /** Watches everything that `me` can read while the tab is visible. False while a stream is broken. */
 export function useLiveUpdates(me: Schemas["WhoamiView"]): boolean {
   const isVisible = useDocumentVisibility() === "visible";

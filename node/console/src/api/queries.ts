@@ -95,6 +95,11 @@ export function useNamespace(path: string): Namespace | undefined {
   return useNamespaces().data?.find((namespace) => namespace.path === path);
 }
 
+/** True once it is known that this login cannot read the namespace, or that it does not exist. */
+export function useIsUnreadable(path: string): boolean {
+  return useNamespaces().data?.every((namespace) => namespace.path !== path) === true;
+}
+
 export function useRequest(id: string): UseQueryResult<PublishRequest> {
   return useQuery({
     queryKey: ["workflow", "request", id],

@@ -72,6 +72,7 @@ export type EffectiveValue = Schemas["EffectiveValueView"];
 export type EffectiveChange = Schemas["EffectiveChangeView"];
 export type RequestItem = Schemas["PublishRequestItem"];
 export type Comment = Schemas["CommentView"];
+export type Warning = Schemas["Warning"];
 export type Draft = Schemas["DraftView"];
 export type DiffEntry = Schemas["DiffEntryView"];
 

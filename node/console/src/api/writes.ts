@@ -73,6 +73,10 @@ export async function decide({ id, digest }: PublishRequest, action: ReviewActio
   await api.POST("/api/v1/publish-requests/{id}/{action}", { params: { path: { id, action } }, body });
 }
 
+export async function dismissApproval(id: string, body: Schemas["DismissalBody"]): Promise<void> {
+  await api.POST("/api/v1/publish-requests/{id}/dismiss", { params: { path: { id } }, body });
+}
+
 /** Returns the request if the namespace has rollbacks reviewed after all. */
 export async function rollBack(namespace: string, key: string, body: Schemas["RollbackBody"]): Promise<string | null> {
   const path = { path: keyTarget(namespace, key) };

@@ -15,8 +15,8 @@ import { Visible } from "./Visible";
 
 const MAX_LISTED = 5;
 
-/** Leaves out the request `except`, and outdated ones, which can no longer be published. */
-export function useOpenRequests(namespace: string | undefined, except?: string): Map<string, RequestItem[]> {
+/** Leaves out those of descendants, and outdated ones, which can no longer be published. */
+function useOpenList(namespace: string | undefined): RequestItem[] {
   const { data } = useQuery({
     queryKey: ["workflow", "open", namespace],
     enabled: namespace !== undefined,
@@ -26,14 +26,20 @@ export function useOpenRequests(namespace: string | undefined, except?: string):
         return dataOf(api.GET("/api/v1/publish-requests", { params: { query } }));
       }),
   });
+  return useMemo(() => data?.filter((each) => each.namespace === namespace && !each.outdated) ?? [], [data, namespace]);
+}
+
+/** Leaves out the request `except`. */
+export function useOpenRequests(namespace: string | undefined, except?: string): Map<string, RequestItem[]> {
+  const requests = useOpenList(namespace);
   return useMemo(() => {
     const byKey = new Map<string, RequestItem[]>();
-    for (const request of data ?? []) {
-      if (request.namespace !== namespace || request.id === except || request.outdated) continue;
+    for (const request of requests) {
+      if (request.id === except) continue;
       for (const key of request.changedKeys ?? []) byKey.set(key, [...(byKey.get(key) ?? []), request]);
     }
     return byKey;
-  }, [data, namespace, except]);
+  }, [requests, except]);
 }
 
 interface Props {
@@ -54,7 +60,20 @@ export function OpenRequestsLabel({ requests = [], noun = "open request" }: Prop
   );
 }
 
-export function OpenRequestsNotice({ requests = [], title }: Props & { title?: string }): ReactNode {
+export function GovernanceRequests({ namespace, children }: { namespace: string; children?: ReactNode }): ReactNode {
+  const requests = useOpenList(namespace).filter(({ operation }) => operation === "Govern");
+  return (
+    <OpenRequestsNotice requests={requests} title={count(requests.length, "open governance request")}>
+      {children}
+    </OpenRequestsNotice>
+  );
+}
+
+export function OpenRequestsNotice({
+  requests = [],
+  title,
+  children,
+}: Props & { title?: string; children?: ReactNode }): ReactNode {
   if (requests.length === 0) return null;
   return (
     <Notice tone="info" title={title ?? `${count(requests.length, "open request")} for this key`}>
@@ -73,6 +92,7 @@ export function OpenRequestsNotice({ requests = [], title }: Props & { title?: s
           See all <OpenRequestsLabel requests={requests} />
         </p>
       )}
+      {children}
     </Notice>
   );
 }

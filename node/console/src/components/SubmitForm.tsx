@@ -105,7 +105,7 @@ export function SubmitForm(props: Props): ReactNode {
         {changesNothing && "These values are live already."}
         {checked?.review &&
           !changesNothing &&
-          `Valid. It needs ${checked.review.unmetRules?.length ? "at least " : ""}${count(checked.review.approvalsNeeded, "approval")}.`}
+          `Valid. It needs ${checked.review.unmetRules?.length ? "at least " : ""}${count(checked.review.approvalsMissing ?? checked.review.approvalsNeeded, "approval")}.`}
       </p>
       {shown?.review?.impact && <Impact namespace={props.namespace} impact={shown.review.impact} />}
     </form>

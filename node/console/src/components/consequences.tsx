@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from "react";
 
 import { useNamespace } from "../api/queries";
-import type { PublishRequest, Schemas } from "../api/types";
+import type { PublishRequest, Schemas, Warning } from "../api/types";
 import { count } from "../text";
 import { ApproverRule } from "./ApproverRule";
 import { Label, NamespaceLink } from "./page";
@@ -34,7 +34,7 @@ export function Consequences({ request }: { request: PublishRequest }): ReactNod
           </p>
         </Notice>
       )}
-      <Warnings request={request} />
+      <Warnings warnings={request.warnings} />
     </>
   );
 }
@@ -42,13 +42,24 @@ export function Consequences({ request }: { request: PublishRequest }): ReactNod
 function UnmetRules({ request: { review } }: { request: PublishRequest }): ReactNode {
   const [rules, missing] = [review?.unmetRules ?? [], review?.nativeApprovalsMissing];
   if (rules.length === 0 && !missing) return null;
+  const isBlocked = rules.some((rule) => rule.unmeetable);
   return (
-    <Notice tone="warning" title="Required approvals are missing">
+    <Notice
+      tone={isBlocked ? "danger" : "warning"}
+      title={isBlocked ? "Nobody can give a required approval" : "Required approvals are missing"}
+    >
       <ul>
         {rules.map((rule, index) => (
           <li key={index}>
-            <ApproverRule rule={rule} />
-            {rule.approvers.length > 0 && ` (${rule.approvers.length} so far)`}, required by{" "}
+            {rule.unmeetable ? (
+              <strong>
+                <Visible text={rule.message} />
+              </strong>
+            ) : (
+              <ApproverRule rule={rule} />
+            )}
+            {rule.approvers.length > 0 && ` (${rule.approvers.length} so far)`}
+            {rule.unmeetable ? ". Required" : ", required"} by{" "}
             {rule.namespace ? <NamespaceLink path={rule.namespace} /> : "a namespace that you cannot read"}
           </li>
         ))}
@@ -58,7 +69,7 @@ function UnmetRules({ request: { review } }: { request: PublishRequest }): React
   );
 }
 
-function Warnings({ request: { warnings = [] } }: { request: PublishRequest }): ReactNode {
+export function Warnings({ warnings = [] }: { warnings: Warning[] | undefined }): ReactNode {
   const [shown, setShown] = useState(10);
   if (warnings.length === 0) return null;
   return (

@@ -11,7 +11,7 @@ import { Empty, Pending } from "../components/states";
 import { Visible } from "../components/Visible";
 import { includesIgnoringCase } from "../text";
 import type { Content } from "../values";
-import { applyPatch, type Change, isOverride, textsOf } from "./changes";
+import { applyPatch, type Change, textsOf } from "./changes";
 import { CutContext, useReportCut, useShown } from "./cut";
 import { DiffTable } from "./DiffTable";
 import { EffectiveSummary } from "./inherited";
@@ -84,8 +84,8 @@ function ChangeCard(props: Slots & { change: Change; isSplit: boolean }): ReactN
   const before = change.before ?? base.data;
   const after = useMemo(() => afterOf(change, before), [change, before]);
   const { key, effective, patch } = change;
-  // The overridden value is an ancestor's, which this login may be unable to read.
-  const isReading = change.base !== undefined && !base.data && !(isOverride(change) && hasStatus(base.error, 404));
+  // This login may be unable to read an ancestor: the origin of an overridden value, or the request's own namespace.
+  const isReading = change.base !== undefined && !base.data && !hasStatus(base.error, 404);
   const texts = useMemo(() => textsOf({ key, before, after }), [key, before, after]);
   useReportCut((change.base !== undefined && !base.data) || patch?.truncated === true);
   const isMasked = before?.kind === "masked" || after.kind === "masked";

@@ -145,7 +145,7 @@ function RequestRow({ request }: { request: RequestItem }): ReactNode {
         )}
       </div>
       <div className="row end">
-        {isPublishable && (
+        {isPublishable && request.requiredApprovals > 0 && (
           <span className="muted small">
             {approvals?.counted ?? request.approvers.length} of {approvals?.needed ?? request.requiredApprovals}{" "}
             approvals

@@ -84,7 +84,7 @@ test("a team's admin creates a namespace and sets its schema, workflow, freeze a
   await page.getByLabel("Freeze this namespace").uncheck();
   const lifting = await saveLoosening(page);
   await page.goBack();
-  await expect(page.getByText(`Changing any of them replaces ${lifting}`)).toBeVisible();
+  await expect(page.locator(`a[href$="/${lifting}"]`)).toBeVisible();
   await node.decide(lifting, "approve");
   await expect(page.getByLabel("Freeze this namespace")).not.toBeChecked();
 
@@ -120,6 +120,77 @@ test("a team's admin creates a namespace and sets its schema, workflow, freeze a
   page.once("dialog", (dialog) => void dialog.accept());
   await button(page, "Delete namespace").click();
   await expect(tree.getByRole("listitem")).toHaveCount(2);
+});
+
+test("approval settings stay inherited until they are set", async ({ node, open }) => {
+  await node.createNamespace("/strict", { workflow: { minApprovers: 2 } });
+  await node.createNamespace("/strict/eu", { workflow: null });
+  const workflow = async (): Promise<unknown> => (await settingsOf(node, "/strict/eu")).governance.workflow;
+  const page = await open("ada", "/settings/strict/eu?tab=workflow");
+  await page.getByLabel("its own workflow").check();
+  await page.getByLabel("Keys per request").fill("5");
+  await save(page);
+  await follow(page, "General");
+  await page.getByLabel("Owner").fill("eu@example.com");
+  await save(page);
+  expect(await workflow()).toEqual({ maxKeysPerRequest: 5 });
+
+  await follow(page, "Workflow");
+  await page.getByLabel("Approvals for each request").fill("3");
+  await save(page);
+  expect(await workflow()).toEqual({ maxKeysPerRequest: 5, requireApproval: true, minApprovers: 3 });
+  await visit(page, "/browse/strict/eu?tab=policy");
+  await expect(page.getByText("/strict/eu needs 3 approvers")).toBeVisible();
+});
+
+test("several changes of settings wait at once, and a save says which it withdrew", async ({ node, open }) => {
+  await node.createNamespace("/busy", { freeze: {}, roles: { viewer: ["user:dev/one"] } });
+  await node.call("bob", "PUT", "/namespaces/busy:freeze", { freeze: null });
+  const page = await open("ada", "/settings/busy?tab=roles");
+  await page.getByLabel("Subject").fill("dev/two");
+  const first = await saveLoosening(page);
+  await page.goBack();
+  await expect(page.getByText("2 open governance requests")).toBeVisible();
+  await expect(page.getByLabel("Subject")).toHaveCount(0);
+  await inspect(page, "settings-waiting");
+
+  await button(page, "Add role").click();
+  await page.keyboard.type("dev/two");
+  await page.getByLabel("Role", { exact: true }).selectOption("viewer");
+  await button(page, "Add role").click();
+  await page.keyboard.type("dev/three");
+  await saveLoosening(page);
+  await expect(page.getByText(`withdrew request ${first}`)).toBeVisible();
+});
+
+test("deleting a namespace that inherits values needs approval", async ({ node, open }) => {
+  await node.createNamespace("/shop");
+  await node.createNamespace("/shop/old");
+  await node.publish("/shop", { currency: "EUR" });
+  const page = await open("ada", "/settings/shop/old");
+  page.once("dialog", (dialog) => void dialog.accept());
+  await button(page, "Delete namespace").click();
+  await expect(page.getByRole("heading", { level: 1 })).toContainText("Delete this namespace");
+  await expect(page.getByText("its readers lose the inherited values")).toBeVisible();
+  await expect(region(page, "Changes")).toHaveCount(0);
+  await inspect(page, "request-deletion");
+  await node.decide(page.url().split("/").at(-1) ?? "", "approve");
+  await expect(page.getByText("The namespace was deleted")).toBeVisible();
+});
+
+test("a root admin finds a recovery of root admins in the inbox, and can only reject it", async ({ node, open }) => {
+  node.recoverAdmin("cleo", "Both admins left");
+  const page = await open("ada", "/");
+  await expect(page.getByRole("main")).not.toContainText("0 approvals");
+  await page.getByRole("link", { name: /recovery of root admins/ }).click();
+  await expect(page.getByRole("alert")).toContainText("This adds root admins on");
+  await expect(region(page, "Reason")).toContainText("Both admins left");
+  await expect(region(page, "Changes")).toContainText("user:dev/cleo");
+  await expect(region(page, "Your review").getByRole("button")).toHaveText(["Reject", "Comment only"]);
+  await inspect(page, "request-recovery");
+  await page.getByLabel("Comment", { exact: true }).fill("We are still here");
+  await button(page, "Reject").click();
+  await expectState(page, "Rejected");
 });
 
 test("an API key is issued, gets a role by approval, shows as a reader and is revoked", async ({ node, open }) => {

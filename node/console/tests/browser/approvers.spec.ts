@@ -1,13 +1,18 @@
 import { expect } from "@playwright/test";
 
 import type { Schemas } from "../../src/api/types";
-import { addKey, button, expectState, region, test, visit } from "../support/fixtures";
+import { addKey, button, diffOf, expectState, region, test, visit } from "../support/fixtures";
+import { inspect } from "../support/inspect";
 
 const MISSING = "Required approvals are missing";
 
+function rule(key: string, subject: string): object {
+  return { keys: [key], subjects: [subject] };
+}
+
 test("a request stays pending, and says why, until its approver rules are met", async ({ node, open }) => {
-  const rule = (key: string, subject: string): object => ({ keys: [key], subjects: [subject] });
-  await node.createNamespace("/rules", { workflow: { approvers: [rule("db.*", "group:dev/dba")] } });
+  const roles = { publisher: ["group:dev/dba"] };
+  await node.createNamespace("/rules", { roles, workflow: { approvers: [rule("db.*", "group:dev/dba")] } });
   await node.createNamespace("/rules/eu", { workflow: { approvers: [rule("tls.*", "user:dev/bob")] } });
   const page = await open("bob", "/browse/rules/eu?tab=policy");
   await expect(region(page, "Approver rules").getByRole("listitem")).toHaveText([
@@ -37,6 +42,59 @@ test("a request stays pending, and says why, until its approver rules are met", 
   await expect(region(page, "Your review")).not.toContainText("not enough");
   await button(page, "Approve").click();
   await expectState(page, "Published");
+});
+
+test("a rule that nobody can meet stands out", async ({ node, open }) => {
+  await node.createNamespace("/solo", { workflow: { approvers: [rule("db.*", "user:dev/ada")] } });
+  const { id } = await node.submit("/solo", { "db.host": "a" });
+  const page = await open("bob", `/requests/${id}`);
+  await expect(page.getByRole("alert")).toContainText(/Nobody can give.*someone else must submit/);
+  await inspect(page, "request-unmeetable");
+});
+
+test("a dismissed approval stops counting, and can be given again", async ({ node, open }) => {
+  await node.createNamespace("/manual", { roles: { viewer: ["user:dev/vic"] }, workflow: { publish: "manual" } });
+  const { id } = await node.publish("/manual", { limit: 5 });
+  const viewer = await open("vic", `/requests/${id}`);
+  await expect(region(viewer, "Reviewers")).toContainText("approved");
+  await expect(button(viewer, /Dismiss/)).toHaveCount(0);
+
+  const page = await open("bob", `/requests/${id}`);
+  await expectState(page, "Approved");
+  await inspect(page, "request-approved");
+  await button(page, "Dismiss the approval of user:dev/bob").click();
+  await button(page, "Dismiss approval").click();
+  await expectState(page, "Pending review");
+  await expect(region(page, "Reviewers").getByRole("listitem")).toHaveText([/dev\/bob approval dismissed/]);
+  await expect(region(page, "Timeline")).toContainText(/approved this.*dismissed/);
+  await button(page, "Approve").click();
+  await expectState(page, "Approved");
+  await expect(region(page, "Reviewers")).not.toContainText("dismissed");
+});
+
+test("a person whom a descendant's rule names reviews without a role in the ancestor", async ({ node, open }) => {
+  await node.createNamespace("/org");
+  await node.createNamespace("/org/db", {
+    roles: { publisher: ["user:dev/dba"] },
+    workflow: { approvers: [rule("db.*", "user:dev/dba")], protectInherited: true },
+  });
+  const { id } = await node.submit("/org", { "db.pool": 5 }, "Shrink the pool");
+  const page = await open("dba", "/");
+  await page.getByRole("link", { name: "Shrink the pool" }).click();
+  await expect(diffOf(page, "db.pool")).toContainText("5");
+  await page.getByLabel("Comment", { exact: true }).fill("Why five?");
+  await button(page, "Comment only").click();
+  await expect(region(page, "Timeline")).toContainText("Why five?");
+  await button(page, "Approve").click();
+  await expect(region(page, "Your review")).toContainText("You have approved this");
+  await expect(region(page, "Reviewers").getByRole("listitem").filter({ hasText: "dev/dba" })).toHaveCount(1);
+  await expect(page.getByRole("alert")).toHaveCount(0);
+  await expect(page.getByRole("main")).not.toContainText("could not be loaded");
+  await inspect(page, "request-from-below");
+  // No event tells of this.
+  await node.decide(id, "approve");
+  await expectState(page, "Published");
+  await expect(button(page, "Revert")).toHaveCount(0);
 });
 
 // The node has no forge, so the results of its checks are added to its responses.

@@ -106,9 +106,13 @@ test("a diff shows quotes, spaces and order as stored, and says when it is cut",
 });
 
 test("a governance change is found and approved with the keyboard", async ({ node, open }) => {
-  await node.createNamespace("/governed");
+  await node.createNamespace("/governed", { schema: { inline: "true" } });
   await node.call("ada", "PUT", "/namespaces/governed", {
-    governance: { workflow: {}, roles: { editor: ["user:dev/dan"] }, schema: { inline: '{\n"type": "object"\n}' } },
+    governance: {
+      workflow: { minApprovers: 1 },
+      roles: { editor: ["user:dev/dan"] },
+      schema: { inline: '{\n"type": "object"\n}' },
+    },
   });
   const page = await open("bob", "/cluster");
   await page.keyboard.type("gi");

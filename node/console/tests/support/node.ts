@@ -1,5 +1,5 @@
 // A real node in dev mode, and its HTTP API for arranging what a test needs.
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { createPrivateKey, sign } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -73,6 +73,11 @@ export class DevNode {
     }
     await exited;
     throw new Error("The node exited before it was ready.");
+  }
+
+  recoverAdmin(user: User, reason: string): void {
+    const flags = ["--data-dir", join(this.directory, "node"), "--admin", `user:dev/${user}`, "--reason", reason];
+    execFileSync(nodeBinary(), ["recover-admins", ...flags]);
   }
 
   token(user: User): string {

@@ -15,7 +15,10 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
   const [, navigate] = useLocation();
   const remove = useMutation({
     mutationFn: deleteNamespace,
-    onSuccess: () => navigate(urls.browse(effective?.inheritsFrom[0] ?? "/")),
+    onSuccess: (pending) =>
+      navigate(pending ? urls.request(pending.requestId) : urls.browse(effective?.inheritsFrom[0] ?? "/"), {
+        state: pending,
+      }),
   });
   return (
     <>
@@ -54,7 +57,10 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
       </SettingsForm>
       {path !== "/" && !managedBy && (
         <div className="panel padded row spread">
-          <p>Only an empty namespace can be deleted.</p>
+          <p>
+            Only an empty namespace can be deleted. If it inherits values or has stricter rules, another admin must
+            approve.
+          </p>
           <Button
             variant="default"
             className="danger"

@@ -56,7 +56,7 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
       }
       const [description, owner] = [input.description || undefined, input.owner || undefined];
       const isStricter = input.requireApproval && !inherited?.requireApproval;
-      const workflow = isStricter ? { requireApproval: true, minApprovers: inherited?.minApprovers } : undefined;
+      const workflow = isStricter ? { requireApproval: true } : undefined;
       if (input.isManifest) {
         const object = { ...input, name: path.slice(1).replace(/[^a-z0-9]+/g, "-") };
         const clusterRef = { name: input.cluster, namespace: input.clusterNamespace || undefined };
@@ -64,7 +64,9 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
       }
       if (!isAdmin) throw new Error(`To create ${path}, you must be an admin of the namespace above it.`);
       const written = await createNamespace({ path, settings: { description, governance: { owner, workflow } } });
-      navigate("requestId" in written ? urls.request(written.requestId) : urls.settings(path, "roles"));
+      navigate("requestId" in written ? urls.request(written.requestId) : urls.settings(path, "roles"), {
+        state: written,
+      });
       return undefined;
     },
   });

@@ -38,7 +38,7 @@ export function Roles({ namespace }: { namespace: Namespace }): ReactNode {
   return (
     <>
       <p className="muted">
-        Granting a role needs another admin's approval. A removal applies at once if you save it without a grant.{" "}
+        Granting a role needs another admin's approval. A removal applies at once.{" "}
         <Link href={urls.browse(path, { tab: "policy" })}>Inherited roles</Link> also apply.
       </p>
       <p className="muted">

@@ -7,8 +7,9 @@ import { useLocation } from "wouter";
 import type { Namespace } from "../../api/types";
 import { useLogin } from "../../auth/login";
 import { CodeBlock } from "../../components/CodeBlock";
+import { Warnings } from "../../components/consequences";
 import { Principal } from "../../components/Principal";
-import { ErrorAlert, Notice, Violations } from "../../components/states";
+import { ErrorAlert, Notice } from "../../components/states";
 import { load, save } from "../../storage";
 import { urls } from "../../urls";
 import { putSettings, type Subresource, type Written } from "./api";
@@ -76,7 +77,7 @@ export function SettingsForm<Input>(props: Props<Input>): ReactNode {
         event.preventDefault();
         submit.mutate(undefined, {
           onSuccess: (written) => {
-            if ("requestId" in written) navigate(urls.request(written.requestId));
+            if ("requestId" in written) navigate(urls.request(written.requestId), { state: written });
           },
         });
       }}
@@ -107,11 +108,10 @@ export function SettingsForm<Input>(props: Props<Input>): ReactNode {
         </section>
       )}
       {result && "revision" in result && (
-        <Notice tone={result.warnings?.length ? "warning" : "success"} title="Saved">
-          {result.warnings && (
-            <Violations violations={result.warnings.map(({ key, message }) => ({ pointer: `/${key}`, message }))} />
-          )}
-        </Notice>
+        <>
+          <Notice tone="success" title="Saved" />
+          <Warnings warnings={result.warnings} />
+        </>
       )}
     </form>
   );

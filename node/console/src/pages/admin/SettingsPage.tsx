@@ -3,9 +3,11 @@ import { LockIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import { useNamespaces, useRequest } from "../../api/queries";
+import { useNamespaces } from "../../api/queries";
 import { useIsAdmin, useLogin } from "../../auth/login";
+import { Warnings } from "../../components/consequences";
 import { onDemand } from "../../components/onDemand";
+import { GovernanceRequests } from "../../components/OpenRequests";
 import { PageHeader, TabLinks } from "../../components/page";
 import { Empty, Notice, Pending } from "../../components/states";
 import { urls, useQueryParameters } from "../../urls";
@@ -39,7 +41,7 @@ export function SettingsPage({ namespace: path }: { namespace: string }): ReactN
   if (!namespace) return <Empty title="Namespace not found">It does not exist, or you have no role in it.</Empty>;
   const tab = TABS.find(({ name }) => name === chosen) ?? TABS[0];
   // API keys are not among the settings that a manifest owns or a request changes.
-  const { managedBy, governanceRequest } = tab.name === "keys" ? {} : namespace;
+  const managedBy = tab.name === "keys" ? undefined : namespace.managedBy;
   return (
     <div className="stack settings">
       <PageHeader
@@ -71,7 +73,16 @@ export function SettingsPage({ namespace: path }: { namespace: string }): ReactN
           </p>
         </Notice>
       )}
-      {governanceRequest && <PendingChange id={governanceRequest} />}
+      {tab.name !== "keys" && (
+        <GovernanceRequests namespace={path}>
+          <p>
+            The form shows the settings in force.{" "}
+            {!managedBy &&
+              "Changing a setting withdraws the requests for that setting, and for deleting the namespace."}
+          </p>
+        </GovernanceRequests>
+      )}
+      <Warnings warnings={namespace.effective?.warnings} />
       {isAdmin || managedBy ? (
         <tab.Content namespace={namespace} />
       ) : (
@@ -80,16 +91,5 @@ export function SettingsPage({ namespace: path }: { namespace: string }): ReactN
         </Empty>
       )}
     </div>
-  );
-}
-
-function PendingChange({ id }: { id: string }): ReactNode {
-  if (useRequest(id).data?.state !== "PendingReview") return null;
-  return (
-    <Notice tone="warning" title="A change of these settings is waiting for approval">
-      <p>
-        The form shows the settings in force. Changing any of them replaces <Link href={urls.request(id)}>{id}</Link>.
-      </p>
-    </Notice>
   );
 }

@@ -8,6 +8,7 @@ import { type Form, linesOf, ListEditor, options, subjectOf } from "./fields";
 import { SettingsForm } from "./SettingsForm";
 
 const CHOICES = [
+  ["requireApproval", "Approval", { true: "Required", false: "Publishers can write directly" }],
   ["publish", "Publishing", { automatic: "With the last approval", manual: "By a publisher" }],
   ["rollback", "Rollback", { reviewed: "Reviewed", instant: "Instant for publishers" }],
   ["warnings", "Warnings", { warn: "Shown to reviewers", deny: "Refuse the request" }],
@@ -22,7 +23,7 @@ const CHOICES = [
     { kubernetes: "Kubernetes", http: "HTTP", "kubernetes http": "Kubernetes and HTTP" },
   ],
 ] as const;
-const APPROVALS = { type: "number", min: 1, max: 16, required: true };
+const APPROVALS = { type: "number", min: 1, max: 16 };
 const DURATION = {
   pattern: "([0-9]+[dhms])+",
   title: "A duration, such as 30m or 1h",
@@ -32,7 +33,6 @@ const DURATION = {
 /** An empty field is inherited. */
 interface Input extends Record<(typeof CHOICES)[number][0], string> {
   isOwn: boolean;
-  requireApproval: boolean;
   minApprovers: string;
   maxKeysPerRequest: string;
   defaultUndoWindow: string;
@@ -40,13 +40,12 @@ interface Input extends Record<(typeof CHOICES)[number][0], string> {
   approvers: { keys: string; subjects: string; count: string }[];
 }
 
-function inputOf({ settings, effective }: Namespace): Input {
+function inputOf({ settings }: Namespace): Input {
   const own = settings.governance.workflow;
-  const { requireApproval = true, minApprovers = 1 } = own ?? effective?.workflow ?? {};
   return {
     isOwn: Boolean(own),
-    requireApproval,
-    minApprovers: String(minApprovers),
+    requireApproval: String(own?.requireApproval ?? ""),
+    minApprovers: String(own?.minApprovers ?? ""),
     publish: own?.publish ?? "",
     rollback: own?.rollback ?? "",
     warnings: own?.warnings ?? "",
@@ -66,7 +65,7 @@ function inputOf({ settings, effective }: Namespace): Input {
 /** Keeps what the form has no field for, such as `pullRequests`. */
 function workflowOf(input: Input, { settings }: Namespace): Schemas["Workflow"] | null {
   if (!input.isOwn) return null;
-  const { channels, protectInherited } = input;
+  const { channels, protectInherited, requireApproval } = input;
   const approvers = input.approvers.map(({ keys, subjects, count }) => ({
     keys: linesOf(keys),
     subjects: linesOf(subjects).map(subjectOf),
@@ -74,8 +73,8 @@ function workflowOf(input: Input, { settings }: Namespace): Schemas["Workflow"] 
   }));
   return {
     ...settings.governance.workflow,
-    requireApproval: input.requireApproval,
-    minApprovers: Number(input.minApprovers),
+    requireApproval: requireApproval ? requireApproval === "true" : undefined,
+    minApprovers: Number(input.minApprovers) || undefined,
     publish: input.publish || undefined,
     rollback: input.rollback || undefined,
     warnings: input.warnings || undefined,
@@ -115,18 +114,26 @@ export function Workflow({ namespace }: { namespace: Namespace }): ReactNode {
   );
 }
 
-function Fields({ input, set, text, check }: Form<Input>): ReactNode {
+function Fields({ input, set, text }: Form<Input>): ReactNode {
   return (
     <>
-      <Checkbox
-        label="Require approval"
-        description="Otherwise publishers can write directly."
-        {...check("requireApproval")}
-      />
       <div className="fields">
-        <TextInput label="Approvals for each request" {...APPROVALS} {...text("minApprovers")} />
+        <TextInput
+          label="Approvals for each request"
+          placeholder="Inherited"
+          {...APPROVALS}
+          {...text("minApprovers")}
+        />
         {CHOICES.map(([name, label, choices]) => (
-          <NativeSelect key={name} label={label} data={options({ "": "Inherited", ...choices })} {...text(name)} />
+          <NativeSelect
+            key={name}
+            label={label}
+            data={options({
+              "": name === "requireApproval" && input.minApprovers ? "Required, as a number is set" : "Inherited",
+              ...choices,
+            })}
+            {...text(name)}
+          />
         ))}
         <TextInput label="Default undo window" {...DURATION} {...text("defaultUndoWindow")} />
         <TextInput label="Longest undo window" {...DURATION} {...text("maxUndoWindow")} />
@@ -163,7 +170,7 @@ function Fields({ input, set, text, check }: Form<Input>): ReactNode {
               required
               {...rule.text("subjects")}
             />
-            <TextInput label="Approvals from them" {...APPROVALS} {...rule.text("count")} />
+            <TextInput label="Approvals from them" required {...APPROVALS} {...rule.text("count")} />
           </>
         )}
       </ListEditor>

@@ -45,9 +45,10 @@ export function createNamespace(body: Schemas["CreateNamespaceBody"]): Promise<W
   return refreshAfter(once(body, post));
 }
 
-export async function deleteNamespace({ path, revision }: Namespace): Promise<void> {
+/** Returns the request if the deletion needs approval. */
+export async function deleteNamespace({ path, revision }: Namespace): Promise<Schemas["PendingView"] | undefined> {
   const params = { path: target(path, "settings"), header: { "If-Match": `"${revision}"` } };
-  await refreshAfter(api.DELETE(ROUTE, { params }));
+  return (await refreshAfter(api.DELETE(ROUTE, { params }))).data;
 }
 
 /** The OpenAPI description leaves it open. */

@@ -6,6 +6,8 @@ import type { Namespace, Schemas } from "../../api/types";
 import { useLogin } from "../../auth/login";
 import { ApproverRule } from "../../components/ApproverRule";
 import { CodeBlock } from "../../components/CodeBlock";
+import { Warnings } from "../../components/consequences";
+import { GovernanceRequests } from "../../components/OpenRequests";
 import { DataTable, Facts, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Pending } from "../../components/states";
@@ -15,7 +17,7 @@ import { urls } from "../../urls";
 
 export function Policy({ namespace, ancestors }: { namespace: Namespace; ancestors: Namespace[] }): ReactNode {
   const { me } = useLogin();
-  const { path, settings, managedBy, effective, governanceRequest } = namespace;
+  const { path, settings, managedBy, effective } = namespace;
   const { owner, inherit, historyRetention: retention } = settings.governance;
   const workflow = effective?.workflow;
   const protectInherited = effective?.protectInherited;
@@ -34,6 +36,8 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
 
   return (
     <>
+      <GovernanceRequests namespace={path} />
+      <Warnings warnings={effective?.warnings} />
       <section className="panel">
         <div className="panel-header spread">
           <h2>Policy in force</h2>
@@ -69,10 +73,6 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
               ["Owner", owner && <Visible text={owner} />],
               ["Managed by", managedBy && `ConfigNamespace ${managedBy.kubernetesNamespace}/${managedBy.name}`],
               ["Your role", me.roles.find((each) => each.namespace === path)?.role],
-              [
-                "Proposed change",
-                governanceRequest && <Link href={urls.request(governanceRequest)}>{governanceRequest}</Link>,
-              ],
             ]}
           />
         </div>

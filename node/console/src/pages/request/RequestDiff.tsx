@@ -5,7 +5,7 @@ import { type ReactNode, useMemo, useRef, useState } from "react";
 import { Link } from "wouter";
 
 import { useComments } from "../../api/comments";
-import { useValues } from "../../api/queries";
+import { useIsUnreadable, useValues } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
 import { OpenRequestsLabel, OpenRequestsNotice, useOpenRequests } from "../../components/OpenRequests";
 import { isOpen } from "../../components/RequestState";
@@ -19,6 +19,7 @@ import { Conflict } from "./Outdated";
 export function RequestDiff({ request, changes }: { request: PublishRequest; changes: Change[] }): ReactNode {
   const { id, namespace, review, state } = request;
   const comments = useComments(id).data ?? [];
+  const isUnreadable = useIsUnreadable(namespace);
   const others = useOpenRequests(isOpen(state) ? namespace : undefined, id);
   const live = useValues(review?.diff?.truncated ? namespace : undefined).data;
   const resolved = useMemo(() => (live ? withLiveBases(changes, live.items) : changes), [changes, live]);
@@ -83,14 +84,16 @@ export function RequestDiff({ request, changes }: { request: PublishRequest; cha
             >
               <CommentIcon />
             </button>
-            <Link
-              className="icon-action"
-              href={urls.history(namespace, key)}
-              title="History"
-              aria-label={`History of ${key}`}
-            >
-              <HistoryIcon />
-            </Link>
+            {!isUnreadable && (
+              <Link
+                className="icon-action"
+                href={urls.history(namespace, key)}
+                title="History"
+                aria-label={`History of ${key}`}
+              >
+                <HistoryIcon />
+              </Link>
+            )}
           </>
         )}
       />

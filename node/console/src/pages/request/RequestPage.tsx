@@ -1,12 +1,14 @@
 import { Button } from "@mantine/core";
 import { type ReactNode, useMemo, useReducer, useState } from "react";
 import { Link } from "wouter";
+import { useHistoryState } from "wouter/use-browser-location";
 
 import { hasStatus } from "../../api/client";
 import { useComments } from "../../api/comments";
-import { useRequest } from "../../api/queries";
-import type { PublishRequest } from "../../api/types";
-import { Consequences, Impact } from "../../components/consequences";
+import { useWorkflowPolling } from "../../api/live";
+import { useIsUnreadable, useRequest } from "../../api/queries";
+import type { PublishRequest, Warning } from "../../api/types";
+import { Consequences, Impact, Warnings } from "../../components/consequences";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { Facts, NamespaceLink, PageHeader } from "../../components/page";
 import { Principal } from "../../components/Principal";
@@ -40,7 +42,11 @@ const MAX_HEADING = 72;
 export function RequestPage({ id }: { id: string }): ReactNode {
   const query = useRequest(id);
   if (hasStatus(query.error, 400, 404)) {
-    return <Empty title="Request not found">It does not exist, or you have no role in its namespace.</Empty>;
+    return (
+      <Empty title="Request not found">
+        It does not exist, you have no role in its namespace, or that was deleted.
+      </Empty>
+    );
   }
   if (!query.data) return <Pending query={query} />;
   return (
@@ -52,7 +58,11 @@ export function RequestPage({ id }: { id: string }): ReactNode {
 }
 
 function Request({ request }: { request: PublishRequest }): ReactNode {
-  const { id, namespace, reason, review, governance, object, resubmits, state } = request;
+  const { id, namespace, reason, review, governance, object, resubmits, state, deletesNamespace, recoversAdmins } =
+    request;
+  // A descendant's approver rule shows the request to people who can read nothing else of its namespace.
+  const isUnreadable = useIsUnreadable(namespace);
+  useWorkflowPolling(isUnreadable && isOpen(state));
   const changes = useMemo(() => changesOf(request), [request]);
   const [cuts, addCuts] = useReducer((sum: number, by: number) => sum + by, 0);
   const [showsAll, setShowsAll] = useState(false);
@@ -61,6 +71,11 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
   const owner = object ?? governance?.settings?.claim;
   const title = titleOf({ ...request, keys: changes.length }, MAX_HEADING);
   const unchanged = request.changes?.filter((change) => change.unchanged).length ?? 0;
+  const action = deletesNamespace
+    ? "delete"
+    : governance
+      ? "change the governance of"
+      : `change ${count(changes.length, "key")} in`;
   const submittedAt = request.steps[0]?.at;
   const coauthors = request.contributors.filter((name) => name !== request.requestedBy);
   return (
@@ -74,14 +89,14 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
               Review
             </Button>
           ) : (
-            <FollowUp request={request} />
+            !isUnreadable && <FollowUp request={request} />
           )
         }
       >
         <StateBadge state={displayState({ ...request, ...review })} />
         <span>
-          <Principal name={request.requestedBy} /> {isOpen(state) ? "wants" : "asked"} to change{" "}
-          {governance ? "the governance of" : `${count(changes.length, "key")} in`} <NamespaceLink path={namespace} />
+          <Principal name={request.requestedBy} /> {isOpen(state) ? "wants" : "asked"} to {action}{" "}
+          <NamespaceLink path={namespace} />
           {submittedAt && (
             <>
               {" · "}
@@ -93,7 +108,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
       </PageHeader>
       <div className="with-sidebar">
         <div className="stack">
-          {reason && (reason.trim() !== title || splitLinks(reason).length > 1) && (
+          {reason && !deletesNamespace && (reason.trim() !== title || splitLinks(reason).length > 1) && (
             <section className="panel" aria-label="Reason">
               <div className="panel-header">
                 <Principal name={request.requestedBy} avatar /> <span className="muted">gave this reason</span>
@@ -104,12 +119,12 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
           <Notices request={request} />
           {request.delivery && <Delivery delivery={request.delivery} />}
           <PullRequests request={request} />
-          <TermsPanel request={request} />
+          {!recoversAdmins && <TermsPanel request={request} />}
           <CutContext value={cutContext}>
             {governance ? (
               <>
                 <EffectiveChanges changes={review?.effective ?? []} />
-                <ChangeList changes={changes} heading="Governance change" />
+                {!deletesNamespace && <ChangeList changes={changes} heading="Governance change" />}
               </>
             ) : (
               <RequestDiff request={request} changes={changes} />
@@ -121,9 +136,11 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
         <aside className="sidebar" id="review" aria-label="Review">
           <ReviewForm request={request} isCut={cuts > 0} onShowAll={showsAll ? undefined : () => setShowsAll(true)} />
           <Undo request={request} keys={changes.length} />
-          <Reviewers request={request} />
+          {!recoversAdmins && <Reviewers request={request} />}
           {review?.impact && <Impact namespace={namespace} impact={review.impact} />}
-          {isOpen(state) && review?.impact && !review.outdated && <AffectedReaders request={request} />}
+          {isOpen(state) && review?.impact && !review.outdated && !isUnreadable && (
+            <AffectedReaders request={request} />
+          )}
           <section className="side-section">
             <h2>Details</h2>
             <Facts
@@ -132,7 +149,12 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
                 ["Object", owner && `${owner.kubernetesNamespace}/${owner.name}`],
                 ["Co-authors", coauthors.length > 0 && coauthors.map((name) => <Principal key={name} name={name} />)],
                 ["Resubmits", resubmits && <Link href={urls.request(resubmits)}>{resubmits}</Link>],
-                ["Audit", <Link href={urls.audit({ namespace, request: id })}>Events of this request</Link>],
+                [
+                  "Audit",
+                  (!isUnreadable || deletesNamespace) && (
+                    <Link href={urls.audit({ namespace, request: id })}>Events of this request</Link>
+                  ),
+                ],
               ]}
             />
           </section>
@@ -143,12 +165,30 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
 }
 
 function Notices({ request }: { request: PublishRequest }): ReactNode {
-  const { review, governance, state, undone } = request;
+  const { review, governance, state, undone, publishAt, deletesNamespace, recoversAdmins } = request;
+  // From the save that opened this request.
+  const saved = useHistoryState<{ warnings?: Warning[] } | null>();
   const isPublishable = isOpen(state) && !review?.outdated;
-  const waiting = isPublishable && state === "Approved" ? review?.waiting : undefined;
+  const waiting = isPublishable && state === "Approved" && !recoversAdmins ? review?.waiting : undefined;
   const loosening = governance?.settings ?? governance?.cluster;
   return (
     <>
+      {isPublishable && <Warnings warnings={saved?.warnings} />}
+      {isPublishable && recoversAdmins && publishAt && (
+        <Notice
+          tone="danger"
+          title={
+            <>
+              This adds root admins on <Moment at={publishAt} />, without approval
+            </>
+          }
+        >
+          <p>
+            Someone with access to a node ran <code>confman-node recover-admins</code>. Any root admin can stop it by
+            rejecting it before then.
+          </p>
+        </Notice>
+      )}
       {undone && (
         <Notice
           tone="warning"
@@ -189,7 +229,16 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
       {isPublishable && !governance && !waiting && <FreezeNotice namespace={request.namespace} />}
       <Outdated request={request} />
       {loosening && (
-        <Notice tone="warning" title="This loosens governance">
+        <Notice
+          tone="warning"
+          title={
+            !deletesNamespace
+              ? "This loosens governance"
+              : state === "Published"
+                ? "The namespace was deleted"
+                : "Deleting the namespace loosens governance"
+          }
+        >
           <ul>
             {(loosening.loosened ?? [{ what: loosening.loosens }]).map(({ what }, index) => (
               <li key={index}>

@@ -9,7 +9,7 @@ import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
 import { useLogin } from "../../auth/login";
 import { isOpen } from "../../components/RequestState";
 import { ErrorAlert, Notice } from "../../components/states";
-import { hasUnmetRules, ownApproval } from "./approvals";
+import { count } from "../../text";
 import { useUnsentComment } from "./comments";
 import { refusalFor, Refused, useDecision } from "./decision";
 
@@ -25,18 +25,20 @@ interface Props {
 /** The node says which actions it would refuse this login, and why. Nothing is decided here. */
 export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   const { config, me } = useLogin();
+  const { review, recoversAdmins } = request;
   const effective = useNamespace(request.namespace)?.effective;
   const [comment, setComment] = useUnsentComment(request.id);
   const addComment = useAddComment(request.id, () => setComment(""));
   const decision = useDecision(request, comment, () => setComment(""));
   // A rule that was added after the last approval needs another one, although the state is still Approved.
-  const main = request.state === "Approved" && !hasUnmetRules(request) ? "publish" : "approve";
+  const main = request.state === "Approved" && !review?.approvalsMissing ? "publish" : "approve";
   const [settled] = useDebouncedValue(main, BUTTON_CHANGE_MS);
   if (!isOpen(request.state)) return <ErrorAlert error={decision.error} />;
 
   const refusalOf = (action: ReviewAction): Refusal | undefined => refusalFor(request, action, config.mode);
   const refusal = refusalOf(main);
-  const own = main === "approve" ? ownApproval(request, me) : undefined;
+  const own = main === "approve" ? review?.ownApproval : undefined;
+  const isRepeated = own?.given === true && !own.wouldCount;
   const [canReject, canWithdraw] = [!refusalOf("reject"), !refusalOf("withdraw")];
   const canDecide = !refusal || canReject || canWithdraw;
   const button = (action: ReviewAction, disabled = false): object => ({
@@ -48,7 +50,7 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   return (
     <section className="stack side-section" aria-label="Your review">
       <h2>Your review</h2>
-      {refusal && <Refused request={request} action={main} refusal={refusal} />}
+      {refusal && !recoversAdmins && <Refused request={request} action={main} refusal={refusal} />}
       {isCut && !refusal && (
         <Notice tone="warning" title="Part of the diff is not shown">
           <p>Your review also covers the keys and lines that you have not loaded or have filtered out.</p>
@@ -59,8 +61,8 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
           )}
         </Notice>
       )}
-      {own?.given && (
-        <Notice tone="success">You have approved {own.given === "confman" ? "this" : "its pull request"}.</Notice>
+      {own && (own.given || review?.approvalsCounted.includes(me.principal)) && (
+        <Notice tone="success">You have approved {own.given ? "this" : "its pull request"}.</Notice>
       )}
       {canDecide && (
         <Textarea
@@ -77,13 +79,15 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
       <ErrorAlert error={decision.error} />
       <ErrorAlert error={addComment.error} />
       <div className="row fill">
-        <Button
-          className="go"
-          leftSection={<CheckIcon />}
-          {...button(main, Boolean(refusal ?? own?.isRedundant) || settled !== main)}
-        >
-          {main === "publish" ? "Publish" : "Approve"}
-        </Button>
+        {!recoversAdmins && (
+          <Button
+            className="go"
+            leftSection={<CheckIcon />}
+            {...button(main, Boolean(refusal) || isRepeated || settled !== main)}
+          >
+            {main === "publish" ? "Publish" : "Approve"}
+          </Button>
+        )}
         {canReject && (
           <Button variant="default" className="danger" {...button("reject", comment.trim() === "")}>
             Reject
@@ -105,19 +109,21 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
           </Button>
         )}
       </div>
-      {own?.leavesRuleUnmet && !refusal && !own.isRedundant && (
-        <p className="muted small">Your approval is not enough: an approver rule also needs someone else.</p>
+      {own && own.missingAfter > 0 && !refusal && !isRepeated && (
+        <p className="muted small">
+          {own.wouldCount ? "Your approval is not enough" : "Your approval would not count"}: this needs at least{" "}
+          {count(own.missingAfter, "approval")} from someone else.
+        </p>
       )}
       {main === "approve" &&
         !request.governance &&
-        !request.review?.outdated &&
+        !review?.outdated &&
         effective &&
         effective.workflow.publish !== "manual" && (
           <p className="muted small">
-            The change goes live{" "}
-            {hasUnmetRules(request) ? "once it has all required approvals" : "with the last approval"}
+            The change goes live with the last required approval
             {request.publishAt && ", not before its publish time"}
-            {(effective.freeze ?? request.review?.waiting?.reason === "Frozen") && ", once the freeze has ended"}.
+            {(effective.freeze ?? review?.waiting?.reason === "Frozen") && ", once the freeze has ended"}.
           </p>
         )}
     </section>

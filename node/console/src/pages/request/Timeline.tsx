@@ -17,6 +17,7 @@ interface Entry {
   at: string;
   comment?: string | null;
   key?: string | null;
+  dismissedAt?: string | null;
 }
 
 const VERBS: Record<string, string> = { Undone: "undid", Withdrawn: "withdrew", Commented: "commented on" };
@@ -35,12 +36,12 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
     <section className="stack" id="timeline" aria-label="Timeline">
       <h2>Timeline</h2>
       <ol className="timeline">
-        {all.map(({ kind, actor, at, comment, key }, index) => {
+        {all.map(({ kind, actor, at, comment, key, dismissedAt }, index) => {
           const { icon: Picture, tone } =
             kind === "Commented" ? COMMENT_LOOK : lookOf(kind === "Submitted" ? "PendingReview" : kind);
           return (
             <li key={index}>
-              <span className="bullet" data-tone={tone}>
+              <span className="bullet" data-tone={dismissedAt ? "neutral" : tone}>
                 <Picture />
               </span>
               <div className="grow stack tight">
@@ -54,6 +55,11 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
                     </>
                   )}{" "}
                   <Time at={at} />
+                  {dismissedAt && (
+                    <>
+                      {" · "}dismissed <Time at={dismissedAt} />
+                    </>
+                  )}
                 </p>
                 {comment && (kind === "Commented" || comment !== request.reason) && (
                   <Prose className="panel padded" text={comment} />

@@ -1,0 +1,58 @@
+import { Button, Modal, Textarea } from "@mantine/core";
+import { useDisclosure } from "@mantine/hooks";
+import { useMutation } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+
+import { queryClient } from "../../api/queries";
+import { dismissApproval } from "../../api/writes";
+import { Principal } from "../../components/Principal";
+import { ErrorAlert } from "../../components/states";
+
+export function Dismiss({ id, approver }: { id: string; approver: string }): ReactNode {
+  const [isConfirming, { open, close }] = useDisclosure();
+  const [comment, setComment] = useState("");
+  const dismiss = useMutation({
+    mutationFn: () => dismissApproval(id, { approver, comment: comment.trim() || undefined }),
+    onSuccess: close,
+    onSettled: () => queryClient.invalidateQueries({ queryKey: ["workflow"] }),
+  });
+  return (
+    <>
+      <Button
+        size="compact-xs"
+        flex="none"
+        variant="default"
+        aria-label={`Dismiss the approval of ${approver}`}
+        onClick={open}
+      >
+        Dismiss
+      </Button>
+      {isConfirming && (
+        <Modal opened onClose={close} title="Dismiss this approval?">
+          <div className="stack">
+            <p>
+              The approval of <Principal name={approver} /> stops counting. They can approve again.
+            </p>
+            <Textarea
+              label="Reason"
+              placeholder="For the audit log"
+              rows={3}
+              data-autofocus
+              value={comment}
+              onChange={(event) => setComment(event.target.value)}
+            />
+            <ErrorAlert error={dismiss.error} />
+            <div className="row end">
+              <Button variant="default" onClick={close}>
+                Cancel
+              </Button>
+              <Button variant="default" className="danger" loading={dismiss.isPending} onClick={() => dismiss.mutate()}>
+                Dismiss approval
+              </Button>
+            </div>
+          </div>
+        </Modal>
+      )}
+    </>
+  );
+}
