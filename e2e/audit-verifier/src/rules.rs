@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::approvals::{Approvals, is_person};
@@ -11,6 +12,8 @@ use super::pull_request::{PullRequest, PullRequestId};
 use super::undo::UndoTracker;
 
 const NODES: &str = "user:system:confman-node";
+/// How long root admins must be able to reject a recovery of root admins.
+const RECOVERY_DELAY: SignedDuration = SignedDuration::from_hours(3 * 24);
 
 #[derive(Default)]
 pub(super) struct Rules {
@@ -49,6 +52,8 @@ struct Request {
     digest: String,
     target: (String, Option<String>),
     approvals: Approvals,
+    /// For a recovery of root admins: the time from which it may take effect without approval.
+    recovers_at: Option<Timestamp>,
     has_ended: bool,
 }
 
@@ -119,11 +124,13 @@ impl Rules {
         if is_pending && required < minimum {
             violations.push(format!("needs {required} approvals, which are too few"));
         }
+        let recovers_at = recovery_time(event, workflow);
         let request = Request {
             digest: workflow.digest.clone(),
             target: event_target(event),
             approvals: Approvals::new(&event.principal, contributors, required.max(minimum)),
-            has_ended: !is_pending,
+            recovers_at,
+            has_ended: !is_pending && recovers_at.is_none(),
         };
         if self.requests.insert(workflow.request_id.clone(), request).is_some() {
             violations.push(format!("submits request {} again", workflow.request_id));
@@ -241,6 +248,10 @@ impl Rules {
             return;
         };
         request.has_ended = true;
+        if request.recovers_at.is_some_and(|at| event.time() >= Some(at)) && event.action == "namespace.updated" {
+            self.unreviewed += 1;
+            return;
+        }
         for id in request.approvals.check_enough(violations) {
             let number = id.2;
             if !self.used_pull_requests.insert((event.namespace.clone(), id)) {
@@ -308,4 +319,13 @@ impl Rules {
 
 fn event_target(event: &Event) -> (String, Option<String>) {
     (event.namespace.clone(), event.key.clone())
+}
+
+/// If `event` submits a recovery of root admins, returns the end of its delay.
+fn recovery_time(event: &Event, workflow: &Workflow) -> Option<Timestamp> {
+    let is_recovery = event.principal == NODES
+        && event.namespace == "/"
+        && workflow.operation.as_deref() == Some("Govern")
+        && workflow.state == "Approved";
+    event.time()?.checked_add(RECOVERY_DELAY).ok().filter(|_| is_recovery)
 }

@@ -5,6 +5,7 @@
 //! and warnings all start from [`Effect::compute`]. It works on digests rather than values, and takes time linear in
 //! the descendants and their overrides.
 
+mod approver_rules;
 mod compute;
 mod fingerprint;
 mod protection;
@@ -48,8 +49,7 @@ pub fn spring_may_merge(key: &ConfigKey, value: &ConfigValue) -> bool {
     is_file || value.value_type() == ValueType::Json
 }
 
-/// A change to one namespace that can alter effective views. Deleting a namespace is not among them: it has no keys and no
-/// descendants by then.
+/// A change to one namespace that can alter effective views. Deleting an empty namespace equals `inherit: false`.
 #[derive(Clone, Debug)]
 pub enum Edit<'a> {
     /// Sets new values; `None` deletes the key.
@@ -197,6 +197,8 @@ pub struct Effect {
     /// The descendants that the edit affects even though they override the key.
     override_impact: OverrideImpact,
     is_governance: bool,
+    /// Whether the edit writes an object, a list or a file.
+    writes_structured_value: bool,
 }
 
 impl Effect {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{ConfigNamespace, Freeze, iter_lineage};
+use crate::publish_request::PublishRequest;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hold<'a> {
@@ -58,4 +59,13 @@ pub fn freeze_at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<(&
         .filter_map(|namespace| Some((&namespace.path, namespace.settings.governance.freeze.as_ref()?)))
         .filter(|(_, freeze)| freeze.covers(time))
         .max_by_key(|(_, freeze)| (freeze.until.is_none(), freeze.until))
+}
+
+impl PublishRequest {
+    /// The hold on this request in its own namespace at `now`. A freeze there does not hold back a governance request,
+    /// since lifting the freeze is one.
+    pub fn hold<'a>(&self, lineage: &'a [Arc<ConfigNamespace>], now: Timestamp) -> Option<Hold<'a>> {
+        let lineage = if self.spec().is_some() { lineage } else { &[] };
+        Hold::find(self.terms.publish_at, lineage, now)
+    }
 }

@@ -251,6 +251,7 @@ pub const fn allows_command(command: &Command) -> bool {
         Command::PutDraft(_)
             | Command::DeleteDraft(_)
             | Command::AddComment(_)
+            | Command::DismissApproval(_)
             | Command::DescribeEntry(_)
             | Command::PutNamespace(_)
             | Command::DeleteNamespace(_)

@@ -1,6 +1,7 @@
 //! Config namespaces and their settings: roles, workflow, schema binding, retention, and the claim of the managing
 //! object. `lineage` resolves the settings that a namespace inherits.
 
+mod fields;
 mod freeze;
 mod json;
 mod lineage;
@@ -11,7 +12,9 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
-use crate::cluster_version::{COLLABORATION_VERSION, EFFECTIVE_VIEWS_VERSION, REVIEW_RULES_VERSION};
+use crate::cluster_version::{
+    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, EFFECTIVE_VIEWS_VERSION, REVIEW_RULES_VERSION,
+};
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
@@ -20,6 +23,7 @@ use crate::review_rules::{PullRequestSource, ReviewRules};
 use crate::safeguards::{SAFEGUARDS_LABEL, Safeguards};
 use crate::webhook::{WebhookEvent, WebhookTarget};
 
+pub use self::fields::SettingsField;
 pub use self::freeze::Freeze;
 use self::json::GovernanceJson;
 pub use self::json::WorkflowSettings;
@@ -70,6 +74,30 @@ pub struct Workflow {
     /// in its ancestors, or else the cluster's default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
+    /// Which of `require_approval` and `min_approvers` a namespace leaves to its ancestors.
+    #[serde(skip)]
+    pub omitted: OmittedFields,
+}
+
+/// The fields of a namespace's own [`Workflow`] that were left out, and so are inherited. They hold the values of
+/// [`Workflow::REVIEWED`], which is what leaving them out means before cluster version 4.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum OmittedFields {
+    /// A workflow that sets `minApprovers` asks for approval, unless it says otherwise.
+    #[default]
+    None,
+    MinApprovers,
+    Both,
+}
+
+impl OmittedFields {
+    pub const fn new(has_require_approval: bool, has_min_approvers: bool) -> Self {
+        match (has_require_approval, has_min_approvers) {
+            (_, true) => Self::None,
+            (true, false) => Self::MinApprovers,
+            (false, false) => Self::Both,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -184,6 +212,13 @@ impl Workflow {
         default_undo_window: None,
         max_undo_window: None,
         protect_inherited: None,
+        omitted: OmittedFields::None,
+    };
+
+    /// The workflow that sets nothing itself.
+    pub(crate) const INHERITED: Self = Self {
+        omitted: OmittedFields::Both,
+        ..Self::REVIEWED
     };
 
     /// Combines two workflows, taking the stricter value of each rule. `default_undo_window` has no stricter value, so
@@ -211,13 +246,16 @@ impl Workflow {
             default_undo_window: self.default_undo_window.or(other.default_undo_window),
             max_undo_window: self.max_undo_window.into_iter().chain(other.max_undo_window).min(),
             protect_inherited: self.protect_inherited.max(other.protect_inherited),
+            omitted: OmittedFields::None,
         }
     }
 
     /// The minimum cluster version that supports the fields in use.
     pub const fn min_cluster_version(self) -> u16 {
         let has_undo = self.default_undo_window.is_some() || self.max_undo_window.is_some();
-        if self.protect_inherited.is_some() {
+        if !matches!(self.omitted, OmittedFields::None) {
+            COMPOSABLE_SETTINGS_VERSION
+        } else if self.protect_inherited.is_some() {
             EFFECTIVE_VIEWS_VERSION
         } else if self.max_keys_per_request.is_some() || self.warnings.is_some() || has_undo {
             2
@@ -322,13 +360,11 @@ impl Governance {
 
     /// The minimum cluster version that supports the fields in use.
     pub fn min_cluster_version(&self) -> u16 {
-        if !self.review_rules.is_empty() {
-            return REVIEW_RULES_VERSION;
-        }
-        let freeze_version = 1 + u16::from(self.freeze.is_some());
-        self.workflow
-            .map_or(1, Workflow::min_cluster_version)
-            .max(freeze_version)
+        let rules = (!self.review_rules.is_empty()).then_some(REVIEW_RULES_VERSION);
+        let others = rules
+            .into_iter()
+            .chain(self.workflow.map(Workflow::min_cluster_version));
+        others.fold(1 + u16::from(self.freeze.is_some()), u16::max)
     }
 
     /// The stored schema that `self` binds and `before` did not. The user who binds it must be allowed to read it,
@@ -362,14 +398,25 @@ impl NamespaceSettings {
 
     /// The minimum cluster version that supports the fields in use.
     pub fn min_cluster_version(&self) -> u16 {
-        if self.webhooks.iter().any(|target| target.values.is_some()) {
-            return EFFECTIVE_VIEWS_VERSION;
-        }
+        let has_values = self.webhooks.iter().any(|target| target.values.is_some());
         let mut events = self.webhooks.iter().flat_map(|target| &target.events);
-        if events.any(|event| *event == WebhookEvent::Commented) {
-            return COLLABORATION_VERSION;
+        let has_comments = events.any(|event| *event == WebhookEvent::Commented);
+        let webhooks = [
+            has_values.then_some(EFFECTIVE_VIEWS_VERSION),
+            has_comments.then_some(COLLABORATION_VERSION),
+        ];
+        let webhooks = webhooks.into_iter().flatten();
+        webhooks.fold(self.governance.min_cluster_version(), u16::max)
+    }
+
+    /// These settings as they are understood before cluster version 4, where an omitted `requireApproval` is true and an
+    /// omitted `minApprovers` is 1.
+    #[must_use]
+    pub const fn with_explicit_defaults(mut self) -> Self {
+        if let Some(workflow) = &mut self.governance.workflow {
+            workflow.omitted = OmittedFields::None;
         }
-        self.governance.min_cluster_version()
+        self
     }
 
     /// Parses the rollout safeguards from their label. Returns empty safeguards if the label is missing or invalid.
@@ -430,10 +477,17 @@ pub struct ConfigNamespace {
 }
 
 impl ConfigNamespace {
-    /// This namespace's own workflow. `/` always has one, so that leaving it unset there does not remove the floor.
+    /// What this namespace's own workflow requires. `/` always has one, so that leaving it unset there does not remove
+    /// the floor.
     pub fn own_workflow(&self) -> Option<Workflow> {
-        let root_default = self.path.is_root().then_some(Workflow::REVIEWED);
-        self.settings.governance.workflow.or(root_default)
+        let is_root = self.path.is_root();
+        let own = self.settings.governance.workflow;
+        let own = own.or(is_root.then_some(Workflow::REVIEWED))?;
+        Some(Workflow {
+            require_approval: own.require_approval && (is_root || own.omitted != OmittedFields::Both),
+            omitted: OmittedFields::None,
+            ..own
+        })
     }
 
     /// This namespace's `workflow.pullRequests` and its forge; `None` if either is missing.

@@ -6,7 +6,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::api_key::ApiKeyRecord;
-use crate::cluster_version::{COLLABORATION_VERSION, REVIEW_RULES_VERSION};
+use crate::cluster_version::{
+    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, CURRENT_RULES_VERSION, REVIEW_RULES_VERSION,
+};
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{Claim, NamespaceSettings};
@@ -24,10 +26,10 @@ pub use cluster::{AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKe
 pub use entry::{
     DeleteDraft, DeleteEntry, MarkRotationDue, Precondition, PutDraft, PutEntry, RollBackEntry, UpdateEntryMetadata,
 };
-pub use maintenance::{Checkpoint, CompareReplicas, RaiseClusterVersion, RecoverCluster};
+pub use maintenance::{Checkpoint, CompareReplicas, RaiseClusterVersion, RecoverAdmins, RecoverCluster};
 pub use request::{
-    AddComment, AuthenticatedReview, FailedRollout, OpenRequest, PublishHeld, ReportPullRequestCheck, Review,
-    ReviewRequest, SubmitRequest, UndoRollout, VerifyPullRequests, WithdrawCause, WithdrawRequest,
+    AddComment, AuthenticatedReview, DismissApproval, FailedRollout, OpenRequest, PublishHeld, ReportPullRequestCheck,
+    Review, ReviewRequest, SubmitRequest, UndoRollout, VerifyPullRequests, WithdrawCause, WithdrawRequest,
 };
 
 /// A command that the leader proposes to the Raft log.
@@ -93,6 +95,7 @@ pub enum Command {
     /// Enables the commands and formats of a newer cluster version. Not audited.
     RaiseClusterVersion(RaiseClusterVersion),
     /// Publishes an approved request whose schedule or freeze has expired, or supersedes it if it is no longer valid.
+    /// Returns any approved request to review if it lacks approvals.
     PublishHeld(PublishHeld),
     /// Undoes a published request within its undo window.
     UndoRequest(ReviewRequest),
@@ -103,6 +106,9 @@ pub enum Command {
     /// Records why no pull request approves a request. Not audited.
     ReportPullRequestCheck(ReportPullRequestCheck),
     AddComment(AddComment),
+    DismissApproval(DismissApproval),
+    /// Adds root admins after a delay, on behalf of whoever runs a node.
+    RecoverAdmins(RecoverAdmins),
     /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -171,6 +177,8 @@ impl Command {
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => REVIEW_RULES_VERSION,
             Self::AddComment(_) => COLLABORATION_VERSION,
+            Self::DismissApproval(_) => CURRENT_RULES_VERSION,
+            Self::RecoverAdmins(_) => COMPOSABLE_SETTINGS_VERSION,
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => 5,
         }
@@ -211,6 +219,8 @@ impl Command {
             | Self::UndoRollout(_)
             | Self::VerifyPullRequests(_)
             | Self::AddComment(_)
+            | Self::DismissApproval(_)
+            | Self::RecoverAdmins(_)
             | Self::RecoverCluster(_) => true,
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => true,
@@ -231,6 +241,7 @@ impl Command {
             Self::PutDraft(command) => Some(&mut command.actor),
             Self::DeleteDraft(command) => Some(&mut command.actor),
             Self::AddComment(command) => Some(&mut command.actor),
+            Self::DismissApproval(command) => Some(&mut command.actor),
             Self::OpenRequest(command) => Some(&mut command.actor),
             Self::RollBackEntry(command) => Some(&mut command.actor),
             Self::PutNamespace(command) => Some(&mut command.actor),
@@ -262,6 +273,7 @@ impl Command {
             | Self::RecordDelivery(_)
             | Self::NoteRotation(_)
             | Self::RecoverCluster(_)
+            | Self::RecoverAdmins(_)
             | Self::CompareReplicas(_)
             | Self::PublishHeld(_)
             | Self::UndoRollout(_)

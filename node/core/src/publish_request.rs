@@ -24,7 +24,7 @@ mod undo;
 pub use crate::compat::publish_request::*;
 pub use changes::{KeyChange, KeyChangeRef, KeyState, RequestedChange, change_set_digest};
 pub use evidence::{CoveringPullRequest, Evidence, ForgeApproval, PullRequestCheck, PullRequestRecord};
-pub use governance::{ClusterChange, GovernanceChange, SettingsChange};
+pub use governance::{ClusterChange, GovernanceChange, SettingsChange, SettingsScope};
 pub use inheritance::Inheritance;
 pub use requirements::{RequiredRule, Requirements};
 pub use terms::Terms;
@@ -161,6 +161,9 @@ pub struct Step {
     /// The actor's comment or reason, at most 2 KiB.
     #[serde(default)]
     pub comment: Option<String>,
+    /// When this approval was dismissed. It no longer counts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dismissed_at: Option<Timestamp>,
 }
 
 impl Step {
@@ -270,9 +273,10 @@ pub struct PublishRequest {
 }
 
 impl PublishRequest {
-    /// Every recorded approval, in order, whether or not it still counts.
+    /// Every recorded approval that was not dismissed, in order, whether or not it still counts.
     pub fn approvals(&self) -> impl Iterator<Item = &Step> {
-        self.steps.iter().filter(|step| step.kind == StepKind::Approved)
+        let steps = self.steps.iter();
+        steps.filter(|step| step.kind == StepKind::Approved && step.dismissed_at.is_none())
     }
 
     pub fn approvers(&self) -> impl Iterator<Item = &Principal> {
@@ -286,14 +290,8 @@ impl PublishRequest {
 
     /// The claim of the `ConfigNamespace` object that made this open request, if releasing it withdraws the request.
     pub fn releasable_claim(&self, cluster_version: u16) -> Option<&Claim> {
-        let Subject::Governance(change) = &self.subject else {
-            return None;
-        };
-        let GovernanceChange::Settings(change) = change.as_ref() else {
-            return None;
-        };
         let is_releasable = cluster_version >= RELEASE_WITHDRAWS_VERSION && !self.state.is_final();
-        change.claim.as_ref().filter(|_| is_releasable)
+        self.settings_change()?.claim.as_ref().filter(|_| is_releasable)
     }
 
     /// The object UID and requester that a review stamp must name, or `None` if the request did not come from an

@@ -13,6 +13,7 @@ use crate::identity::{Forge, glob_matches};
 use crate::ids::ConfigKey;
 use crate::loosening::Loosening;
 use crate::principal::{Principal, PrincipalKind};
+use crate::setting_name::Spellings;
 
 /// The largest count of approvals that a setting may require.
 const MAX_COUNT: u8 = 16;
@@ -148,6 +149,15 @@ impl ApproverRule {
 
     pub fn matches(&self, key: &ConfigKey) -> bool {
         self.keys.iter().any(|pattern| glob_matches(pattern, key.as_str()))
+    }
+
+    /// Like [`Self::matches`], but also for the other spellings of `key` if `any_spelling` is set.
+    pub(crate) fn matches_setting(&self, key: &ConfigKey, any_spelling: bool) -> bool {
+        let matches_spelling = || {
+            let name = Spellings::of_name(key.as_str());
+            self.keys.iter().any(|it| Spellings::of_pattern(it).matches(&name))
+        };
+        self.matches(key) || (any_spelling && matches_spelling())
     }
 
     /// Returns whether every change that meets this rule also meets `other`.

@@ -8,15 +8,20 @@ use std::sync::Arc;
 use crate::access::Action;
 pub use crate::compat::reviewers::*;
 use crate::identity::Identity;
+use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
+use crate::obstacles::count_named;
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::publish_request::{
     CoveringPullRequest, Evidence, Operation, PublishRequest, RequestState, RequiredRule, Step, Subject,
 };
+use crate::review_rules::ApproverRule;
 
 mod counting;
+mod own_approval;
 
 use counting::{Approval, Candidates};
+pub use own_approval::{OwnApproval, assess_approval, is_waiting_for};
 
 /// The approvals of a request that currently count, and how many it needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,10 +50,21 @@ pub struct UnmetRule {
 
 impl Approvals {
     pub fn are_enough(&self) -> bool {
-        self.has_all_sides
-            && self.approvers.len() >= usize::from(self.required)
-            && self.unmet_rules.is_empty()
-            && self.missing_native == 0
+        self.missing() == 0
+    }
+
+    /// The fewest further people who could complete the approvals.
+    pub fn missing(&self) -> usize {
+        self.shortfalls().max().unwrap_or(0)
+    }
+
+    /// How many approvals each requirement lacks.
+    fn shortfalls(&self) -> impl Iterator<Item = usize> {
+        let lacks = |count: u8, approvers: &[Principal]| usize::from(count).saturating_sub(approvers.len());
+        let rules = self.unmet_rules.iter();
+        let rules = rules.map(move |unmet| lacks(unmet.required.rule.count, &unmet.approvers));
+        let admins = usize::from(!self.has_all_sides);
+        rules.chain([lacks(self.required, &self.approvers), admins, self.missing_native])
     }
 }
 
@@ -157,11 +173,13 @@ fn count_with_pull_request(
     };
     let may_review = |actor: &Actor| can_review(request, lineage, actor);
     // A rule of a descendant may match a key only under another spelling. Every pull request must then meet it.
+    // So must a rule that matches inside a value.
     let applies = |required: &&RequiredRule| {
-        pull.keys.iter().any(|key| required.rule.matches(key))
-            || !request
-                .effective_changes()
-                .any(|change| required.rule.matches(change.key))
+        let matches = |key| required.rule.matches_setting(key, request.requirements.any_spelling);
+        let mut inside = request.inheritance.iter().flat_map(|it| &it.reach.patterns);
+        pull.keys.iter().any(matches)
+            || !request.effective_changes().any(|change| matches(change.key))
+            || inside.any(|pattern| required.rule.keys.contains(pattern))
     };
     let drops_extra = pull.record.has_human_author && is_submitted_by_machine(request, identity);
     Approvals {
@@ -185,13 +203,34 @@ fn unmet_rules<'a>(
     may_review: &dyn Fn(&Actor) -> bool,
 ) -> Vec<UnmetRule> {
     let unmet = rules.filter_map(|required| {
-        let (approvers, _) = candidates.count(&|actor| actor.is_among(&required.rule.subjects) && may_review(actor));
+        let (approvers, _) = candidates.count(&|actor| {
+            (actor.is_among(&required.rule.subjects) && may_review(actor)) || required.is_met_from_below_by(actor)
+        });
         (approvers.len() < usize::from(required.rule.count)).then(|| UnmetRule {
             required: required.clone(),
             approvers,
         })
     });
     unmet.collect()
+}
+
+/// Returns whether the approvals that `request` got in Confman meet `rule`.
+pub(crate) fn meets_rule(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+    rule: &ApproverRule,
+) -> bool {
+    let is_named = |actor: &Actor| actor.is_among(&rule.subjects) && can_review(request, lineage, actor);
+    native_candidates(request, identity).count(&is_named).0.len() >= usize::from(rule.count)
+}
+
+fn native_candidates<'a>(request: &'a PublishRequest, identity: &'a Identity) -> Candidates<'a> {
+    Candidates {
+        approvals: request.approvals().map(Approval::from_step).collect(),
+        contributors: contributors(request, identity).collect(),
+        identity,
+    }
 }
 
 /// Returns whether an approval by `actor` would count towards an approver rule that is unmet.
@@ -220,11 +259,7 @@ fn count_native_approvals(
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
 ) -> Approvals {
-    let candidates = Candidates {
-        approvals: request.approvals().map(Approval::from_step).collect(),
-        contributors: contributors(request, identity).collect(),
-        identity,
-    };
+    let candidates = native_candidates(request, identity);
     let approvers_with = |has_right: &dyn Fn(&Actor) -> bool| candidates.count(has_right);
     let may_review = |actor: &Actor| can_review(request, lineage, actor);
     let (approvers, persons) = approvers_with(&may_review);
@@ -254,6 +289,7 @@ fn count_native_approvals(
         required: required_in_confman(request, lineage, identity),
         has_all_sides: match request.subject {
             Subject::Key(_) => !request.needs_admin() || has_admins(),
+            Subject::Governance(_) if request.is_admin_recovery() => true,
             Subject::Governance(_) => has_admins() && (!request.needs_admin() || has_enough_admins()),
         },
         unmet_rules: unmet_rules(request.requirements.rules.iter(), &candidates, &may_review),
@@ -279,34 +315,50 @@ pub fn eligible_subjects(
         .iter()
         .flat_map(|namespace| namespace.settings.governance.roles.values().flatten());
     let subjects: BTreeSet<&Principal> = assigned.collect();
+    let from_below = request
+        .requirements
+        .rules
+        .iter()
+        .flat_map(|it| &it.reviewers & &it.rule.subjects);
     subjects
         .into_iter()
-        .filter(|subject| is_possible(subject))
         .filter(|subject| can_review(request, lineage, &Actor::new((*subject).clone())))
         .cloned()
+        .chain(from_below)
+        .filter(is_possible)
         .collect()
 }
 
-/// Returns whether `request` is waiting for `login` to approve it, or to publish it once approved.
-pub fn is_waiting_for(
+/// Returns whether enough people could still meet `required`, leaving out the contributors of `request`.
+pub fn can_rule_be_met(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
-    login: &Actor,
+    required: &RequiredRule,
 ) -> bool {
-    let actor = identity.resolve_actor(login);
-    match request.state {
-        RequestState::PendingReview => {
-            identity.check_person(&login.principal, &login.groups).is_ok()
-                && find_contributor_name(request, identity, &login.principal).is_none()
-                && (!has_approved(request, lineage, identity, &actor.principal)
-                    || helps_unmet_rule(request, lineage, identity, &actor))
-                && check_distinguishable(request, identity, &login.principal).is_ok()
-                && can_review(request, lineage, &actor)
-        }
-        RequestState::Approved => !request.is_held && is_authorized(iter_lineage(lineage), &actor, Action::Publish),
-        RequestState::Published | RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => false,
-    }
+    let eligible = eligible_subjects(request, lineage, identity);
+    let is_free = |subject: &&Principal| find_contributor_name(request, identity, subject).is_none();
+    let rule = ApproverRule {
+        subjects: required.rule.subjects.iter().filter(is_free).cloned().collect(),
+        ..required.rule.clone()
+    };
+    let reviewers = eligible
+        .iter()
+        .chain(required.reviewers.iter().filter(is_free))
+        .collect();
+    count_named(&rule, &reviewers, identity) >= usize::from(rule.count)
+}
+
+/// Returns whether a descendant's rule asks `actor` to approve `request`. Such a person may read and review it without a
+/// role in its namespace, as long as they may review in a namespace that sets the rule.
+pub fn is_asked_from_below(
+    request: &PublishRequest,
+    actor: &Actor,
+    mut may_review_in: impl FnMut(&NamespacePath) -> bool,
+) -> bool {
+    let rules = request.requirements.rules.iter();
+    let mut named = rules.filter(|it| request.requirements.any_spelling && actor.is_among(&it.rule.subjects));
+    named.any(|it| it.namespace.is_below(&request.namespace) && may_review_in(&it.namespace))
 }
 
 /// Returns whether an approval by `person` already counts, so that repeating it is a no-op.

@@ -72,9 +72,12 @@ pub struct ReadSet {
     /// True if the leader read every descendant's keys, to find other spellings of a final key.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub all_descendants: bool,
+    /// True if the leader compared the settings inside objects and files with the patterns of the approver rules.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub approver_rules: bool,
 }
 
-/// The descendants that a change affects even though they override the key.
+/// What a change affects beyond the keys that it names, as found by parsing values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct OverrideImpact {
@@ -84,16 +87,20 @@ pub struct OverrideImpact {
     /// Descendants whose Spring clients see the change, because Spring merges the object or file with the override.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub merged: BTreeSet<NamespacePath>,
+    /// The patterns of approver rules that match a changed setting inside an object or file.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub patterns: BTreeSet<String>,
 }
 
 impl OverrideImpact {
     pub(crate) fn is_empty(&self) -> bool {
-        self.overridden.is_empty() && self.merged.is_empty()
+        self.overridden.is_empty() && self.merged.is_empty() && self.patterns.is_empty()
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
         self.overridden.extend(other.overridden.iter().cloned());
         self.merged.extend(other.merged.iter().cloned());
+        self.patterns.extend(other.patterns.iter().cloned());
     }
 }
 

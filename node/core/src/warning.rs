@@ -38,6 +38,12 @@ impl Warning {
     pub const MIXED_LIST: &str = "MixedList";
     /// A `keyvault://` value does not name a vault and a secret.
     pub const INVALID_REFERENCE: &str = "InvalidReference";
+    /// Descendants inherit a `keyvault://` value, and their .NET applications fail to start without access to the vault.
+    pub const INHERITED_REFERENCE: &str = "InheritedReference";
+    /// After a change of settings, the people with roles cannot meet a rule. The warning's key names the setting.
+    pub const UNMEETABLE_RULE: &str = "UnmeetableRule";
+    /// A change of settings withdrew an open request for the same settings.
+    pub const REQUEST_WITHDRAWN: &str = "RequestWithdrawn";
     /// A placeholder for the warnings that were left out.
     pub const TOO_MANY: &str = "TooManyWarnings";
 

@@ -10,6 +10,7 @@ mod compat;
 pub mod config_set;
 mod credentials;
 mod decode;
+pub mod dotnet;
 pub mod export;
 mod flatten;
 mod format;

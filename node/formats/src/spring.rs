@@ -10,7 +10,6 @@ mod files;
 mod flatten;
 mod locks;
 mod merge;
-mod name;
 mod profiles;
 #[cfg(test)]
 mod tests;
@@ -21,14 +20,14 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::spring::{SpringPropertySource, SpringTarget};
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::setting_name::{Naming, SettingName};
 use confman_core::value::ConfigValue;
 
 pub use self::document::render_file;
 use self::files::KeyKind;
 use self::flatten::{FlattenError, Flattener, Properties};
 pub use self::locks::FinalLocks;
-pub use self::merge::ChangedProperties;
-use self::name::PropertyName;
+pub use self::merge::{ChangedProperties, changed_property_names};
 pub use crate::compat::spring::*;
 
 /// One namespace that contributes to an application's configuration, with its own (not inherited) keys.
@@ -96,6 +95,15 @@ impl SpringError {
     }
 }
 
+fn property_name(text: &str) -> SettingName {
+    SettingName::parse(Naming::Spring, text)
+}
+
+/// Returns what a source overrides by having the property `text`: that name in any spelling, or its whole list.
+fn override_unit(text: &str) -> String {
+    property_name(text).override_unit().to_owned()
+}
+
 /// The properties of one key, or of one document of a file.
 struct PropertyGroup<'l> {
     layer: &'l Layer,
@@ -151,10 +159,10 @@ fn drop_shadowed(sources: &mut Vec<SpringPropertySource>, target: &SpringTarget)
     for SpringPropertySource { name, source } in sources.iter_mut() {
         // Versions of the client differ in what must follow the profile, so only Confman's own marker is certain.
         if markers.iter().any(|marker| name.contains(marker)) {
-            source.retain(|name, _| !overtaken.contains(&PropertyName::override_unit(name)));
+            source.retain(|name, _| !overtaken.contains(&override_unit(name)));
         }
         if !name.contains(" (profile-") {
-            overtaken.extend(source.keys().map(|name| PropertyName::override_unit(name)));
+            overtaken.extend(source.keys().map(|name| override_unit(name)));
         }
     }
     sources.retain(|source| !source.source.is_empty());
@@ -222,12 +230,12 @@ fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
         for group in groups.iter_mut() {
             let (group_namespace, key) = (&group.layer.namespace, group.key);
             if group_namespace.is_below(namespace) {
-                let is_locked = |name: &str| locks.has_key(&key.name) || locks.is_locked(&PropertyName::parse(name));
+                let is_locked = |name: &str| locks.has_key(&key.name) || locks.is_locked(&property_name(name));
                 group.properties.retain(|name, _| !is_locked(name));
             } else if group_namespace == namespace && !key.is_final {
                 group
                     .properties
-                    .retain(|name, _| !locks.has_property(&PropertyName::parse(name)));
+                    .retain(|name, _| !locks.has_property(&property_name(name)));
             }
         }
     }
@@ -240,7 +248,7 @@ fn drop_hidden(groups: &mut Vec<PropertyGroup<'_>>) -> Result<(), SpringError> {
     }
     let mut provided = BTreeSet::new();
     for group in groups.iter() {
-        let mut names = group.properties.keys().map(|name| PropertyName::override_unit(name));
+        let mut names = group.properties.keys().map(|name| override_unit(name));
         if group.key.is_visible {
             provided.extend(names);
         } else if !names.all(|name| provided.contains(&name)) {

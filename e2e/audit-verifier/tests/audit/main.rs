@@ -1,5 +1,6 @@
 //! The verifier must accept the export of any history, and reject every export that is altered or breaks a rule.
 
+mod admin_recovery;
 mod comments;
 mod pull_requests;
 mod undo;

@@ -33,6 +33,8 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::UndoRequest(command) => request::undo_request::apply(context, command),
         Command::UndoRollout(command) => request::undo_rollout::apply(context, command),
         Command::VerifyPullRequests(command) => request::verify_pull_requests::apply(context, command),
+        Command::DismissApproval(command) => request::dismiss_approval::apply(context, command),
+        Command::RecoverAdmins(command) => cluster::recover_admins::apply(context, command),
         Command::AddComment(command) => request::add_comment::apply(context, command),
         Command::ReportPullRequestCheck(command) => request::verify_pull_requests::report(context, command),
         Command::RollBackEntry(command) => entry::roll_back_entry::apply(context, command),

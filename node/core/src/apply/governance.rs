@@ -3,9 +3,13 @@
 
 pub(super) mod base;
 pub(super) mod change;
+pub(super) mod creation;
 pub(super) mod delegation;
+pub(super) mod deletion;
 pub(super) mod enact;
 pub(super) mod identity;
 pub(super) mod initial_roles;
+pub(super) mod request;
 pub(super) mod rules;
 pub(super) mod stamp_key;
+pub(super) mod update;

@@ -3,10 +3,10 @@
 
 use crate::access::Action;
 use crate::cluster::ClusterRecord;
-use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
-use crate::effect::{self, Edit, Effect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants, is_protected};
+use crate::cluster_version::{CURRENT_RULES_VERSION, EFFECTIVE_VIEWS_VERSION};
+use crate::effect::{self, Edit, Effect, KeyEffect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants, is_protected};
 use crate::entry::Version;
-use crate::namespace::{Channel, is_authorized, iter_lineage};
+use crate::namespace::{Channel, approver_rules, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::state::StateView;
@@ -47,7 +47,7 @@ fn compute_effect<V: StateView>(
 }
 
 /// Like `effect_of_edit`, for a direct write or a draft. Returns `None` in the common case that no descendant inherits
-/// from the namespace and the verdict covers no effective views.
+/// from the namespace, it has no approver rules, and the verdict covers no effective views.
 pub(crate) fn effect_of_write<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
@@ -56,7 +56,8 @@ pub(crate) fn effect_of_write<V: StateView>(
 ) -> ApplyResult<Option<Effect>, V> {
     let own = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     let descendants = inheriting_descendants(context.view, &own.path).map_err(ApplyError::Storage)?;
-    if descendants.is_empty() && verdict.is_none_or(|verdict| verdict.views.is_none()) {
+    let has_rules = approver_rules(lineage).next().is_some() && context.cluster()?.version >= CURRENT_RULES_VERSION;
+    if descendants.is_empty() && !has_rules && verdict.is_none_or(|verdict| verdict.views.is_none()) {
         return Ok(None);
     }
     effect_of_edit(context, lineage, edit, verdict)
@@ -119,10 +120,10 @@ pub(crate) fn rollback_needs_review(effect: &Effect, version: &Version, cluster:
     !effect.overridden_descendants().is_empty()
         || (own.required_approvals() > 0 && is_protected(own.lineage(), cluster) && reveals_inherited_value(own))
         || effect.protected_views(cluster).any(needs_review)
-        || effect.protected_rules(cluster).next().is_some()
+        || effect.all_rules(cluster).next().is_some()
 }
 
-/// Rejects a direct write whose `effect` on descendants needs approval.
+/// Rejects a direct write whose `effect` needs approval.
 pub(crate) fn check_effect_needs_no_approval<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,
@@ -132,14 +133,20 @@ pub(crate) fn check_effect_needs_no_approval<V: StateView>(
         return Ok(());
     };
     let cluster = context.cluster()?;
-    let cause = final_override_reason(effect, Some(caller)).or_else(|| {
-        let view = effect
-            .protected_views(cluster)
-            .find(|view| view.required_approvals() > 0);
-        let view = view.or_else(|| Some(effect.protected_rules(cluster).next()?.view))?;
-        let name = path_or_placeholder(view, Some(caller));
-        Some(format!("{name} inherits it and has workflow.protectInherited"))
-    });
+    let own_rule = effect
+        .own_rules(effect.own_view().keys().map(KeyEffect::key), cluster)
+        .next();
+    let cause = own_rule.map(|own| format!("workflow.approvers requires {}", own.rule));
+    let cause = cause
+        .or_else(|| final_override_reason(effect, Some(caller)))
+        .or_else(|| {
+            let view = effect
+                .protected_views(cluster)
+                .find(|view| view.required_approvals() > 0);
+            let view = view.or_else(|| Some(effect.protected_rules(cluster).next()?.view))?;
+            let name = path_or_placeholder(view, Some(caller));
+            Some(format!("{name} inherits it and has workflow.protectInherited"))
+        });
     cause.map_or(Ok(()), |cause| {
         Err(Rejection::ApprovalRequired {
             namespace: effect.own_view().path().clone(),

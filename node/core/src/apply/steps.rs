@@ -29,6 +29,7 @@ pub(crate) fn new_step<V: StateView>(
         at: context.time,
         position: context.position,
         comment: comment.map(str::to_owned),
+        dismissed_at: None,
     }
 }
 

@@ -88,7 +88,14 @@ fn check_views_are_current<V: StateView>(
     let Some(effect) = effect else {
         return Ok(());
     };
-    let is_current = match verdict.and_then(|verdict| verdict.views.as_ref()) {
+    let views = verdict.and_then(|verdict| verdict.views.as_ref());
+    if !views.is_some_and(|views| views.read.approver_rules) {
+        let needs_parsing = effect.may_match_rules_inside(context.view, context.cluster()?.version);
+        if needs_parsing.map_err(ApplyError::Storage)? {
+            Err(Rejection::VerdictOutdated)?;
+        }
+    }
+    let is_current = match views {
         Some(views) => {
             let current = effect.fingerprint(context.view, &views.read);
             current.map_err(ApplyError::Storage)? == views.fingerprint

@@ -5,6 +5,7 @@ pub(super) mod decide;
 pub(super) mod opening;
 pub(super) mod publication;
 pub(super) mod publish;
+pub(super) mod reopening;
 pub(super) mod review;
 pub(super) mod spec;
 pub(super) mod terms;

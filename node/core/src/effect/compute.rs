@@ -213,6 +213,7 @@ fn compute_own_effect<V: StateView>(
         merged_keys: Vec::new(),
         override_impact: OverrideImpact::default(),
         is_governance: !matches!(edit, Edit::Values(_)),
+        writes_structured_value: edit.new_values().any(|(key, value)| spring_may_merge(key, value)),
     };
     Ok((effect, becomes_final))
 }

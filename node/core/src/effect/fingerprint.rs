@@ -66,6 +66,14 @@ impl Effect {
         for path in read_whole {
             input.push_field(b'c', path.as_str(), view.content_revision(path)?);
         }
+        if read.approver_rules {
+            for pattern in self.rule_patterns() {
+                input.push_field(b'p', pattern, 0);
+            }
+            for (key, origin) in self.stored_values() {
+                input.push_field(b'r', &origin.namespace.join(key), origin.version);
+            }
+        }
         Ok(Digest::of(&input.0))
     }
 }

@@ -1,24 +1,13 @@
-//! Implements `workflow.protectInherited`: the approvals, approver rules and freezes that affected namespaces impose on
+//! Implements `workflow.protectInherited`: the approvals and freezes that affected namespaces impose on
 //! an edit in an ancestor.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::{Effect, KeyEffect, ViewEffect};
+use super::{Effect, ViewEffect};
 use crate::cluster::ClusterRecord;
 use crate::hold::{Hold, freeze_at};
-use crate::identity::glob_matches;
-use crate::ids::{ConfigKey, NamespacePath, Timestamp};
-use crate::namespace::{ConfigNamespace, Workflow, approver_rules, effective_workflow, iter_lineage};
-use crate::review_rules::ApproverRule;
-
-/// An approver rule that matches a key whose value changes in a protected view.
-pub(crate) struct ProtectedRule<'a> {
-    pub(crate) view: &'a ViewEffect,
-    /// The namespace that sets the rule.
-    pub(crate) namespace: &'a NamespacePath,
-    pub(crate) rule: &'a ApproverRule,
-}
+use crate::ids::Timestamp;
+use crate::namespace::{ConfigNamespace, Workflow, effective_workflow, iter_lineage};
 
 /// True if the approvals and freezes of the first namespace of `lineage` also apply to the values that it inherits.
 pub fn is_protected(lineage: &[Arc<ConfigNamespace>], cluster: &ClusterRecord) -> bool {
@@ -64,30 +53,6 @@ impl Effect {
     pub(crate) fn required_approvals(&self, cluster: &ClusterRecord) -> u8 {
         let required = self.protected_views(cluster).map(ViewEffect::required_approvals);
         required.max().unwrap_or(0)
-    }
-
-    /// The approver rules that the protected views impose. A rule appears once for each view that it applies to.
-    pub(crate) fn protected_rules<'a>(&'a self, cluster: &'a ClusterRecord) -> impl Iterator<Item = ProtectedRule<'a>> {
-        let rules = self.protected_views(cluster).flat_map(|view| {
-            approver_rules(&view.lineage).map(move |(namespace, rule)| ProtectedRule { view, namespace, rule })
-        });
-        // All views have the same edited keys, so each pattern is matched against them only once.
-        let mut keys_by_pattern = BTreeMap::<&str, Vec<&ConfigKey>>::new();
-        rules.filter(move |ProtectedRule { view, rule, .. }| {
-            // A merge or another spelling affects a view without changing the value of any key in it.
-            let is_changed =
-                |key: &&ConfigKey| self.overrides_reach(view) || view.key(key).is_some_and(KeyEffect::changes_value);
-            rule.keys.iter().any(|pattern| {
-                let keys = keys_by_pattern.entry(pattern).or_insert_with(|| {
-                    let edited = self.own.keys().filter(|key| self.is_governance || key.changes_origin());
-                    edited
-                        .map(KeyEffect::key)
-                        .filter(|key| glob_matches(pattern, key.as_str()))
-                        .collect()
-                });
-                keys.iter().any(is_changed)
-            })
-        })
     }
 
     /// Among the protected views frozen at `time`, the one whose freeze ends last.

@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use super::{Edit, Effect, KeyEffect};
 use crate::cluster::ClusterRecord;
+use crate::cluster_version::CURRENT_RULES_VERSION;
 use crate::digest::Digest;
 use crate::entry::Origin;
 use crate::ids::ConfigKey;
-use crate::namespace::{ConfigNamespace, approver_rules};
-use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, Subject};
+use crate::namespace::{ConfigNamespace, SettingsField};
+use crate::obstacles::reviewer_subjects;
+use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequiredRule, Subject};
 use crate::reviewers::is_submitted_by_machine;
 use crate::state::StateView;
 use crate::value::ConfigValue;
@@ -23,7 +25,8 @@ impl PublishRequest {
                 GovernanceChange::Entry { key, meta } => Some(Edit::Final(key, meta.is_final)),
                 GovernanceChange::Settings(change) => {
                     let is_flipped = change.settings.governance.inherit != namespace.settings.governance.inherit;
-                    is_flipped.then_some(Edit::Settings(&change.settings))
+                    (is_flipped && change.scope.replaces(&SettingsField::Inherit))
+                        .then_some(Edit::Settings(&change.settings))
                 }
                 GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) | GovernanceChange::Cluster(_) => None,
             },
@@ -61,6 +64,24 @@ impl PublishRequest {
         Ok(effect)
     }
 
+    /// This request with the approver rules that apply now. The stored ones are those of its last decision.
+    pub fn with_current_rules<V: StateView>(
+        &self,
+        view: &V,
+        lineage: &[Arc<ConfigNamespace>],
+    ) -> Result<Self, V::Error> {
+        let mut request = self.clone();
+        let cluster = view
+            .cluster()?
+            .filter(|it| it.version >= CURRENT_RULES_VERSION && !self.state.is_final());
+        if let Some(cluster) = cluster
+            && let Some(effect) = self.compute_effect(view, lineage)?
+        {
+            request.raise_review_rules(&effect, &cluster);
+        }
+        Ok(request)
+    }
+
     /// Records, at submission, the inherited values that `effect` depends on and the approvals that it requires.
     pub(crate) fn record_effect(&mut self, effect: &Effect, cluster: &ClusterRecord) {
         self.inheritance = Some(Box::new(Inheritance {
@@ -72,7 +93,7 @@ impl PublishRequest {
     }
 
     /// Raises the request's required approvals to what the namespaces changed by `effect` need, and records the
-    /// affected descendants. Requirements never drop while a request is open.
+    /// affected descendants. The number never drops while a request is open.
     pub fn raise_requirements(&mut self, effect: &Effect, cluster: &ClusterRecord) {
         let required = self.required_approvals_for(effect, cluster);
         if required > self.required_approvals && self.spec().is_none() {
@@ -88,18 +109,26 @@ impl PublishRequest {
         }
     }
 
-    /// Adds the approver rules and `minNativeApprovals` of the request's lineage and of the protected namespaces that
+    /// Collects the approver rules and `minNativeApprovals` of the request's lineage and of the protected namespaces that
     /// `effect` changes.
     pub(crate) fn raise_review_rules(&mut self, effect: &Effect, cluster: &ClusterRecord) {
         let mut requirements = std::mem::take(&mut self.requirements);
-        for (namespace, rule) in approver_rules(effect.own.lineage()) {
-            if self.effective_changes().any(|change| rule.matches(change.key)) {
-                requirements.add(namespace, rule);
-            }
+        let is_current = cluster.version >= CURRENT_RULES_VERSION;
+        if is_current {
+            // Removing a rule needed approval itself, and may be the only way to publish the request.
+            requirements.rules.clear();
         }
-        for protected in effect.protected_rules(cluster) {
-            requirements.add(protected.namespace, protected.rule);
+        let keys = self.effective_changes().map(|change| change.key);
+        let mut seen = BTreeSet::new();
+        let rules = effect.own_rules(keys, cluster).chain(effect.protected_rules(cluster));
+        for matched in rules.filter(|it| seen.insert((it.namespace, it.rule))) {
+            let lineage = matched.view.lineage();
+            let owner = lineage.iter().position(|it| it.path == *matched.namespace);
+            let owner = owner.filter(|_| is_current && matched.namespace.is_below(&self.namespace));
+            let reviewers = reviewer_subjects(owner.and_then(|it| lineage.get(it..)).unwrap_or_default());
+            requirements.add(RequiredRule::new(matched.namespace, matched.rule, reviewers));
         }
+        requirements.any_spelling = is_current && !requirements.rules.is_empty();
         if self.spec().is_some() {
             let views = std::iter::once(&effect.own).chain(effect.protected_views(cluster));
             let sources =

@@ -5,8 +5,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Channels, Freeze, Governance, HistoryRetention, PublishMode, RoleAssignments, RollbackMode, SchemaBinding,
-    WarningMode, Workflow,
+    Channels, Freeze, Governance, HistoryRetention, OmittedFields, PublishMode, RoleAssignments, RollbackMode,
+    SchemaBinding, WarningMode, Workflow,
 };
 use crate::ids::Period;
 use crate::review_rules::{ApproverRule, PullRequestSource, ReviewRules};
@@ -15,8 +15,10 @@ use crate::review_rules::{ApproverRule, PullRequestSource, ReviewRules};
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct WorkflowSettings {
-    require_approval: bool,
-    min_approvers: u8,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    require_approval: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    min_approvers: Option<u8>,
     #[serde(skip_serializing_if = "Option::is_none")]
     publish: Option<PublishMode>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -41,15 +43,15 @@ pub struct WorkflowSettings {
 
 impl Default for WorkflowSettings {
     fn default() -> Self {
-        Self::new(Workflow::REVIEWED, ReviewRules::default())
+        Self::new(Workflow::INHERITED, ReviewRules::default())
     }
 }
 
 impl WorkflowSettings {
     fn new(workflow: Workflow, rules: ReviewRules) -> Self {
         Self {
-            require_approval: workflow.require_approval,
-            min_approvers: workflow.min_approvers,
+            require_approval: (workflow.omitted != OmittedFields::Both).then_some(workflow.require_approval),
+            min_approvers: (workflow.omitted == OmittedFields::None).then_some(workflow.min_approvers),
             publish: workflow.publish,
             rollback: workflow.rollback,
             channels: workflow.channels,
@@ -73,8 +75,9 @@ impl WorkflowSettings {
             return (None, ReviewRules::default());
         };
         let workflow = Workflow {
-            require_approval: settings.require_approval,
-            min_approvers: settings.min_approvers,
+            require_approval: settings.require_approval.unwrap_or(Workflow::REVIEWED.require_approval),
+            min_approvers: settings.min_approvers.unwrap_or(Workflow::REVIEWED.min_approvers),
+            omitted: OmittedFields::new(settings.require_approval.is_some(), settings.min_approvers.is_some()),
             publish: settings.publish,
             rollback: settings.rollback,
             channels: settings.channels,

@@ -1,12 +1,13 @@
 //! The maintenance commands, which the nodes issue themselves: recovery, divergence checks and version upgrades.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::{RecoveryCause, StampKey};
 use crate::digest::Digest;
-use crate::ids::ClusterId;
+use crate::ids::{ClusterId, Period};
+use crate::principal::Principal;
 
 /// Turns the state of a lost cluster into a new cluster. The recovering node appends this command to its own log, which
 /// no other replica shares yet.
@@ -20,6 +21,22 @@ pub struct RecoverCluster {
     /// Stamp keys to trust in addition to the lost cluster's, since admission may use other keys now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stamp_keys: Vec<StampKey>,
+}
+
+/// Adds root admins without approval. No route accepts this command: a node proposes it for whoever can write to its
+/// data directory.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct RecoverAdmins {
+    pub admins: BTreeSet<Principal>,
+    /// Shown to the root admins, and recorded in the audit log.
+    pub reason: String,
+}
+
+impl RecoverAdmins {
+    /// How long the remaining root admins have to reject it: longer than a weekend.
+    pub const DELAY: Period = Period::from_secs(3 * 24 * 3600);
+    pub(crate) const MAX_REASON_BYTES: usize = 512;
 }
 
 /// Makes every replica take a checkpoint at this entry, and compare its previous checkpoint to detect divergence.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
-use crate::principal::Actor;
+use crate::principal::{Actor, Principal};
 use crate::publish_request::{PullRequestCheck, RequestSpec};
 use crate::pull_request::{Manifest, MergedPullRequest};
 use crate::stamp::{RequesterStatement, ReviewStatement, Signed};
@@ -162,4 +162,16 @@ pub struct FailedRollout {
     pub digest: Digest,
     /// Which pod failed and why, at most 2 KiB.
     pub cause: String,
+}
+
+/// Stops the approval of `approver` from counting. They may approve again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct DismissApproval {
+    /// The caller, who must be the approver or may review the request.
+    pub actor: Actor,
+    pub request_id: RequestId,
+    pub approver: Principal,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment: Option<String>,
 }

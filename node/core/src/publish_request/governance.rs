@@ -1,14 +1,18 @@
 //! The payloads of governance requests: changes that loosen governance and so wait for approval.
 
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
+use super::{PublishRequest, Subject};
 use crate::cluster::{ClusterGovernance, StampKey};
 use crate::digest::Digest;
 use crate::entry::EntryMeta;
 use crate::identity::Identity;
 use crate::ids::{ClusterId, ConfigKey, Timestamp};
 use crate::loosening::Loosening;
-use crate::namespace::{Claim, NamespaceSettings};
+use crate::namespace::{Claim, NamespaceSettings, SettingsField};
 
 /// A governance change that needs approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -100,4 +104,74 @@ pub struct SettingsChange {
     /// The individual loosenings, with their authors.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub loosened: Vec<Loosening>,
+    #[serde(default, skip_serializing_if = "SettingsScope::is_all")]
+    pub scope: SettingsScope,
+}
+
+/// What publishing a [`SettingsChange`] does.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum SettingsScope {
+    /// Replaces all settings. Any other change of them outdates the request.
+    #[default]
+    All,
+    /// Replaces only these fields, so the request outlasts changes of the others.
+    Fields(BTreeSet<SettingsField>),
+    /// Like `Fields`, for root admins that are added through a node. It needs no approval, but waits.
+    AdminRecovery(BTreeSet<SettingsField>),
+    /// Deletes the namespace. The settings have `inherit: false`, which has the same effect on its readers.
+    Deletion,
+}
+
+impl SettingsScope {
+    const fn is_all(&self) -> bool {
+        matches!(self, Self::All)
+    }
+
+    /// The fields that are replaced; `None` for all of them.
+    pub(crate) const fn fields(&self) -> Option<&BTreeSet<SettingsField>> {
+        match self {
+            Self::Fields(fields) | Self::AdminRecovery(fields) => Some(fields),
+            Self::All | Self::Deletion => None,
+        }
+    }
+
+    pub(crate) fn replaces(&self, field: &SettingsField) -> bool {
+        self.fields().is_none_or(|fields| fields.contains(field))
+    }
+}
+
+impl SettingsChange {
+    /// The settings that publishing this change would leave in place of `current`.
+    pub fn applied_to(&self, current: &NamespaceSettings) -> Cow<'_, NamespaceSettings> {
+        match self.scope.fields() {
+            Some(fields) => Cow::Owned(current.clone().with_fields(fields, &self.settings)),
+            None => Cow::Borrowed(&self.settings),
+        }
+    }
+}
+
+impl PublishRequest {
+    pub fn settings_change(&self) -> Option<&SettingsChange> {
+        match &self.subject {
+            Subject::Governance(change) => match change.as_ref() {
+                GovernanceChange::Settings(change) => Some(change),
+                GovernanceChange::Entry { .. }
+                | GovernanceChange::Identity(_)
+                | GovernanceChange::StampKey(_)
+                | GovernanceChange::Cluster(_) => None,
+            },
+            Subject::Key(_) => None,
+        }
+    }
+
+    pub fn deletes_namespace(&self) -> bool {
+        self.settings_change()
+            .is_some_and(|change| change.scope == SettingsScope::Deletion)
+    }
+
+    pub fn is_admin_recovery(&self) -> bool {
+        self.settings_change()
+            .is_some_and(|change| matches!(change.scope, SettingsScope::AdminRecovery(_)))
+    }
 }

@@ -1,12 +1,15 @@
 //! The review rules that a request must meet besides its number of approvals.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::ids::NamespacePath;
+use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::review_rules::ApproverRule;
 
 /// Collected at submission and at each decision, from the request's lineage and the protected namespaces that it
-/// changes. Like the number of approvals, requirements never drop while a request is open.
+/// changes. Before cluster version 4, a rule stays even if it is removed from the namespace.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Requirements {
@@ -15,6 +18,9 @@ pub struct Requirements {
     pub rules: Vec<RequiredRule>,
     /// The approvals that must be given in Confman if pull requests provide the others.
     pub min_native_approvals: u8,
+    /// True if the rules were matched against every spelling of the keys.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub any_spelling: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +29,28 @@ pub struct RequiredRule {
     /// The namespace that sets the rule; the first one found if several do.
     pub namespace: NamespacePath,
     pub rule: ApproverRule,
+    /// For the rule of a descendant: the subjects who may review there, and could be among the rule's. They can meet the
+    /// rule without a role in the request's namespace.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub reviewers: BTreeSet<Principal>,
+}
+
+impl RequiredRule {
+    pub(crate) fn new(namespace: &NamespacePath, rule: &ApproverRule, reviewers: BTreeSet<&Principal>) -> Self {
+        let is_group = |subject: &Principal| subject.kind == PrincipalKind::Group;
+        let subjects = &rule.subjects;
+        let may_be_named = |it: &&Principal| is_group(it) || subjects.contains(it) || subjects.iter().any(is_group);
+        Self {
+            namespace: namespace.clone(),
+            rule: rule.clone(),
+            reviewers: reviewers.into_iter().filter(may_be_named).cloned().collect(),
+        }
+    }
+
+    /// Returns whether `actor` can meet this rule through a role in the descendant that sets it.
+    pub(crate) fn is_met_from_below_by(&self, actor: &Actor) -> bool {
+        actor.is_among(&self.rule.subjects) && actor.is_among(&self.reviewers)
+    }
 }
 
 impl Requirements {
@@ -36,12 +64,11 @@ impl Requirements {
         self.rules.iter().any(|required| required.rule == *rule)
     }
 
-    pub(crate) fn add(&mut self, namespace: &NamespacePath, rule: &ApproverRule) {
-        if self.rules.len() <= Self::MAX_RULES && !self.contains(rule) {
-            self.rules.push(RequiredRule {
-                namespace: namespace.clone(),
-                rule: rule.clone(),
-            });
+    /// Adds `required` unless there are too many rules, or the same people can meet an equal one.
+    pub(crate) fn add(&mut self, required: RequiredRule) {
+        let is_same = |other: &RequiredRule| other.rule == required.rule && other.reviewers == required.reviewers;
+        if self.rules.len() <= Self::MAX_RULES && !self.rules.iter().any(is_same) {
+            self.rules.push(required);
         }
     }
 }

@@ -115,7 +115,10 @@ impl World {
         }
         let is_event = |change: &Change| matches!(change, Change::AppendAudit(_));
         let events = applied.changes.iter().any(is_event);
-        let is_report = matches!(proposal.command, Command::ReportPullRequestCheck(_));
+        // A request that stays held records which freeze it waits for.
+        let stays_held = matches!(proposal.command, Command::PublishHeld(_))
+            && matches!(applied.changes.as_slice(), [Change::PutRequest(request)] if request.is_held);
+        let is_report = stays_held || matches!(proposal.command, Command::ReportPullRequestCheck(_));
         let is_audited = changes_governed_state(&applied) && !is_report;
         assert_eq!(events, is_audited, "{:?}", applied.changes);
         self.state.commit(applied.changes.clone());

@@ -12,6 +12,7 @@ mod guarantees;
 mod history_coverage;
 mod invariants;
 mod limits;
+mod liveness;
 mod loosening_authors;
 mod model;
 mod names;

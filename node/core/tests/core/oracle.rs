@@ -117,6 +117,8 @@ impl Oracle {
             | Command::UndoRollout(_)
             | Command::VerifyPullRequests(_)
             | Command::AddComment(_)
+            | Command::DismissApproval(_)
+            | Command::RecoverAdmins(_)
             | Command::ReportPullRequestCheck(_)
             | Command::RecoverCluster(_)
             | Command::CompareReplicas(_)

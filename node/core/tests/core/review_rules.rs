@@ -29,9 +29,12 @@ fn rules_are_members_of_workflow_and_absent_when_unset() {
     });
     for (given, written) in [
         (Value::Null, Value::Null),
-        (json!({}), plain.clone()),
-        (json!({"approvers": [], "pullRequests": null}), plain),
-        (json!({"approvers": [rule()], "pullRequests": source()}), full),
+        (json!({"minApprovers": 1}), plain),
+        (json!({"approvers": [], "pullRequests": null}), json!({})),
+        (
+            json!({"minApprovers": 1, "approvers": [rule()], "pullRequests": source()}),
+            full,
+        ),
     ] {
         let governance = with_workflow(&given).expect("valid settings");
         let expected = json!({"owner": null, "inherit": true, "roles": {}, "workflow": written});
@@ -64,7 +67,10 @@ fn rules_without_workflow_are_rejected() {
 /// The leader proposes no command that needs a higher version than the cluster has.
 #[test]
 fn new_settings_and_commands_need_cluster_version_3() {
-    let put = |workflow| put_namespace_command("root", "/web", settings(with_workflow(&workflow).expect("settings")));
+    let put = |workflow| {
+        let given = settings(with_workflow(&workflow).expect("settings"));
+        put_namespace_command("root", "/web", given.with_explicit_defaults())
+    };
     let (actor, identity) = (caller("root"), forge_identity());
     let report = ReportPullRequestCheck {
         request_id: request_id("r1"),

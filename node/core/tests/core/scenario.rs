@@ -7,8 +7,9 @@
 //! An action line gives the time in seconds since bootstrap, the user, a verb, its target and options. The next line is
 //! the expected result: the outcome with its audit events in brackets or `(unchanged)`, or `refused` and the reason.
 //!
-//! `live PATH KEY`, `version PATH KEY NUMBER`, `draft PATH KEY`, `counted ID`, `noted ID`, `status ID` and
-//! `deliveries` query the state. A user is `ada`, or `ada+staff` with groups; over HTTP it can be any subject.
+//! `live PATH KEY`, `version PATH KEY NUMBER`, `draft PATH KEY`, `counted ID`, `noted ID`, `status ID`,
+//! `setting PATH FIELD`, `needs PATH`, `obstacles PATH`, `inbox USER`, `would ID USER` and `deliveries` query the
+//! state. A user is `ada`, or `ada+staff` with groups; over HTTP it can be any subject.
 //! `called=ID` names a request made over HTTP, `repeat=KEY` sets an idempotency key, `seconded` has ruth approve a
 //! loosening, and `#` starts a comment.
 //!
@@ -35,16 +36,29 @@ use confman_core::digest::Digest;
 use confman_core::idempotency::Idempotency;
 use confman_core::identity::glob_matches;
 use confman_core::ids::Timestamp;
+use confman_core::namespace::{effective_workflow, iter_lineage};
+use confman_core::obstacles::find_obstacles;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::Command;
+use confman_core::reviewers::{assess_approval, is_waiting_for};
 use confman_core::state::StateView as _;
 use confman_core::webhook::Delivery;
-use confman_testing::builders::{action_name, key, path, reason, seconds, user};
+use confman_testing::builders::{action_name, caller, key, path, reason, seconds, user};
 use confman_testing::forge::Branch;
-use confman_testing::world::World;
+use confman_testing::world::{World, lineage};
 use step::Step;
 
-const QUERIES: [&str; 7] = ["live", "version", "draft", "counted", "noted", "deliveries", "status"];
+const QUERIES: [&str; 9] = [
+    "live",
+    "version",
+    "draft",
+    "counted",
+    "noted",
+    "deliveries",
+    "status",
+    "setting",
+    "would",
+];
 
 /// Fails with the first unexpected result of each case.
 pub(crate) fn run(name: &str, text: &str) -> Result<(), String> {
@@ -64,12 +78,7 @@ pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
         .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
         .collect();
     let mut parts = lines.split(|(_, line)| line.starts_with("case "));
-    let mut runner = ScenarioRunner {
-        world: World::empty(),
-        branch: Branch::default(),
-        names: BTreeMap::new(),
-        refusal: String::new(),
-    };
+    let mut runner = ScenarioRunner::new();
     runner.run_lines(name, parts.next().unwrap_or_default())?;
     let failures: Vec<_> = parts
         .filter_map(|case| runner.clone().run_lines(name, case).err())
@@ -81,16 +90,25 @@ pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
 }
 
 #[derive(Clone)]
-struct ScenarioRunner {
-    world: World,
+pub(crate) struct ScenarioRunner {
+    pub(crate) world: World,
     branch: Branch,
     /// Request IDs by the names that the scenario gives them.
     names: BTreeMap<String, String>,
     /// The message of the last rejection.
-    refusal: String,
+    pub(crate) refusal: String,
 }
 
 impl ScenarioRunner {
+    pub(crate) fn new() -> Self {
+        Self {
+            world: World::empty(),
+            branch: Branch::default(),
+            names: BTreeMap::new(),
+            refusal: String::new(),
+        }
+    }
+
     fn run_lines(&mut self, name: &str, lines: &[(usize, &str)]) -> Result<(), String> {
         assert!(
             lines.iter().any(|(_, line)| line.contains("=>")),
@@ -125,7 +143,7 @@ impl ScenarioRunner {
             .map_err(|error| format!("{name}: the audit log is invalid: {error:?}"))
     }
 
-    fn execute_line(&mut self, line: &str) -> String {
+    pub(crate) fn execute_line(&mut self, line: &str) -> String {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words.as_slice() {
             ["at", time, who, verb, target, options @ ..] => {
@@ -135,6 +153,17 @@ impl ScenarioRunner {
             [who, verb, target, options @ ..] if !QUERIES.contains(who) => {
                 self.world.now = Timestamp::from_millis(self.world.now.as_millis() + 10_000);
                 self.execute_action(who, verb, target, options)
+            }
+            ["inbox", who] => {
+                let (identity, state) = (&self.world.cluster().identity, &self.world.state);
+                let waiting = self.names.iter().filter(|(_, id)| {
+                    let request = self.world.request(id).expect("the request exists");
+                    is_waiting_for(&request, &lineage(state, &request.namespace), identity, &caller(who))
+                });
+                format!(
+                    "[{}]",
+                    waiting.map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(" ")
+                )
             }
             query => execute_query(&self.world, query, |name| self.id(name)),
         }
@@ -248,6 +277,30 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
             note.unwrap_or_default()
         }
         ["status", name] => git::describe_status(world, &world.request(&id(name)).expect("the request exists")),
+        ["setting", at, field] => {
+            let governance = world.namespace(at).map(|it| serde_json::json!(it.settings.governance));
+            let pointer = format!("/{}", field.replace('.', "/"));
+            let found = governance.as_ref().and_then(|it| it.pointer(&pointer));
+            found.map_or_else(|| "null".to_owned(), ToString::to_string)
+        }
+        ["needs", at] => {
+            let workflow = effective_workflow(iter_lineage(&lineage(&world.state, &path(at))));
+            (u8::from(workflow.require_approval) * workflow.min_approvers).to_string()
+        }
+        ["obstacles", at] => {
+            let obstacles = find_obstacles(&lineage(&world.state, &path(at)), &world.cluster().identity);
+            format!(
+                "[{}]",
+                obstacles.iter().map(|it| it.field).collect::<Vec<_>>().join(" ")
+            )
+        }
+        ["would", name, who] => {
+            let request = world.request(&id(name)).expect("the request exists");
+            let lineage = lineage(&world.state, &request.namespace);
+            let own = assess_approval(&request, &lineage, &world.cluster().identity, &caller(who));
+            let verb = if own.would_count { "count" } else { "not count" };
+            format!("{verb}, leaving {}", own.missing_after)
+        }
         ["deliveries"] => {
             let label = |it: &Delivery| format!("{}:{}@{}", it.event.payload_type(), it.target, it.namespace);
             world.state.deliveries().map(label).collect::<Vec<_>>().join(" ")

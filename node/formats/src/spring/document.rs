@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use confman_api::spring::{SpringFileFormat, SpringPropertySource};
 use serde_json::{Map, Value};
 
-use super::name::PropertyName;
+use super::override_unit;
 use crate::flatten::Flattening;
 use crate::options::ArrayStyle;
 use crate::write::properties::escape;
@@ -17,8 +17,8 @@ const MAX_NESTING: usize = 32;
 pub fn render_file(sources: Vec<SpringPropertySource>, format: SpringFileFormat) -> String {
     let (mut merged, mut provided) = (Map::new(), BTreeSet::new());
     for SpringPropertySource { mut source, .. } in sources {
-        source.retain(|name, _| !provided.contains(&PropertyName::override_unit(name)));
-        provided.extend(source.keys().map(|name| PropertyName::override_unit(name)));
+        source.retain(|name, _| !provided.contains(&override_unit(name)));
+        provided.extend(source.keys().map(|name| override_unit(name)));
         merged.extend(source);
     }
     match format {

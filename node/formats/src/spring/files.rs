@@ -148,26 +148,33 @@ pub(super) struct CandidateGroup {
     /// The profiles and platforms that the document is for.
     pub(super) conditions: Vec<String>,
     pub(super) properties: Properties,
+    /// True if the properties are left out because there are too many.
+    pub(super) is_too_large: bool,
 }
 
 /// Returns the properties of a key both as a plain key and, if it could be a Spring file, for each of its documents.
 /// Unparsable content yields no properties, because such a key fails the whole response anyway.
 pub(super) fn candidate_groups(key: &ConfigKey, value: &ConfigValue) -> Vec<CandidateGroup> {
     let mut flattener = Flattener::new(limits::VIEW_BYTES.value);
+    let own = flattener.flatten_key(key, value);
     let mut groups = vec![CandidateGroup {
         is_document: false,
         conditions: Vec::new(),
-        properties: flattener.flatten_key(key, value).unwrap_or_default(),
+        is_too_large: own.is_err(),
+        properties: own.unwrap_or_default(),
     }];
     let documents = split_file_name(key, value).and_then(|(_, extension)| parse_documents(value, extension).ok());
     for document in documents.into_iter().flatten() {
-        let mut properties = flattener.flatten_document(document).unwrap_or_default();
+        let result = flattener.flatten_document(document);
+        let is_too_large = matches!(result, Err(FlattenError::TooLarge));
+        let mut properties = result.unwrap_or_default();
         let conditions = [ON_PROFILE_PROPERTY, LEGACY_ON_PROFILE_PROPERTY, ON_PLATFORM_PROPERTY]
             .map(|name| take_list_property(&mut properties, name));
         groups.push(CandidateGroup {
             is_document: true,
             conditions: conditions.concat(),
             properties,
+            is_too_large,
         });
     }
     groups

@@ -6,7 +6,7 @@ use confman_core::ids::ConfigKey;
 use confman_core::value::{ConfigValue, ValueType};
 use serde_json::Value as Json;
 
-use super::name::PropertyName;
+use super::property_name;
 use crate::read;
 use crate::syntax::SyntaxError;
 use crate::tree::{Node, Number, Value};
@@ -114,10 +114,10 @@ fn number_to_json(number: Number) -> Json {
 
 /// Removes the property `name`, whether a single value or a list, and returns its comma-separated items.
 pub(super) fn take_list_property(properties: &mut Properties, name: &str) -> Vec<String> {
-    let target_name = PropertyName::parse(name);
+    let target_name = property_name(name);
     let mut items = Vec::new();
     properties.retain(|name, value| {
-        if !name.starts_with("spring.") || PropertyName::parse(name).outermost_list() != target_name.as_str() {
+        if !name.starts_with("spring.") || property_name(name).override_unit() != target_name.as_str() {
             return true;
         }
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);

@@ -8,7 +8,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::ConfigValue;
 
 use super::files::{candidate_groups, is_read_as_file};
-use super::name::PropertyName;
+use super::override_unit;
 
 /// The Spring properties that differ between two values of a key.
 pub struct ChangedProperties<'k> {
@@ -34,7 +34,7 @@ impl<'k> ChangedProperties<'k> {
                 properties.collect::<BTreeSet<_>>()
             });
             let differing = old.symmetric_difference(&new);
-            differing.map(|(name, ..)| overridden_name(name)).collect()
+            differing.map(|(name, ..)| override_unit(name)).collect()
         };
         Self {
             key,
@@ -53,16 +53,42 @@ impl<'k> ChangedProperties<'k> {
         let unconditional = groups.filter(|group| group.is_document == is_file && group.conditions.is_empty());
         let overridden: BTreeSet<_> = unconditional
             .flat_map(|group| group.properties)
-            .map(|(name, _)| overridden_name(&name))
+            .map(|(name, _)| override_unit(&name))
             .collect();
         !changed.is_subset(&overridden)
     }
 }
 
-/// Returns the name of what a source overrides as a whole when it sets `name`: the property itself, or the outermost
-/// list that contains it.
-fn overridden_name(name: &str) -> String {
-    PropertyName::parse(name).outermost_list().to_owned()
+/// Returns the names of the properties that differ between two values of `key`, or that either one has if `all` is set.
+/// A file counts if an application at or above one of `namespaces` would read it. Returns `None` if a value has too many
+/// properties to tell.
+pub fn changed_property_names<'n>(
+    key: &ConfigKey,
+    values: [Option<&ConfigValue>; 2],
+    all: bool,
+    mut namespaces: impl Iterator<Item = &'n NamespacePath>,
+) -> Option<BTreeSet<String>> {
+    let is_file = namespaces.any(|namespace| is_read_as_file(key, namespace));
+    let [old, new] = values.map(|value| {
+        let mut properties = BTreeSet::new();
+        // The position counts, since a later document overrides an earlier one.
+        let groups = value
+            .into_iter()
+            .flat_map(|value| candidate_groups(key, value))
+            .enumerate();
+        for (position, group) in groups.filter(|(_, group)| is_file || !group.is_document) {
+            if group.is_too_large {
+                return None;
+            }
+            let place = (position, group.conditions);
+            let own = group.properties.into_iter();
+            properties.extend(own.map(|(name, value)| (name, value.to_string(), place.clone())));
+        }
+        Some(properties)
+    });
+    let (old, new) = (old?, new?);
+    let changed = old.union(&new).filter(|it| all || old.contains(it) != new.contains(it));
+    Some(changed.map(|(name, ..)| name.clone()).collect())
 }
 
 #[cfg(test)]

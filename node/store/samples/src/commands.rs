@@ -3,13 +3,15 @@
 use confman_core::cluster::{ClusterGovernance, RecoveryCause};
 use confman_core::digest::Digest;
 use confman_core::namespace::HistoryRetention;
+use confman_core::namespace::OmittedFields;
 use confman_core::principal::Principal;
 use confman_core::proposal::{
     AddComment, AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DeclareNamespace, DeleteDraft,
-    DeleteEntry, DeleteNamespace, FailedRollout, GovernCluster, IssueApiKey, MarkRotationDue, OpenRequest,
-    Precondition, PublishHeld, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecoverCluster,
-    RegisterStampKey, ReleaseNamespace, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry,
-    SetIdentity, SubmitRequest, UndoRollout, UpdateEntryMetadata, WithdrawCause, WithdrawRequest,
+    DeleteEntry, DeleteNamespace, DismissApproval, FailedRollout, GovernCluster, IssueApiKey, MarkRotationDue,
+    OpenRequest, Precondition, PublishHeld, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery,
+    RecoverAdmins, RecoverCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, Review, ReviewRequest,
+    RevokeApiKey, RollBackEntry, SetIdentity, SubmitRequest, UndoRollout, UpdateEntryMetadata, WithdrawCause,
+    WithdrawRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, RequesterStatement, StampKeyStatement};
@@ -82,7 +84,30 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(internal_commands());
     commands.extend(undo_and_schedule_commands());
     commands.extend(super::pull_requests::commands());
+    commands.extend(version_4_commands());
     commands
+}
+
+fn version_4_commands() -> Vec<(&'static str, Command)> {
+    let dismiss = DismissApproval {
+        actor: actor(),
+        request_id: request_id("request-1"),
+        approver: Principal::user("bob"),
+        comment: Some("left the team".to_owned()),
+    };
+    let recover = RecoverAdmins {
+        admins: [Principal::user("ada")].into(),
+        reason: "both admins left".to_owned(),
+    };
+    let mut inheriting = declare_namespace();
+    if let Some(workflow) = &mut inheriting.settings.governance.workflow {
+        (workflow.min_approvers, workflow.omitted) = (1, OmittedFields::Both);
+    }
+    vec![
+        ("dismiss-approval", Command::DismissApproval(dismiss)),
+        ("recover-admins", Command::RecoverAdmins(recover)),
+        ("declare-inheriting-approvals", Command::DeclareNamespace(inheriting)),
+    ]
 }
 
 fn undo_and_schedule_commands() -> Vec<(&'static str, Command)> {

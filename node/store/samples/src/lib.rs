@@ -20,15 +20,15 @@ use confman_core::identity::Identity;
 use confman_core::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, Period, RequestId, Timestamp};
 use confman_core::loosening::Loosening;
 use confman_core::namespace::{
-    Channels, Claim, ConfigNamespace, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode,
-    RollbackMode, SchemaBinding, SchemaReference, Workflow,
+    Channels, Claim, ConfigNamespace, Freeze, Governance, HistoryRetention, NamespaceSettings, OmittedFields,
+    PublishMode, RollbackMode, SchemaBinding, SchemaReference, SettingsField, Workflow,
 };
 use confman_core::outcome::Outcome;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, InitialiseCluster, Precondition, Proposal, PutEntry, Review, ReviewRequest};
 use confman_core::publish_request::{
     Decision, GovernanceChange, KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec,
-    RequestState, Requirements, SettingsChange, Step, StepKind, Subject, Terms, UndoRecord,
+    RequestState, Requirements, SettingsChange, SettingsScope, Step, StepKind, Subject, Terms, UndoRecord,
 };
 use confman_core::review_rules::ReviewRules;
 use confman_core::schema::KeyRules;
@@ -137,6 +137,7 @@ fn settings() -> NamespaceSettings {
                 default_undo_window: None,
                 max_undo_window: None,
                 protect_inherited: None,
+                omitted: OmittedFields::None,
             }),
             review_rules: ReviewRules::default(),
         },
@@ -307,6 +308,7 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         at: time(4),
         position: position(index),
         comment: Some("looks right".to_owned()),
+        dismissed_at: None,
     };
     PublishRequest {
         id: request_id(id),
@@ -603,8 +605,29 @@ pub fn governance_request(stamped_at: Option<Timestamp>, loosened: Vec<Loosening
             stamped_at,
             loosens: "zoe becomes viewer".to_owned(),
             loosened,
+            scope: SettingsScope::All,
         }))),
         value: None,
         ..request("pr-11", RequestState::PendingReview, 11)
     }
+}
+
+/// A request with the fields that cluster version 4 has added.
+pub fn version_4_request() -> PublishRequest {
+    let mut request = governance_request(None, Vec::new());
+    if let Subject::Governance(change) = &mut request.subject
+        && let GovernanceChange::Settings(change) = change.as_mut()
+    {
+        let fields = [SettingsField::Freeze, SettingsField::Roles(Principal::user("zoe"))];
+        change.scope = SettingsScope::Fields(fields.into());
+    }
+    for step in &mut request.steps {
+        step.dismissed_at = Some(time(9));
+    }
+    request.requirements = pull_requests::request().requirements;
+    request.requirements.any_spelling = true;
+    for required in &mut request.requirements.rules {
+        required.reviewers.insert(Principal::user("kim"));
+    }
+    request
 }

@@ -90,8 +90,10 @@ pub fn request() -> PublishRequest {
             rules: vec![RequiredRule {
                 namespace: path("/teams"),
                 rule: rule(),
+                reviewers: std::collections::BTreeSet::new(),
             }],
             min_native_approvals: 1,
+            any_spelling: false,
         },
         pull_request_check: Some(Box::new(PullRequestCheck::Verified(evidence))),
         ..super::request("request-5", RequestState::Published, 20)

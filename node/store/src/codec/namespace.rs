@@ -3,8 +3,8 @@
 use confman_core::access::Role;
 use confman_core::ids::{NamespacePath, Period, Timestamp};
 use confman_core::namespace::{
-    Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode,
-    WarningMode, Workflow,
+    Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, OmittedFields, PublishMode,
+    RollbackMode, WarningMode, Workflow,
 };
 
 use super::document::{decode_json_list, decode_optional_json};
@@ -47,6 +47,7 @@ impl From<Workflow> for WorkflowBody {
             default_undo_window,
             max_undo_window,
             protect_inherited,
+            omitted,
         } = workflow;
         Self {
             require_approval,
@@ -59,6 +60,8 @@ impl From<Workflow> for WorkflowBody {
             default_undo_window: default_undo_window.map(Period::as_secs),
             max_undo_window: max_undo_window.map(Period::as_secs),
             protect_inherited,
+            omits_require_approval: omitted == OmittedFields::Both,
+            omits_min_approvers: omitted != OmittedFields::None,
         }
     }
 }
@@ -79,6 +82,7 @@ impl TryFrom<WorkflowBody> for Workflow {
             default_undo_window: body.default_undo_window.map(Period::from_secs),
             max_undo_window: body.max_undo_window.map(Period::from_secs),
             protect_inherited: body.protect_inherited,
+            omitted: OmittedFields::new(!body.omits_require_approval, !body.omits_min_approvers),
         })
     }
 }

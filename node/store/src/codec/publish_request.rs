@@ -181,6 +181,7 @@ impl From<&Step> for StepBody {
             at,
             position,
             comment,
+            dismissed_at,
         } = step;
         Self {
             kind: kind.tag(),
@@ -190,6 +191,7 @@ impl From<&Step> for StepBody {
             comment: comment.clone(),
             groups: groups.iter().map(Into::into).collect(),
             login: login.as_ref().map(Into::into),
+            dismissed_at: dismissed_at.map(Timestamp::as_millis),
         }
     }
 }
@@ -205,6 +207,7 @@ impl TryFrom<StepBody> for Step {
             groups: decode_repeated(body.groups)?,
             position: required(body.position, "step.position")?.into(),
             comment: body.comment,
+            dismissed_at: body.dismissed_at.map(decode_time),
         })
     }
 }

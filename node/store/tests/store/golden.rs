@@ -345,6 +345,7 @@ fn check_other_rows(golden: &mut Golden) {
     };
     let written_by = governance_request(Some(time(7)), vec![loosened]);
     golden.check("governance-written-by", &written_by);
+    golden.check("version-4", &confman_store_samples::version_4_request());
     golden.check("", &request("request-1", RequestState::Published, 20));
     let mut by_group = request("request-2", RequestState::Published, 20);
     for step in &mut by_group.steps {

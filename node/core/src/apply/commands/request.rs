@@ -2,6 +2,7 @@
 
 pub(super) mod add_comment;
 pub(super) mod approve_request;
+pub(super) mod dismiss_approval;
 pub(super) mod open_request;
 pub(super) mod publish_approved;
 pub(super) mod publish_held;

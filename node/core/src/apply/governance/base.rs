@@ -2,35 +2,33 @@
 
 use crate::apply::context::{ApplyResult, Context};
 use crate::cluster::ClusterGovernance;
+use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use crate::digest::Digest;
 use crate::entry::ConfigEntry;
-use crate::ids::NamespacePath;
-use crate::outcome::Rejection;
-use crate::publish_request::{GovernanceChange, GovernanceContent, Operation};
+use crate::namespace::{ConfigNamespace, SettingsField};
+use crate::publish_request::{GovernanceChange, GovernanceContent, Operation, PublishRequest, SettingsScope};
 use crate::state::StateView;
 
-/// Computes the digest that an approval of `change` binds to, from the current state. `base_revision` identifies the
-/// namespace settings that the change is based on. Key metadata, identity settings and cluster governance have no
-/// revision, so their current digest is included instead.
+/// Computes the digest that an approval of `change` in `namespace` binds to, from the current state. `base_revision`
+/// identifies the namespace settings at submission. Single fields, key metadata, identity settings and cluster
+/// governance have no revision, so their current digest is included too.
 pub(crate) fn content_digest<V: StateView>(
     context: &Context<'_, V>,
-    namespace: &NamespacePath,
+    namespace: &ConfigNamespace,
     change: &GovernanceChange,
     base_revision: u64,
 ) -> ApplyResult<Digest, V> {
     let base_digest = match change {
-        // `base_revision` already identifies the settings, and adding a stamp key does not depend on the existing keys.
-        GovernanceChange::Settings(_) | GovernanceChange::StampKey(_) => None,
-        GovernanceChange::Entry { key, meta: _ } => context.entry(namespace, key)?.as_ref().map(meta_digest),
+        GovernanceChange::Settings(change) => fields_digest(namespace, &change.scope),
+        // Adding a stamp key does not depend on the existing keys.
+        GovernanceChange::StampKey(_) => None,
+        GovernanceChange::Entry { key, meta: _ } => context.entry(&namespace.path, key)?.as_ref().map(meta_digest),
         GovernanceChange::Identity(_) => Some(Digest::of_canonical(&context.cluster()?.identity)),
-        GovernanceChange::Cluster(_) => {
-            let root = context.namespace(namespace)?.ok_or(Rejection::ClusterNotInitialised)?;
-            Some(ClusterGovernance::in_force(context.cluster()?, &root).digest())
-        }
+        GovernanceChange::Cluster(_) => Some(ClusterGovernance::in_force(context.cluster()?, namespace).digest()),
     };
     Ok(Digest::of_canonical(&GovernanceContent {
         cluster_id: &context.cluster()?.cluster_id,
-        namespace,
+        namespace: &namespace.path,
         operation: Operation::Govern,
         change_digest: Digest::of_canonical(change),
         base_revision,
@@ -40,4 +38,39 @@ pub(crate) fn content_digest<V: StateView>(
 
 fn meta_digest(entry: &ConfigEntry) -> Digest {
     Digest::of_canonical(&entry.meta)
+}
+
+/// The digest of the current values of the fields in `scope`; `None` if it has all fields.
+fn fields_digest(namespace: &ConfigNamespace, scope: &SettingsScope) -> Option<Digest> {
+    // A change of `inherit` is validated against the schema in the request.
+    let schema = scope
+        .replaces(&SettingsField::Inherit)
+        .then_some(&SettingsField::Schema);
+    let current = namespace.settings.only(scope.fields()?.iter().chain(schema));
+    // Once an object manages the namespace, changes over HTTP no longer apply.
+    let claim = namespace.claim.as_ref();
+    let claim = claim.filter(|_| matches!(scope, SettingsScope::Fields(_)));
+    Some(Digest::of_canonical(&(current, claim)))
+}
+
+/// Returns whether every change of the namespace's settings outdates `change`.
+pub(crate) fn depends_on_revision(change: &GovernanceChange, cluster_version: u16) -> bool {
+    cluster_version < COMPOSABLE_SETTINGS_VERSION
+        || matches!(change, GovernanceChange::Settings(change) if change.scope.fields().is_none())
+}
+
+/// Returns whether `request` would now weaken an approver rule that it does not list, as when it removes one of two equal
+/// rules and the other has gone since.
+pub(crate) fn weakens_other_rules(request: &PublishRequest, namespace: &ConfigNamespace) -> bool {
+    let Some(change) = request.settings_change().filter(|it| it.scope.fields().is_some()) else {
+        return false;
+    };
+    let (before, after) = (&namespace.settings, change.applied_to(&namespace.settings));
+    let weakened = before
+        .governance
+        .review_rules
+        .find_loosenings(&after.governance.review_rules);
+    weakened
+        .iter()
+        .any(|now| change.loosened.iter().all(|listed| listed.what != now.what))
 }

@@ -13,33 +13,40 @@ use crate::ids::ConfigKey;
 use crate::namespace::{ConfigNamespace, NamespaceSettings};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
-use crate::publish_request::{ClusterChange, SettingsChange};
+use crate::publish_request::{ClusterChange, PublishRequest, SettingsChange};
 use crate::state::{Change, StateView};
 
-use super::change::write_namespace;
+use super::change::{GovernanceAudit, write_namespace};
 use super::delegation::check_may_declare;
+use super::deletion::write_deletion;
 use super::rules::{self, check_workflow_in_hierarchy};
 use super::stamp_key::is_registered;
+use super::update::check_update;
+use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 
-/// The action and digests for the audit event of an applied governance change.
-pub(crate) struct GovernanceAudit {
-    pub(crate) action: AuditAction,
-    pub(crate) change: AuditChange,
-}
-
-/// Writes the approved settings of `namespace`, after checking them against the current state. `requested_by` is
-/// recorded as their author.
+/// Writes the approved settings of `namespace`, after checking them against the current state. The author of
+/// `request` is recorded as theirs.
 pub(crate) fn apply_settings<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     namespace: &ConfigNamespace,
-    requested_by: &Principal,
+    request: &PublishRequest,
     change: &SettingsChange,
 ) -> ApplyResult<GovernanceAudit, V> {
+    if request.deletes_namespace() {
+        return Ok(write_deletion(context, journal, namespace)?);
+    }
     let lineage = context.lineage(&namespace.path)?;
-    let governance = &change.settings.governance;
+    let settings = change.applied_to(&namespace.settings);
+    let governance = &settings.governance;
     let ancestors = lineage.get(1..).unwrap_or(&[]);
-    check_workflow_in_hierarchy(context, &namespace.path, governance.workflow, ancestors)?;
+    if context.cluster()?.version < COMPOSABLE_SETTINGS_VERSION {
+        check_workflow_in_hierarchy(context, &namespace.path, None, governance.workflow, ancestors)?;
+    } else {
+        // Other fields may have changed since the request was opened.
+        rules::check_settings(context, &settings)?;
+        check_update(context, namespace, &settings, ancestors)?;
+    }
     rules::check_schema_exists(context, governance)?;
     if let Some(claim) = &change.claim {
         // The object may have been recreated for another path since the request was opened.
@@ -48,24 +55,31 @@ pub(crate) fn apply_settings<V: StateView>(
     let [before, after] = [&namespace.settings.governance, governance].map(|it| it.review_rules.pull_requests.as_ref());
     let is_new_source = after.is_some_and(|after| before.is_none_or(|before| !before.has_same_files(after)));
     let enabled_at = is_new_source.then_some(context.time);
+    // Replace the stamp too: the previous one covered only the previous settings. After a recovery the object keeps
+    // both, so that its next stamp can follow this one.
+    let (claim, governance_stamp) = if request.is_admin_recovery() {
+        (namespace.claim.clone(), namespace.governance_stamp)
+    } else {
+        (change.claim.clone(), change.governance_stamp)
+    };
+    let other_request = namespace.governance_request.clone();
     write_namespace(
         journal,
         ConfigNamespace {
             pull_requests_merged_after: namespace.pull_requests_merged_after.max(enabled_at),
-            claim: change.claim.clone(),
-            settings: change.settings.clone(),
-            // Replace the stamp too: the previous one covered only the previous settings.
-            governance_stamp: change.governance_stamp,
+            claim,
+            settings: NamespaceSettings::clone(&settings),
+            governance_stamp,
             updated_at: context.time,
-            updated_by: requested_by.clone(),
+            updated_by: request.requested_by.clone(),
             revision: context.position.index,
-            governance_request: None,
+            governance_request: other_request.filter(|id| *id != request.id && change.scope.fields().is_some()),
             ..namespace.clone()
         },
     );
     Ok(GovernanceAudit {
         action: AuditAction::NamespaceUpdated,
-        change: rules::settings_audit_change(Some(&namespace.settings), &change.settings),
+        change: rules::settings_audit_change(Some(&namespace.settings), &settings),
     })
 }
 
@@ -169,22 +183,32 @@ pub(crate) fn apply_cluster_governance<V: StateView>(
         ..cluster.clone()
     }));
     if before.root_admins != governance.root_admins {
-        write_namespace(
-            journal,
-            ConfigNamespace {
-                settings: with_root_admins(root, governance),
-                governance_stamp: None,
-                updated_at: context.time,
-                updated_by: requested_by.clone(),
-                revision: context.position.index,
-                ..root.clone()
-            },
-        );
+        write_root_admins(context, journal, root, requested_by, governance);
     }
     Ok(GovernanceAudit {
         action: AuditAction::ClusterGoverned,
         change: AuditChange::from_digests(Some(before.digest()), Some(governance.digest())),
     })
+}
+
+/// Writes the root admins of `governance` into `root`, and returns the result.
+pub(crate) fn write_root_admins<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    root: &ConfigNamespace,
+    requested_by: &Principal,
+    governance: &ClusterGovernance,
+) -> ConfigNamespace {
+    let updated = ConfigNamespace {
+        settings: with_root_admins(root, governance),
+        governance_stamp: None,
+        updated_at: context.time,
+        updated_by: requested_by.clone(),
+        revision: context.position.index,
+        ..root.clone()
+    };
+    write_namespace(journal, updated.clone());
+    updated
 }
 
 /// Stores an approved stamp key, after checking that it is still valid and that no other key has taken its ID.

@@ -69,7 +69,7 @@ fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) ->
 /// A Spring application reads the children of its namespace as profiles, without being reconfigured. No setting marks a
 /// namespace as such an application's, so every parent counts that has its own keys and viewers, and `protectInherited`
 /// in effect.
-fn could_be_spring_profile<V: StateView>(
+pub(super) fn could_be_spring_profile<V: StateView>(
     context: &Context<'_, V>,
     new: &ConfigNamespace,
     ancestors: &Lineage,

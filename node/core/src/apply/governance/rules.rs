@@ -1,36 +1,35 @@
 //! Validates namespace settings, and finds the changes that loosen governance and therefore need approval.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::access::Role;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_length, invalid_field};
 use crate::audit::AuditChange;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
+use crate::cluster_version::{COMPOSABLE_SETTINGS_VERSION, CURRENT_RULES_VERSION};
 use crate::identity::Identity;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::{
-    Channels, ConfigNamespace, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RoleAssignments,
-    RollbackMode, SchemaBinding, SchemaReference, WarningMode, Workflow, effective_channels, effective_retention,
-    effective_workflow, governance_digest, iter_lineage,
+    Channels, ConfigNamespace, Freeze, Governance, HistoryRetention, NamespaceSettings, OmittedFields, PublishMode,
+    RoleAssignments, RollbackMode, SchemaBinding, SchemaReference, WarningMode, Workflow, effective_channels,
+    effective_retention, effective_workflow, governance_digest, iter_lineage,
 };
+use crate::obstacles::{MIN_ROOT_ADMINS, can_be_met, count_people};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::review_rules::InvalidRule;
 use crate::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, SAFEGUARDS_MIN_CLUSTER_VERSION, Safeguards};
 use crate::schema::max_schema_bytes;
 use crate::schema_text::load_referenced;
+use crate::setting_name::explain_unsupported_pattern;
 use crate::state::StateView;
 use crate::webhook::WebhookTarget;
 
 /// The audit record of a settings change: the governance digests before and after.
 pub(crate) fn settings_audit_change(before: Option<&NamespaceSettings>, after: &NamespaceSettings) -> AuditChange {
     AuditChange::from_digests(before.map(governance_digest), Some(governance_digest(after)))
-}
-
-pub(crate) fn deletion_audit_change(settings: &NamespaceSettings) -> AuditChange {
-    AuditChange::from_digests(Some(governance_digest(settings)), None)
 }
 
 pub(crate) fn check_settings<V: StateView>(
@@ -66,7 +65,7 @@ pub(crate) fn check_settings<V: StateView>(
         NamespaceSettings::MAX_DESCRIPTION_BYTES,
     )?;
     check_length("owner", owner.as_deref(), Governance::MAX_OWNER_BYTES)?;
-    let subjects = roles.values().map(std::collections::BTreeSet::len).sum::<usize>();
+    let subjects = roles.values().map(BTreeSet::len).sum::<usize>();
     if subjects > Governance::MAX_SUBJECTS {
         let limit = Governance::MAX_SUBJECTS;
         return Err(invalid_field(
@@ -251,13 +250,15 @@ pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Reje
 }
 
 /// Checks that `workflow` is at least as strict as its `ancestors` (nearest first), and leaves every descendant an open
-/// channel.
+/// channel. What it shares with the workflow `before` is not checked.
 pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
     context: &Context<'_, V>,
     path: &NamespacePath,
+    before: Option<Workflow>,
     workflow: Option<Workflow>,
     ancestors: &Lineage,
 ) -> ApplyResult<(), V> {
+    let workflow = workflow.map(|workflow| workflow.changes_since(before));
     check_workflow_floor(workflow, ancestors)?;
     let Some(open) = workflow.and_then(|workflow| workflow.channels) else {
         return Ok(());
@@ -296,7 +297,7 @@ fn check_workflow_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Resu
                 &ancestor.path,
             ));
         }
-        if own.min_approvers < floor.min_approvers {
+        if own.omitted == OmittedFields::None && own.min_approvers < floor.min_approvers {
             let min = floor.min_approvers.to_string();
             return Err(below_floor_rejection("workflow.minApprovers", &min, &ancestor.path));
         }
@@ -397,6 +398,10 @@ pub(crate) fn find_loosenings<V: StateView>(
         new.history_retention.is_some(),
         retention.into_iter(),
     );
+    let last_admins = match [before, new].map(|it| it.roles.get(&Role::Admin).filter(|_| old.path.is_root())) {
+        [Some(before), after] => root_admins_loosening(context.cluster()?, before, after.unwrap_or(&BTreeSet::new())),
+        [None, _] => None,
+    };
     let roles = role_loosenings(&before.roles, &new.roles).into_iter();
     let lines = roles.chain(inherits).chain(workflow).chain(retention);
     Ok(lines
@@ -409,6 +414,7 @@ pub(crate) fn find_loosenings<V: StateView>(
         ))
         .chain(weakened)
         .chain(before.review_rules.find_loosenings(&new.review_rules))
+        .chain(last_admins)
         .collect())
 }
 
@@ -536,6 +542,61 @@ fn strongest_role_by_subject(roles: &RoleAssignments) -> BTreeMap<&Principal, Ro
         strongest.extend(subjects.iter().map(|subject| (subject, *role)));
     }
     strongest
+}
+
+/// Leaving a single person as root admin needs approval, since that person could then decide nothing on `/`.
+pub(crate) fn root_admins_loosening(
+    cluster: &ClusterRecord,
+    before: &BTreeSet<Principal>,
+    after: &BTreeSet<Principal>,
+) -> Option<Loosening> {
+    let [before, after] = [before, after].map(|admins| count_people(admins, &cluster.identity));
+    (cluster.version >= COMPOSABLE_SETTINGS_VERSION && after < before.min(MIN_ROOT_ADMINS))
+        .then(|| Loosening::new("fewer than two people remain admins of /".to_owned()))
+}
+
+/// Rejects an approver rule that the first namespace of `lineage` has and did not have `before`, if it has a pattern that
+/// would silently match nothing, or if nobody can meet it there or in any descendant.
+pub(crate) fn check_new_approver_rules<V: StateView>(
+    context: &Context<'_, V>,
+    before: Option<&Governance>,
+    lineage: &Lineage,
+) -> ApplyResult<(), V> {
+    let cluster = context.cluster()?;
+    let Some(own) = lineage.first().filter(|_| cluster.version >= CURRENT_RULES_VERSION) else {
+        return Ok(());
+    };
+    let stored = before.map_or(&[][..], |before| &before.review_rules.approvers);
+    let rules = own.settings.governance.review_rules.approvers.iter().enumerate();
+    for (index, rule) in rules.filter(|(_, rule)| !stored.contains(rule)) {
+        let is_new = |pattern: &&String| stored.iter().all(|old| !old.keys.contains(pattern));
+        if let Some(cause) = rule
+            .keys
+            .iter()
+            .filter(is_new)
+            .find_map(|it| explain_unsupported_pattern(it))
+        {
+            Err(invalid_field(&format!("workflow.approvers[{index}].keys"), cause))?;
+        }
+        if can_be_met(rule, lineage, &cluster.identity) {
+            continue;
+        }
+        let mut is_met_below = false;
+        for descendant in context.view.namespaces_below(&own.path).map_err(ApplyError::Storage)? {
+            let mut below = context.lineage(&descendant.path)?;
+            below.retain(|it| it.path.is_below(&own.path));
+            is_met_below |= can_be_met(rule, &[&below, lineage].concat(), &cluster.identity);
+        }
+        if !is_met_below {
+            let detail = format!(
+                "nobody can give {rule}: too few of them are people with the role publisher in {}; correct the \
+                 subjects, or grant the role",
+                own.path
+            );
+            Err(invalid_field(&format!("workflow.approvers[{index}].subjects"), detail))?;
+        }
+    }
+    Ok(())
 }
 
 /// The rejection for a loosening that the caller may not make alone.

@@ -6,7 +6,6 @@ use crate::apply::context::{ApplyResult, Context, Lineage};
 use crate::apply::inheritance::is_frozen;
 use crate::apply::journal::Journal;
 use crate::effect::Effect;
-use crate::hold::Hold;
 use crate::outcome::Outcome;
 use crate::publish_request::{PublishRequest, RequestState};
 use crate::state::{Change, StateView};
@@ -53,11 +52,7 @@ pub(crate) fn advance_request<V: StateView>(
         effect,
     } = approved;
     let is_ready = tally.approvals.are_enough() && !tally.waits_for_publisher;
-    // A freeze on the namespace does not hold back governance requests, since lifting the freeze is one. Such a request
-    // is held only if it changes frozen values.
-    let hold = request
-        .spec()
-        .and_then(|_| Hold::find(request.terms.publish_at, lineage, context.time));
+    let hold = request.hold(lineage, context.time);
     request.is_held = is_ready && (hold.is_some() || is_frozen(context, effect)?);
     if is_ready && !request.is_held {
         let approvers = tally.approvals.approvers;

@@ -2,7 +2,8 @@
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, invalid_field};
-use crate::apply::governance::base::content_digest;
+use crate::apply::governance::base::{content_digest, depends_on_revision, weakens_other_rules};
+use crate::apply::governance::deletion::find_occupant;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
 use crate::audit::AuditAction;
@@ -153,13 +154,19 @@ fn stale_base_reason<V: StateView>(
         }
         Subject::Governance(change) => {
             let namespace = context.namespace(&request.namespace)?;
-            let revision = namespace.map_or(0, |namespace| namespace.revision);
-            if revision != base {
+            let revision = namespace.as_ref().map_or(0, |namespace| namespace.revision);
+            let is_outdated = revision != base && depends_on_revision(change, context.cluster()?.version);
+            let Some(namespace) = namespace.filter(|_| !is_outdated) else {
                 let note = format!("the request was made against revision {base}, the namespace is at {revision}");
                 return Ok(Some(note));
+            };
+            if request.deletes_namespace()
+                && find_occupant(context, None, &namespace.path, Some(&request.id))?.is_some()
+            {
+                return Ok(Some("the namespace is no longer empty".to_owned()));
             }
-            let now = content_digest(context, &request.namespace, change, base)?;
-            let has_changed = now != request.digest;
+            let now = content_digest(context, &namespace, change, base)?;
+            let has_changed = now != request.digest || weakens_other_rules(request, &namespace);
             Ok(has_changed.then(|| "what the request changes was changed since".to_owned()))
         }
     }

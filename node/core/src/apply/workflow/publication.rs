@@ -3,7 +3,8 @@
 use crate::access::Action;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, Lineage, granting_groups, invalid_field};
-use crate::apply::governance::enact::{self, GovernanceAudit};
+use crate::apply::governance::change::GovernanceAudit;
+use crate::apply::governance::enact;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
 use crate::apply::validation::{
@@ -178,9 +179,7 @@ fn apply_governance_change<V: StateView>(
     check_governance_verdict(context, effect, verdict)?;
     let namespace = lineage.first().ok_or_else(|| namespace_missing_rejection(request))?;
     let audit = match change {
-        GovernanceChange::Settings(change) => {
-            enact::apply_settings(context, journal, namespace, &request.requested_by, change)?
-        }
+        GovernanceChange::Settings(change) => enact::apply_settings(context, journal, namespace, request, change)?,
         GovernanceChange::Entry { key, meta } => enact::apply_entry_meta(context, journal, namespace, key, meta)?,
         GovernanceChange::Identity(identity) => enact::apply_identity(context, journal, identity)?,
         GovernanceChange::StampKey(key) => enact::apply_stamp_key(context, journal, key)?,

@@ -6,21 +6,22 @@ use std::sync::Arc;
 use crate::access::Action;
 use crate::apply::caller::{Caller, can_channel_manage, check_channel};
 use crate::apply::context::{
-    ApplyResult, Context, authorize, check_digest_matches, check_length, check_stamp_field, granting_groups,
-    invalid_stamp,
+    ApplyError, ApplyResult, Context, authorize, check_digest_matches, check_length, check_stamp_field,
+    granting_groups, invalid_stamp,
 };
 use crate::apply::governance::identity::check_remains_person;
 use crate::apply::steps::new_step;
 use crate::digest::Digest;
 use crate::identity::Identity;
 use crate::ids::Timestamp;
-use crate::namespace::{Channel, ConfigNamespace};
+use crate::namespace::{Channel, ConfigNamespace, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
-use crate::principal::Principal;
+use crate::principal::{Actor, Principal};
 use crate::proposal::{AuthenticatedReview, Review as ProposedReview, ReviewRequest};
 use crate::publish_request::{Decision, PublishRequest, RequestState, Step as RequestStep, StepKind, Subject};
 use crate::reviewers::{
-    can_review, check_distinguishable, find_contributor_name, has_approved, resolve_step_authors, review_action,
+    can_review, check_distinguishable, find_contributor_name, has_approved, is_asked_from_below, resolve_step_authors,
+    review_action,
 };
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
@@ -36,6 +37,9 @@ pub(crate) struct Review<'a> {
     /// The request's namespace and its ancestors, nearest first.
     pub(crate) lineage: Vec<Arc<ConfigNamespace>>,
     identity: &'a Identity,
+    /// The reviewer has no role to review here, but a descendant's rule asks for their approval. This holds the groups
+    /// that let them review in that descendant.
+    asked_from_below: Option<BTreeSet<Principal>>,
 }
 
 type ReviewCheck = fn(&Review<'_>) -> Result<(), Rejection>;
@@ -84,13 +88,19 @@ impl<'a> Review<'a> {
                 (reviewer, *digest, comment.as_deref())
             }
         };
+        let lineage = context.existing_lineage(&request.namespace)?;
+        let mut asked_from_below = None;
+        if !can_review(&request, &lineage, &reviewer.actor) {
+            asked_from_below = groups_if_asked_from_below(context, &request, &reviewer.actor)?;
+        }
         Ok(Self {
-            lineage: context.existing_lineage(&request.namespace)?,
             request,
             reviewer,
             digest,
             comment,
+            lineage,
             identity,
+            asked_from_below,
         })
     }
 
@@ -99,6 +109,10 @@ impl<'a> Review<'a> {
     }
 
     pub(crate) fn check_rejecter(&self) -> Result<(), Rejection> {
+        if self.request.is_admin_recovery() {
+            // Any root admin may cancel it, even a machine.
+            return check_request_is_open(self).and_then(|()| check_reviewer_has_role(self));
+        }
         REJECTION_CHECKS.iter().try_for_each(|check| check(self))
     }
 
@@ -124,6 +138,9 @@ impl<'a> Review<'a> {
     pub(crate) fn check_not_held(&self, now: Timestamp) -> Result<(), Rejection> {
         match self.request.subject {
             Subject::Key(_) => check_not_held(self.request.terms.publish_at, &self.lineage, now),
+            Subject::Governance(_) if self.request.is_admin_recovery() => Err(Rejection::Frozen {
+                detail: "only the nodes publish a recovery of root admins, once its delay has passed".to_owned(),
+            }),
             Subject::Governance(_) => Ok(()),
         }
     }
@@ -146,7 +163,8 @@ impl<'a> Review<'a> {
 
     /// The reviewer's groups that grant the right to review.
     pub(crate) fn authorizing_groups(&self) -> BTreeSet<Principal> {
-        granting_groups(&self.reviewer.actor, self.required_action(), &self.lineage)
+        let own = || granting_groups(&self.reviewer.actor, self.required_action(), &self.lineage);
+        self.asked_from_below.clone().unwrap_or_else(own)
     }
 
     /// Builds the history step for this review. The step records the reviewer's groups that grant the right to review,
@@ -171,7 +189,33 @@ impl<'a> Review<'a> {
         if self.request.state.is_final() {
             return self.has_step_by_reviewer(StepKind::Approved);
         }
-        has_approved(&self.request, &self.lineage, self.identity, self.reviewer.principal())
+        let person = self.reviewer.principal();
+        if self.asked_from_below.is_some() {
+            let mut approvals = self.request.approvals();
+            return approvals.any(|step| resolve_step_authors(self.identity, step).contains(person));
+        }
+        has_approved(&self.request, &self.lineage, self.identity, person)
+    }
+
+    /// Rejects an approval that was stamped before this person's approval was dismissed. The object's status keeps it.
+    pub(crate) fn check_not_dismissed(&self, review: &ProposedReview) -> Result<(), Rejection> {
+        let ProposedReview::Stamped(signed) = review else {
+            return Ok(());
+        };
+        let is_own =
+            |step: &&RequestStep| resolve_step_authors(self.identity, step).contains(self.reviewer.principal());
+        let dismissed_at = self
+            .request
+            .steps
+            .iter()
+            .filter(is_own)
+            .filter_map(|step| step.dismissed_at);
+        match dismissed_at.max().filter(|at| signed.statement.time <= *at) {
+            Some(at) => Err(invalid_stamp(format!(
+                "this approval was dismissed at {at}; approve again"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Returns whether the request already has a step of `kind` by this reviewer.
@@ -180,6 +224,29 @@ impl<'a> Review<'a> {
         let mut steps = self.request.steps.iter().filter(|step| step.kind == kind);
         steps.any(|step| resolve_step_authors(self.identity, step).contains(reviewer))
     }
+}
+
+/// If a descendant's rule asks `actor` to approve `request`, returns the groups that let them review there.
+pub(crate) fn groups_if_asked_from_below<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    actor: &Actor,
+) -> ApplyResult<Option<BTreeSet<Principal>>, V> {
+    let own = context.lineage(&request.namespace)?;
+    let request = &request
+        .with_current_rules(context.view, &own)
+        .map_err(ApplyError::Storage)?;
+    let mut groups = None::<BTreeSet<Principal>>;
+    for required in &request.requirements.rules {
+        let lineage = context.lineage(&required.namespace)?;
+        let may_review_in =
+            |path: &_| *path == required.namespace && is_authorized(iter_lineage(&lineage), actor, Action::Review);
+        if is_asked_from_below(request, actor, may_review_in) {
+            let granting = granting_groups(actor, Action::Review, &lineage);
+            groups.get_or_insert_default().extend(granting);
+        }
+    }
+    Ok(groups)
 }
 
 /// Verifies the review stamp's signature, and that it refers to `request` and carries `decision`.
@@ -279,7 +346,7 @@ fn check_reviewed_digest(review: &Review<'_>) -> Result<(), Rejection> {
 }
 
 fn check_reviewer_has_role(review: &Review<'_>) -> Result<(), Rejection> {
-    if can_review(&review.request, &review.lineage, &review.reviewer.actor) {
+    if review.asked_from_below.is_some() || can_review(&review.request, &review.lineage, &review.reviewer.actor) {
         return Ok(());
     }
     Err(Rejection::Forbidden {

@@ -14,13 +14,14 @@ use crate::apply::validation::{
     ValidationTarget, check_protected, check_schemas, check_verdict_is_current, rules_for_key,
 };
 use crate::audit::{AuditAction, AuditChange};
-use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use crate::cluster_version::{CURRENT_RULES_VERSION, EFFECTIVE_VIEWS_VERSION};
 use crate::effect::{Edit, Effect};
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{effective_workflow, iter_lineage, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestedChange, UndoRecord};
+use crate::reviewers::meets_rule;
 use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
@@ -124,13 +125,21 @@ pub(crate) fn check_undo_effect<V: StateView>(
             "it would change the values of {name}, which requires more approvals than the request got"
         ))?;
     }
-    // As with `minApprovers`, stricter rules in the request's own lineage leave the undo that was approved in place.
-    let is_own = |path: &NamespacePath| lineage.iter().any(|namespace| namespace.path == *path);
-    let new_rule = effect
-        .protected_rules(cluster)
-        .find(|it| !is_own(it.namespace) && !request.requirements.contains(it.rule));
+    let new_rule = if cluster.version >= CURRENT_RULES_VERSION {
+        let is_met =
+            |rule| request.requirements.contains(rule) || meets_rule(request, lineage, &cluster.identity, rule);
+        effect.all_rules(cluster).find(|it| !is_met(it.rule))
+    } else {
+        let is_own = |path: &NamespacePath| lineage.iter().any(|namespace| namespace.path == *path);
+        let mut rules = effect.protected_rules(cluster);
+        rules.find(|it| !is_own(it.namespace) && !request.requirements.contains(it.rule))
+    };
     if let Some(new) = new_rule {
-        let name = path_or_placeholder(new.view, caller);
+        let name = if *new.view.path() == request.namespace {
+            request.namespace.to_string()
+        } else {
+            path_or_placeholder(new.view, caller)
+        };
         reject(format!(
             "it would change the values of {name}, which has an approver rule that the request did not need to meet"
         ))?;

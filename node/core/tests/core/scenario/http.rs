@@ -149,7 +149,7 @@ impl Step<'_> {
         serde_json::from_value(root).expect("the patched settings parse")
     }
 
-    fn key_path(&self) -> (NamespacePath, ConfigKey) {
+    pub(super) fn key_path(&self) -> (NamespacePath, ConfigKey) {
         let (namespace, name) = self.target.rsplit_once('/').expect("a path and a key");
         let namespace = if namespace.is_empty() { "/" } else { namespace };
         (path(namespace), key(name))

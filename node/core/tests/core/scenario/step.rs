@@ -8,19 +8,20 @@ use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::identity::Identity;
 use confman_core::ids::{NamespacePath, Period, Timestamp};
+use confman_core::namespace::OmittedFields;
 use confman_core::namespace::{
     Channels, Claim, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SOAK_LABEL,
     SchemaBinding, SchemaReference, WarningMode, Workflow, governance_digest,
 };
 use confman_core::principal::Principal;
 use confman_core::proposal::{
-    Command, DeclareNamespace, FailedRollout, GovernCluster, Precondition, PublishHeld, PutEntry, RaiseClusterVersion,
-    RegisterStampKey, ReleaseNamespace, RetireStampKey, SubmitRequest, UndoRollout,
+    Command, DeclareNamespace, DismissApproval, FailedRollout, GovernCluster, Precondition, PublishHeld, PutEntry,
+    RaiseClusterVersion, RecoverAdmins, RegisterStampKey, ReleaseNamespace, RetireStampKey, SubmitRequest, UndoRollout,
 };
 use confman_core::publish_request::{Decision, Terms};
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
 use confman_testing::builders::{
-    KEY, caller, claim, cluster_id, http_review_command, initialise, key, nonce, path, put_entry_command, request_id,
+    KEY, caller, claim, cluster_id, http_review_command, initialise, nonce, path, put_entry_command, request_id,
     seconds, settings, sign, signing_key, spec, stamp_key, stamped_review_command, subject, user, value,
 };
 use confman_testing::forge::source;
@@ -137,6 +138,7 @@ impl<'a> Step<'a> {
             default_undo_window: self.period("default-undo"),
             max_undo_window: self.period("max-undo"),
             protect_inherited: None,
+            omitted: OmittedFields::None,
         };
         (min_approvers.is_some() || own != Workflow::REVIEWED).then_some(own)
     }
@@ -233,6 +235,16 @@ impl<'a> Step<'a> {
             "loses" => Command::WithdrawRequest(confman_core::proposal::WithdrawRequest {
                 request_id: request_id(self.target),
                 cause: confman_core::proposal::WithdrawCause::ObjectDeleted,
+            }),
+            "dismisses" => Command::DismissApproval(DismissApproval {
+                actor: caller(self.who),
+                request_id: request_id(self.target),
+                approver: subject(self.option("of").expect("an approver")),
+                comment: None,
+            }),
+            "recovers" => Command::RecoverAdmins(RecoverAdmins {
+                admins: self.target.split(',').map(subject).collect(),
+                reason: "they left".to_owned(),
             }),
             "writes" => self.write(world),
             other => self
@@ -412,8 +424,8 @@ impl<'a> Step<'a> {
     }
 
     fn write(&self, world: &World) -> Command {
-        let full = NamespacePath::parse(self.target).expect("a path and a key");
-        let (namespace, name) = full.split_last().expect("a key");
+        let (namespace, key) = self.key_path();
+        let name = key.as_str();
         let command = put_entry_command(self.who, namespace.as_str(), name, self.option_or("value", "1"));
         let Command::PutEntry(put) = command else {
             unreachable!("a direct write is {command:?}");
@@ -422,7 +434,7 @@ impl<'a> Step<'a> {
             expected: self
                 .option("if")
                 .map_or(Precondition::Any, |text| Precondition::Digest(value(text).digest())),
-            verdict: self.verdict(world, &namespace, &key(name)),
+            verdict: self.verdict(world, &namespace, &key),
             ..put
         })
     }

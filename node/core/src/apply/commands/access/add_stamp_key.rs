@@ -5,7 +5,7 @@
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, authorize};
-use crate::apply::governance::change;
+use crate::apply::governance::request;
 use crate::apply::governance::stamp_key::is_registered;
 use crate::apply::journal::Journal;
 use crate::ids::NamespacePath;
@@ -24,5 +24,5 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &AddStampKe
         return Ok(StateUpdate::unchanged(Outcome::StampKeyRegistered { key_id }));
     }
     let change = GovernanceChange::StampKey(command.key.clone());
-    change::open_governance_request(context, Journal::new(context), &caller, &lineage, change)
+    request::open_governance_request(context, Journal::new(context), &caller, &lineage, change)
 }

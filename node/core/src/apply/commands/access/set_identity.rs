@@ -7,7 +7,7 @@ use crate::access::{Action, Role};
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, Lineage, authorize, invalid_field};
 use crate::apply::governance::rules::has_person;
-use crate::apply::governance::{change, identity};
+use crate::apply::governance::{identity, request};
 use crate::apply::journal::Journal;
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
@@ -29,7 +29,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SetIdentit
     check_human_admin_remains(&lineage, current, &desired)?;
     identity::check_remains_person(current, &desired, &caller)?;
     let change = GovernanceChange::Identity(desired);
-    change::open_governance_request(context, Journal::new(context), &caller, &lineage, change)
+    request::open_governance_request(context, Journal::new(context), &caller, &lineage, change)
 }
 
 /// Rejects identity settings under which no root admin counts as a person, since nobody could approve another change.

@@ -1,15 +1,20 @@
 //! Applies cluster-wide governance from a `ConfmanCluster` stamped by a current root admin. A loosening waits for the
 //! approval of a second root admin.
 
+use std::sync::Arc;
+
 use crate::access::Action;
 use crate::apply::StateUpdate;
+use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, authorize, check_stamp_field, granting_groups, invalid_field};
 use crate::apply::governance::delegation::check_delegations;
 use crate::apply::governance::enact::{self, with_root_admins};
-use crate::apply::governance::rules::{check_root_admins, check_settings};
-use crate::apply::governance::{change, identity};
+use crate::apply::governance::rules::{self, check_root_admins, check_settings};
+use crate::apply::governance::{change, identity, request};
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::audit::AuditAction;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
+use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::ConfigNamespace;
@@ -26,7 +31,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         return Ok(StateUpdate::unchanged(Outcome::ClusterGoverned));
     }
     let last_request = cluster.governance_request.as_ref();
-    if let Some(pending) = change::pending_outcome(context, last_request, &command.stamp)? {
+    if let Some(pending) = request::pending_outcome(context, last_request, &command.stamp)? {
         return Ok(StateUpdate::unchanged(pending));
     }
     context.verify_stamp(&command.stamp, |statement| &statement.cluster_id)?;
@@ -56,8 +61,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         Err(Rejection::StaleGovernanceStamp)?;
     }
     let mut journal = Journal::new(context);
-    let earlier_loosenings = change::withdraw_pending_request(context, &mut journal, last_request, &caller)?;
-    let loosened = find_loosenings(&before, desired);
+    let earlier_loosenings = request::ungranted_loosenings(context, last_request)?;
+    request::withdraw_replaced_request(context, &mut journal, last_request, &caller)?;
+    let mut loosened = find_loosenings(&before, desired);
+    loosened.extend(rules::root_admins_loosening(
+        cluster,
+        &before.root_admins,
+        &desired.root_admins,
+    ));
     let change = ClusterChange {
         cluster_id: cluster.cluster_id.clone(),
         governance: desired.clone(),
@@ -67,13 +78,52 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &GovernClus
         loosened: Loosening::assign_authors(loosened, &earlier_loosenings, &caller.principal_and_login()),
     };
     if !change.loosened.is_empty() {
-        return change::open_governance_request(context, journal, &caller, &lineage, GovernanceChange::Cluster(change));
+        let lineage = [revoke_root_admins(context, &mut journal, &caller, current, desired)?];
+        return request::open_governance_request(
+            context,
+            journal,
+            &caller,
+            &lineage,
+            GovernanceChange::Cluster(change),
+        );
     }
     let enacted = enact::apply_cluster_governance(context, &mut journal, current, caller.principal(), &change)?;
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let event = AuditEventBuilder::new(enacted.action, caller.principal(), &root).caller(&caller, groups);
     journal.record_event(event.change(enacted.change));
     Ok(journal.finish(Outcome::ClusterGoverned))
+}
+
+/// Removes the root admins that `desired` drops without waiting for its approval, as long as two people remain. Returns
+/// the root namespace afterwards.
+fn revoke_root_admins<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    caller: &Caller,
+    root: &Arc<ConfigNamespace>,
+    desired: &ClusterGovernance,
+) -> Result<Arc<ConfigNamespace>, Rejection> {
+    let cluster = context.cluster()?;
+    let before = ClusterGovernance::in_force(cluster, root);
+    let mut after = before.clone();
+    for admin in before.root_admins.difference(&desired.root_admins) {
+        after.root_admins.remove(admin);
+        if rules::root_admins_loosening(cluster, &before.root_admins, &after.root_admins).is_some() {
+            after.root_admins.insert(admin.clone());
+        }
+    }
+    if after == before || cluster.version < COMPOSABLE_SETTINGS_VERSION {
+        return Ok(Arc::clone(root));
+    }
+    let updated = enact::write_root_admins(context, journal, root, caller.principal(), &after);
+    let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, caller.principal(), &root.path)
+        .caller(
+            caller,
+            granting_groups(&caller.actor, Action::Govern, std::slice::from_ref(root)),
+        )
+        .change(rules::settings_audit_change(Some(&root.settings), &updated.settings));
+    journal.record_event(event);
+    Ok(Arc::new(updated))
 }
 
 fn validate_governance<V: StateView>(

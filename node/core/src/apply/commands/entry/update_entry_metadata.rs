@@ -5,7 +5,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, authorize, check_length, granting_groups, invalid_field,
 };
-use crate::apply::governance::{change, enact};
+use crate::apply::governance::{enact, request};
 use crate::apply::inheritance::effect_of_edit;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::check_governance_verdict;
@@ -46,7 +46,7 @@ pub(crate) fn apply<V: StateView>(
             meta: command.meta.clone(),
         };
         let verdict = command.verdict.as_ref();
-        return change::open_governance_request_with_verdict(context, journal, &caller, &lineage, change, verdict);
+        return request::open_governance_request_with_verdict(context, journal, &caller, &lineage, change, verdict);
     }
     let change = enact::write_entry_meta(context, &mut journal, entry, &command.meta);
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);

@@ -6,10 +6,14 @@ use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, check_kubernetes_name, check_stamp_field, check_stamped_user,
 };
 use crate::apply::governance::change::{self, DesiredNamespace};
+use crate::apply::governance::creation::create_namespace;
 use crate::apply::governance::delegation::check_may_declare;
+use crate::apply::governance::request::pending_outcome;
 use crate::apply::governance::rules::{self, check_settings};
+use crate::apply::governance::update::update_namespace;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
+use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use crate::digest::Digest;
 use crate::namespace::{Claim, ConfigNamespace, governance_digest};
 use crate::outcome::Rejection;
@@ -31,10 +35,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeclareNam
         settings: &command.settings,
         claim: Some((&command.claim, &command.governance)),
         caller: &caller,
+        is_partial: false,
     };
     match lineage.first() {
         Some(nearest) if nearest.path == command.path => update_existing(context, command, &desired, &lineage),
-        Some(_) | None => change::create_namespace(context, &desired, &lineage),
+        Some(_) | None => create_namespace(context, &desired, &lineage),
     }
 }
 
@@ -73,7 +78,7 @@ fn is_awaiting_review<V: StateView>(
         return Ok(false);
     }
     let last_request = current.and_then(|current| current.governance_request.as_ref());
-    match change::pending_outcome(context, last_request, &command.governance) {
+    match pending_outcome(context, last_request, &command.governance) {
         Err(ApplyError::Rejected(_)) => Ok(false),
         pending => Ok(pending?.is_some()),
     }
@@ -100,19 +105,22 @@ fn update_existing<V: StateView>(
     check_path_not_claimed_by_other(current, command)?;
     let stamp = stamp_digest(&command.governance);
     let last_request = current.governance_request.as_ref();
-    if let Some(pending) = change::pending_outcome(context, last_request, &command.governance)? {
+    if let Some(pending) = pending_outcome(context, last_request, &command.governance)? {
         return Ok(StateUpdate::unchanged(pending));
     }
     if current.governance_stamp != Some(stamp) {
         check_stamp_is_fresh(current, command)?;
-        return change::update_namespace(context, desired, lineage);
+        return update_namespace(context, desired, lineage);
     }
     if current.claim.as_ref() == Some(&command.claim) && current.settings == command.settings {
         return Ok(StateUpdate::unchanged(change::declared_outcome(current)));
     }
     let [in_force, declared] =
         [&current.settings, &command.settings].map(|settings| rules::effective_safeguards(context, settings));
-    if !in_force.allows_unstamped_change(&declared) {
+    // The stamp in force may no longer describe the settings: part of a later spec applies before that is approved.
+    let is_outdated = context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION
+        && current.settings.governance != command.settings.governance;
+    if is_outdated || !in_force.allows_unstamped_change(&declared) {
         Err(Rejection::StaleGovernanceStamp)?;
     }
     Ok(update_unstamped(context, command, current))

@@ -4,7 +4,10 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, authorize};
 use crate::apply::governance::change::{self, DesiredNamespace};
+use crate::apply::governance::creation::create_namespace;
 use crate::apply::governance::rules::check_settings;
+use crate::apply::governance::update::update_namespace;
+use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use crate::outcome::Rejection;
 use crate::proposal::PutNamespace;
 use crate::state::StateView;
@@ -21,9 +24,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
         settings: &command.settings,
         claim: None,
         caller: &caller,
+        is_partial: context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION,
     };
     let Some(current) = current else {
-        return change::create_namespace(context, &desired, &lineage);
+        return create_namespace(context, &desired, &lineage);
     };
     if let Some(claim) = &current.claim {
         Err(Rejection::ManagedByKubernetes {
@@ -31,12 +35,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
             owner: claim.to_string(),
         })?;
     }
-    // With a governance request on record, resubmitting the current settings is not a no-op: it withdraws that request.
-    if current.settings == command.settings && current.governance_request.is_none() {
+    // Before cluster version 4, resubmitting the current settings withdraws the governance request on record.
+    if current.settings == command.settings && (desired.is_partial || current.governance_request.is_none()) {
         authorize(&caller.actor, Action::Govern, &lineage, &command.path)?;
         return Ok(StateUpdate::unchanged(change::declared_outcome(current)));
     }
-    change::update_namespace(context, &desired, &lineage)
+    update_namespace(context, &desired, &lineage)
 }
 
 /// Rejects a write if the `actual` revision is not the `expected` one. `resource` names the target in the rejection.

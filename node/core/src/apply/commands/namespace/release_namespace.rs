@@ -2,19 +2,17 @@
 //! values are kept, unless the namespace is empty and set to be deleted with its object.
 
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyError, ApplyResult, Context};
-use crate::apply::governance::rules;
+use crate::apply::context::{ApplyResult, Context};
+use crate::apply::governance::{deletion, rules};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{OBJECT_DELETED, withdraw_open_request};
 use crate::audit::AuditAction;
 use crate::ids::{NamespacePath, RequestId};
 use crate::outcome::{Outcome, Rejection};
-use crate::principal::{Actor, Principal};
+use crate::principal::Principal;
 use crate::proposal::ReleaseNamespace;
 use crate::publish_request::PublishRequest;
 use crate::state::{Change, StateView};
-
-use super::delete_namespace::check_deletable;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNamespace) -> ApplyResult<StateUpdate, V> {
     let version = context.cluster()?.version;
@@ -46,9 +44,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
     }
     let withdrawn = withdrawn.as_ref().map(|request| &request.id);
     if namespace.settings.governance.goes_with_object && is_deletable(context, path, withdrawn)? {
-        journal.put(Change::DeleteNamespace(path.clone()));
-        let event = AuditEventBuilder::new(AuditAction::NamespaceDeleted, &Principal::operator(), path);
-        journal.record_event(event.change(rules::deletion_audit_change(&namespace.settings)));
+        let audit = deletion::write_deletion(context, &mut journal, &namespace)?;
+        journal.record_event(AuditEventBuilder::new(audit.action, &Principal::operator(), path).change(audit.change));
         return Ok(journal.finish(outcome));
     }
     if namespace.claim.is_none() {
@@ -72,10 +69,7 @@ fn is_deletable<V: StateView>(
     path: &NamespacePath,
     withdrawn: Option<&RequestId>,
 ) -> ApplyResult<bool, V> {
-    let operator = Actor::new(Principal::operator());
-    match check_deletable(context, &operator, &context.lineage(path)?, withdrawn) {
-        Ok(()) => Ok(!path.is_root()),
-        Err(ApplyError::Rejected(_)) => Ok(false),
-        Err(fault @ ApplyError::Storage(_)) => Err(fault),
-    }
+    Ok(!path.is_root()
+        && deletion::find_occupant(context, None, path, withdrawn)?.is_none()
+        && deletion::find_loosenings(context, &context.lineage(path)?)?.is_empty())
 }

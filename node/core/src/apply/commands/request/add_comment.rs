@@ -7,6 +7,7 @@ use crate::apply::context::{
     ApplyError, ApplyResult, Context, authorize, check_length, granting_groups, invalid_field,
 };
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::workflow::review::groups_if_asked_from_below;
 use crate::audit::AuditAction;
 use crate::comment::Comment;
 use crate::identity::Identity;
@@ -19,7 +20,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &AddComment
     let request = context.load_request(&command.request_id)?;
     let caller = context.authenticated_caller(&command.actor, &request.namespace)?;
     let lineage = context.existing_lineage(&request.namespace)?;
-    authorize(&caller.actor, Action::ReadPublished, &lineage, &request.namespace)?;
+    if let Err(forbidden) = authorize(&caller.actor, Action::ReadPublished, &lineage, &request.namespace) {
+        groups_if_asked_from_below(context, &request, &caller.actor)?.ok_or(forbidden)?;
+    }
     check_length("comment", Some(&command.text), Comment::MAX_BYTES)?;
     if command.text.trim().is_empty() {
         Err(invalid_field("comment", "it is empty".to_owned()))?;

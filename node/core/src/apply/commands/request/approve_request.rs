@@ -23,6 +23,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_approver()?;
+    review.check_not_dismissed(&command.review)?;
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
     if let Some(note) = stale_reason(context, &review.request, effect)? {

@@ -1,7 +1,7 @@
 //! Publishes an approved request at its `publishAt` or after a freeze. Base, approvers and schemas are checked again.
 //!
-//! A request that fails these checks is superseded. Left open, it would be published at an arbitrary later time, as
-//! soon as it passed them again.
+//! A request that lacks approvals returns to review, even before it is due. One that fails another check is superseded:
+//! left open, it would be published at an arbitrary later time, as soon as it passed again.
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
@@ -9,7 +9,8 @@ use crate::apply::inheritance::{effect_of_request, is_frozen};
 use crate::apply::journal::Journal;
 use crate::apply::workflow::decide::{require_approvals, stale_reason, supersede_approved};
 use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
-use crate::hold::Hold;
+use crate::apply::workflow::reopening::reopen_if_unapproved;
+use crate::cluster_version::CURRENT_RULES_VERSION;
 use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::PublishHeld;
@@ -19,9 +20,15 @@ use crate::state::{Change, StateView};
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> ApplyResult<StateUpdate, V> {
     let request = context.load_request(&command.request_id)?;
     let lineage = context.existing_lineage(&request.namespace)?;
+    if request.state == RequestState::Approved && context.cluster()?.version >= CURRENT_RULES_VERSION {
+        let (mut request, mut journal) = (request.clone(), Journal::new(context));
+        if reopen_if_unapproved(context, &mut journal, &mut request, &lineage, command.verdict.as_ref())? {
+            journal.put(Change::PutRequest(Box::new(request.clone())));
+            return Ok(journal.finish(Outcome::Request(Box::new(request))));
+        }
+    }
     let is_held = request.state == RequestState::Approved && request.is_held;
-    let is_for_values = request.spec().is_some();
-    if !is_held || (is_for_values && Hold::find(request.terms.publish_at, &lineage, context.time).is_some()) {
+    if !is_held || request.hold(&lineage, context.time).is_some() {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
     match publish_if_due(context, request.clone(), &lineage, command) {

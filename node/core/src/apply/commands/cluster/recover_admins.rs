@@ -1,0 +1,70 @@
+//! Adds root admins to a cluster that has too few left to approve that. The request needs no approval, but waits long
+//! enough for any remaining root admin to reject it.
+
+use std::collections::BTreeSet;
+
+use crate::access::Role;
+use crate::apply::StateUpdate;
+use crate::apply::caller::Caller;
+use crate::apply::context::{ApplyResult, Context, check_length, invalid_field};
+use crate::apply::governance::request::{open_governance_request, open_settings_requests, pending_outcome_of};
+use crate::apply::governance::rules::{check_root_admins, check_settings, find_loosenings};
+use crate::apply::journal::Journal;
+use crate::ids::NamespacePath;
+use crate::loosening::Loosening;
+use crate::namespace::Channel;
+use crate::obstacles::count_people;
+use crate::outcome::Rejection;
+use crate::principal::{Actor, Principal};
+use crate::proposal::RecoverAdmins;
+use crate::publish_request::{GovernanceChange, SettingsChange, SettingsScope};
+use crate::state::StateView;
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RecoverAdmins) -> ApplyResult<StateUpdate, V> {
+    let (identity, path) = (&context.cluster()?.identity, NamespacePath::root());
+    let lineage = context.existing_lineage(&path)?;
+    let root = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
+    check_length("reason", Some(&command.reason), RecoverAdmins::MAX_REASON_BYTES)?;
+    if let Some(machine) = command.admins.iter().find(|it| count_people([*it], identity) == 0) {
+        let detail = format!("{machine} cannot approve; name a person, not a machine or an alias");
+        Err(invalid_field("admins", detail))?;
+    }
+    let mut settings = root.settings.clone();
+    let admins = settings.governance.roles.entry(Role::Admin).or_default();
+    admins.extend(command.admins.iter().cloned());
+    check_root_admins("admins", &*admins, identity)?;
+    check_settings(context, &settings)?;
+    let fields = root.settings.differing_fields(&settings);
+    if fields.is_empty() {
+        Err(invalid_field("admins", "they are admins of / already"))?;
+    }
+    let scope = SettingsScope::AdminRecovery(fields);
+    let open = open_settings_requests(context, &path)?;
+    let mut earlier = open.iter();
+    if let Some(same) = earlier.find(|it| it.settings_change().is_some_and(|change| change.scope == scope)) {
+        return Ok(StateUpdate::unchanged(pending_outcome_of(same)));
+    }
+    let loosened = find_loosenings(context, root, &settings, &[])?;
+    let change = SettingsChange {
+        settings,
+        claim: None,
+        governance_stamp: None,
+        stamped_at: None,
+        loosens: format!(
+            "recovery of root admins, which applies in {} unless a root admin rejects it: {}. Reason: {}",
+            RecoverAdmins::DELAY,
+            Loosening::summarize(&loosened),
+            command.reason
+        ),
+        loosened: Loosening::assign_authors(loosened, &[], &BTreeSet::new()),
+        scope,
+    };
+    let nodes = Caller {
+        actor: Actor::new(Principal::nodes()),
+        login: Principal::nodes(),
+        channel: Channel::Http,
+        stamp_key_id: None,
+    };
+    let change = GovernanceChange::Settings(change);
+    open_governance_request(context, Journal::new(context), &nodes, &lineage, change)
+}

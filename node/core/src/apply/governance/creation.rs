@@ -1,0 +1,205 @@
+//! Creates a config namespace. Settings that one admin may not give it go into a governance request.
+
+use std::sync::Arc;
+
+use crate::access::Action;
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::audit::AuditAction;
+use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::ids::{ConfigKey, NamespacePath};
+use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, effective_retention, iter_lineage};
+use crate::outcome::Rejection;
+use crate::principal::Actor;
+use crate::publish_request::GovernanceChange;
+use crate::state::StateView;
+
+use super::change::{DesiredNamespace, declared_outcome, write_namespace};
+use super::initial_roles;
+use super::request::open_governance_request;
+use super::rules::{self, check_workflow_in_hierarchy, find_loosenings, loosening_needs_approval};
+use super::update::without_loosenings;
+
+/// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin, and
+/// `workflow.pullRequests`, go into a governance request. So does every loosening at a path that was in use before,
+/// since its readers and its history remain.
+pub(crate) fn create_namespace<V: StateView>(
+    context: &Context<'_, V>,
+    desired: &DesiredNamespace<'_>,
+    ancestors: &Lineage,
+) -> ApplyResult<StateUpdate, V> {
+    // `/` exists from bootstrap on, so only an uninitialised cluster has no ancestors.
+    let parent = ancestors.first().ok_or(Rejection::ClusterNotInitialised)?;
+    let actor = &desired.caller.actor;
+    authorize(actor, Action::Govern, ancestors, &parent.path)?;
+    check_path_is_not_key(context, desired.path)?;
+    let governance = &desired.settings.governance;
+    check_workflow_in_hierarchy(context, desired.path, None, governance.workflow, ancestors)?;
+    if let Some(detail) = rules::find_inherited_workflow_loosening(governance, ancestors, context.cluster()?) {
+        Err(loosening_needs_approval(format!(
+            "{detail}; create it with the inherited settings, then request this change"
+        )))?;
+    }
+    rules::check_new_schema(context, actor, None, governance)?;
+    let descendants = context
+        .view
+        .namespaces_below(desired.path)
+        .map_err(ApplyError::Storage)?;
+    check_descendants(context, desired, actor, parent, &descendants)?;
+    let last_use = context
+        .view
+        .content_revision(desired.path)
+        .map_err(ApplyError::Storage)?;
+    let is_recreated = last_use > 0 && context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION;
+    if !is_recreated {
+        check_existing_history(context, desired, ancestors, &descendants)?;
+    }
+    let mut namespace = ConfigNamespace {
+        path: desired.path.clone(),
+        claim: desired.claim(),
+        settings: desired.settings.clone(),
+        governance_stamp: desired.stamp_digest(),
+        created_at: context.time,
+        created_by: desired.caller.principal().clone(),
+        updated_at: context.time,
+        updated_by: desired.caller.principal().clone(),
+        revision: context.position.index,
+        governance_request: None,
+        pull_requests_merged_after: None,
+    };
+    let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
+    rules::check_new_approver_rules(context, None, &lineage_of(&namespace))?;
+    let cuts_off_readers = !governance.inherit
+        && context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION
+        && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
+    let reason = if is_recreated || cuts_off_readers {
+        let cause = if is_recreated {
+            "existed before"
+        } else {
+            "may be read as a Spring profile"
+        };
+        withhold_loosenings(context, desired, &mut namespace, ancestors)?.then(|| format!("{} {cause}", desired.path))
+    } else {
+        let partial = initial_roles::split_initial_roles(context, &lineage_of(&namespace))?;
+        if let Some(partial) = &partial {
+            namespace.settings.governance.roles.clone_from(&partial.granted);
+        }
+        let source = namespace.settings.governance.review_rules.pull_requests.take();
+        let reason = partial.map(|partial| partial.reason);
+        reason.or_else(|| source.map(|_| format!("{} is new", desired.path)))
+    };
+    if reason.is_some() {
+        // The claim and stamp take effect only with the approval, as they do when an object adopts an existing
+        // namespace.
+        (namespace.claim, namespace.governance_stamp) = (None, None);
+    }
+    let groups = granting_groups(actor, Action::Govern, ancestors);
+    let event = AuditEventBuilder::new(AuditAction::NamespaceCreated, desired.caller.principal(), desired.path)
+        .caller(desired.caller, groups)
+        .change(rules::settings_audit_change(None, &namespace.settings));
+    let mut journal = Journal::new(context);
+    write_namespace(&mut journal, namespace.clone());
+    journal.record_event(event);
+    let Some(reason) = reason else {
+        return Ok(journal.finish(declared_outcome(&namespace)));
+    };
+    let loosened = find_loosenings(context, &namespace, desired.settings, ancestors)?;
+    let mut change = desired.to_settings_change(&namespace.settings, loosened, &[]);
+    change.loosens = format!("{reason}: {}", change.loosens);
+    let change = GovernanceChange::Settings(change);
+    open_governance_request(context, journal, desired.caller, &lineage_of(&namespace), change)
+}
+
+/// Takes out of the settings of the new `namespace` whatever an update of an inheriting one would need approval for.
+/// Returns whether there was any.
+fn withhold_loosenings<V: StateView>(
+    context: &Context<'_, V>,
+    desired: &DesiredNamespace<'_>,
+    namespace: &mut ConfigNamespace,
+    ancestors: &Lineage,
+) -> ApplyResult<bool, V> {
+    let inheriting = ConfigNamespace {
+        settings: NamespaceSettings::from_governance(Governance::inherited()),
+        ..namespace.clone()
+    };
+    if find_loosenings(context, &inheriting, desired.settings, ancestors)?.is_empty() {
+        return Ok(false);
+    }
+    namespace.settings = without_loosenings(context, &inheriting, desired, ancestors)?;
+    Ok(true)
+}
+
+fn check_path_is_not_key<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> ApplyResult<(), V> {
+    let Some((parent, name)) = path.split_last() else {
+        return Ok(());
+    };
+    let Ok(key) = ConfigKey::parse(name) else {
+        return Ok(());
+    };
+    match context.entry(&parent, &key)? {
+        Some(entry) if entry.live.is_some() => Err(Rejection::NameTaken { path: path.to_string() })?,
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// If the path has history from a deleted namespace, or already has descendants, rejects settings that would need
+/// approval there: shorter retention, or roles that would expose the history.
+fn check_existing_history<V: StateView>(
+    context: &Context<'_, V>,
+    desired: &DesiredNamespace<'_>,
+    ancestors: &Lineage,
+    descendants: &Lineage,
+) -> ApplyResult<(), V> {
+    let governance = &desired.settings.governance;
+    let has_history = context.view.has_entries(desired.path).map_err(ApplyError::Storage)?;
+    if !has_history && descendants.is_empty() {
+        return Ok(());
+    }
+    let inherited = effective_retention(iter_lineage(ancestors));
+    let effective = governance.history_retention.or(inherited);
+    if let Some(detail) = rules::retention_loosening(inherited, effective) {
+        Err(loosening_needs_approval(format!(
+            "{detail}; create it without that setting, then request this change"
+        )))?;
+    }
+    if has_history && governance.roles.values().any(|subjects| !subjects.is_empty()) {
+        Err(loosening_needs_approval(format!(
+            "{} existed before and its history is kept, which the roles would open; create it without roles, then \
+             request them",
+            desired.path
+        )))?;
+    }
+    Ok(())
+}
+
+/// Checks a namespace that is created above existing ones, which it will then govern. The caller must be an admin of
+/// each of them, and the new namespace must neither turn off `inherit` nor grant roles.
+fn check_descendants<V: StateView>(
+    context: &Context<'_, V>,
+    desired: &DesiredNamespace<'_>,
+    actor: &Actor,
+    parent: &ConfigNamespace,
+    descendants: &Lineage,
+) -> ApplyResult<(), V> {
+    let Some(first) = descendants.first() else {
+        return Ok(());
+    };
+    for child in descendants {
+        authorize(actor, Action::Govern, &context.lineage(&child.path)?, &child.path)?;
+    }
+    let governance = &desired.settings.governance;
+    if !governance.inherit {
+        Err(loosening_needs_approval(format!(
+            "inherit would be cut between {} and {}",
+            parent.path, first.path
+        )))?;
+    }
+    if governance.roles.values().any(|subjects| !subjects.is_empty()) {
+        Err(loosening_needs_approval(format!(
+            "the roles would also hold in {}",
+            first.path
+        )))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,97 @@
+//! What deleting a namespace requires. Its versions stay in the history, and their numbers are never reused.
+
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
+use crate::apply::journal::Journal;
+use crate::audit::{AuditAction, AuditChange};
+use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::ids::{NamespacePath, RequestId};
+use crate::loosening::Loosening;
+use crate::namespace::{
+    ConfigNamespace, Governance, NamespaceSettings, governance_digest, inheritance_chain, iter_lineage,
+};
+use crate::outcome::Rejection;
+use crate::principal::Actor;
+use crate::state::{Change, Occupant, StateView};
+
+use super::change::GovernanceAudit;
+use super::rules;
+
+/// Describes something that keeps the namespace at `path` from being empty, other than the request `ignored`. A
+/// descendant is named only if `actor` may read it.
+pub(crate) fn find_occupant<V: StateView>(
+    context: &Context<'_, V>,
+    actor: Option<&Actor>,
+    path: &NamespacePath,
+    ignored: Option<&RequestId>,
+) -> ApplyResult<Option<String>, V> {
+    let descendants = context.view.namespaces_below(path).map_err(ApplyError::Storage)?;
+    if let Some(child) = descendants.first() {
+        let is_visible = actor.map(|actor| context.can_read(actor, &child.path)).transpose()?;
+        return Ok(Some(if is_visible == Some(true) {
+            format!("the namespace {} below it", child.path)
+        } else {
+            "a namespace below it that you may not read".to_owned()
+        }));
+    }
+    let mut occupant = context.view.occupant(path).map_err(ApplyError::Storage)?;
+    // A request is reported only if there is no key or draft.
+    if matches!(&occupant, Some(Occupant::Request(id)) if Some(id) == ignored) {
+        let open = context.view.open_requests_in(path).map_err(ApplyError::Storage)?;
+        occupant = open.into_iter().find(|id| Some(id) != ignored).map(Occupant::Request);
+    }
+    Ok(occupant.map(|occupant| occupant.to_string()))
+}
+
+/// Lists what deleting the empty namespace at the start of `lineage` would loosen: the values that its readers get, and
+/// its own rules, which would be lost for its history and for a namespace recreated at the same path.
+pub(crate) fn find_loosenings<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+) -> ApplyResult<Vec<Loosening>, V> {
+    let (namespace, ancestors) = lineage.split_first().ok_or(Rejection::ClusterNotInitialised)?;
+    let mut namespace = ConfigNamespace::clone(namespace);
+    if let Some(workflow) = &mut namespace.settings.governance.workflow {
+        // A namespace's rollback mode only stops its descendants from rolling back instantly, and it has none.
+        workflow.rollback = None;
+    }
+    let mut loosened = Vec::new();
+    if context.cluster()?.version < COMPOSABLE_SETTINGS_VERSION {
+        // The labels hold the rollout safeguards.
+        namespace.settings.labels.clear();
+    } else if inherits_values(context, lineage)? {
+        loosened.push(Loosening::new("its readers lose the inherited values".to_owned()));
+    }
+    let inherited = NamespaceSettings::from_governance(Governance::inherited());
+    loosened.extend(rules::find_loosenings(context, &namespace, &inherited, ancestors)?);
+    Ok(loosened)
+}
+
+fn inherits_values<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> ApplyResult<bool, V> {
+    for ancestor in inheritance_chain(iter_lineage(lineage)).skip(1) {
+        let keys = context.view.list_keys(&ancestor.path, 1);
+        if !keys.map_err(ApplyError::Storage)?.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Deletes `namespace`, after the checks above.
+pub(crate) fn write_deletion<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    namespace: &ConfigNamespace,
+) -> Result<GovernanceAudit, Rejection> {
+    journal.put(Change::DeleteNamespace(namespace.path.clone()));
+    if context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION {
+        // This row outlives the namespace, and so shows that the path has been in use.
+        journal.put(Change::PutContentRevision {
+            path: namespace.path.clone(),
+            revision: context.position.index,
+        });
+    }
+    Ok(GovernanceAudit {
+        action: AuditAction::NamespaceDeleted,
+        change: AuditChange::from_digests(Some(governance_digest(&namespace.settings)), None),
+    })
+}

@@ -1,0 +1,210 @@
+//! Opens governance requests, and finds or withdraws the earlier ones.
+
+use crate::access::Action;
+use crate::apply::StateUpdate;
+use crate::apply::caller::Caller;
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, granting_groups, new_request_id};
+use crate::apply::inheritance::effect_of_request;
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::steps::{submission_step, withdraw_open_request};
+use crate::audit::AuditAction;
+use crate::cluster::ClusterRecord;
+use crate::digest::Digest;
+use crate::ids::{NamespacePath, RequestId};
+use crate::loosening::Loosening;
+use crate::namespace::ConfigNamespace;
+use crate::outcome::{Outcome, Rejection};
+use crate::proposal::RecoverAdmins;
+use crate::publish_request::{GovernanceChange, PublishRequest, RequestState, Requirements, Subject, Terms};
+use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
+use crate::state::{Change, StateView};
+use crate::verdict::Verdict;
+use crate::webhook::WebhookEvent;
+
+use super::base::content_digest;
+use super::rules::loosening_needs_approval;
+
+/// Opens a governance request for `change` in the first namespace of `lineage`.
+pub(crate) fn open_governance_request<V: StateView>(
+    context: &Context<'_, V>,
+    journal: Journal,
+    caller: &Caller,
+    lineage: &Lineage,
+    change: GovernanceChange,
+) -> ApplyResult<StateUpdate, V> {
+    open_governance_request_with_verdict(context, journal, caller, lineage, change, None)
+}
+
+/// Like `open_governance_request`, for a change that the leader has validated against the schemas.
+pub(crate) fn open_governance_request_with_verdict<V: StateView>(
+    context: &Context<'_, V>,
+    mut journal: Journal,
+    caller: &Caller,
+    lineage: &Lineage,
+    change: GovernanceChange,
+    verdict: Option<&Verdict>,
+) -> ApplyResult<StateUpdate, V> {
+    let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
+    let id = new_request_id(context)?;
+    let identity = &context.cluster()?.identity;
+    // Link the request from its namespace or cluster so that the next change finds it. Do not bump the revision, since
+    // the settings in force are unchanged.
+    let link = match &change {
+        GovernanceChange::Settings(_) => Some(Change::PutNamespace(Box::new(ConfigNamespace {
+            governance_request: Some(id.clone()),
+            ..ConfigNamespace::clone(current)
+        }))),
+        GovernanceChange::Cluster(_) => Some(Change::PutCluster(ClusterRecord {
+            governance_request: Some(id.clone()),
+            ..context.cluster()?.clone()
+        })),
+        GovernanceChange::Entry { .. } | GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) => None,
+    };
+    let writers = change.loosenings().iter().flat_map(|loosened| &loosened.written_by);
+    let contributors = writers.cloned().chain(caller.principal_and_login()).collect();
+    let spec_digest = Digest::of_canonical(&change);
+    let digest = content_digest(context, current, &change, current.revision)?;
+    let mut request = PublishRequest {
+        id,
+        object: None,
+        namespace: current.path.clone(),
+        subject: Subject::Governance(Box::new(change)),
+        value: None,
+        spec_digest,
+        digest,
+        base_version: current.revision,
+        requested_by: caller.principal().clone(),
+        contributors,
+        required_approvals: 1 + u8::from(!caller.is_person(identity)),
+        state: RequestState::PendingReview,
+        steps: Vec::new(),
+        published_version: None,
+        resubmits: None,
+        is_sensitive: false,
+        waits_for_publisher: false,
+        key_states: Vec::new(),
+        terms: Terms::default(),
+        is_held: false,
+        undone: None,
+        inheritance: None,
+        requirements: Requirements::default(),
+        pull_request_check: None,
+    };
+    if request.is_admin_recovery() {
+        (request.required_approvals, request.state, request.is_held) = (0, RequestState::Approved, true);
+        request.terms.publish_at = Some(RecoverAdmins::DELAY.end_from(context.time));
+    }
+    let reason = request.reason().map(str::to_owned);
+    let submitted = submission_step(context, identity, caller, reason.as_deref());
+    request.steps.push(submitted);
+    if let Some(effect) = effect_of_request(context, &request, lineage, verdict)? {
+        request.record_effect(&effect, context.cluster()?);
+    }
+    let groups = granting_groups(&caller.actor, Action::Govern, lineage);
+    let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &current.path);
+    let event = event.caller(caller, groups).for_request(&request);
+    journal.record_event(event.comment(reason.as_deref()));
+    journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?;
+    // A recovery must not displace the request of the object that manages `/`.
+    journal.put_all(link.filter(|_| !request.is_admin_recovery()));
+    let outcome = pending_outcome_of(&request);
+    journal.put(Change::PutRequest(Box::new(request)));
+    Ok(journal.finish(outcome))
+}
+
+pub(crate) fn pending_outcome_of(request: &PublishRequest) -> Outcome {
+    Outcome::GovernancePending {
+        path: request.namespace.clone(),
+        request_id: request.id.clone(),
+    }
+}
+
+/// Returns whether the open `request` would still reveal or hide the inherited values that it did at submission.
+pub(crate) fn has_same_effect<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+) -> ApplyResult<bool, V> {
+    let effect = effect_of_request(context, request, lineage, None)?;
+    Ok(effect.is_none_or(|effect| !request.reveals_other_values(&effect)))
+}
+
+/// The open requests for the settings of the namespace at `path`.
+pub(crate) fn open_settings_requests<V: StateView>(
+    context: &Context<'_, V>,
+    path: &NamespacePath,
+) -> ApplyResult<Vec<PublishRequest>, V> {
+    let mut requests = Vec::new();
+    for id in context.view.open_requests_in(path).map_err(ApplyError::Storage)? {
+        let request = context.load_request(&id)?;
+        if request.settings_change().is_some() {
+            requests.push(request);
+        }
+    }
+    Ok(requests)
+}
+
+/// The loosenings of the `last` governance request unless it was published. They keep their authors if they are
+/// requested again.
+pub(crate) fn ungranted_loosenings<V: StateView>(
+    context: &Context<'_, V>,
+    last: Option<&RequestId>,
+) -> ApplyResult<Vec<Loosening>, V> {
+    let request = load_last_request(context, last)?.filter(|it| it.state != RequestState::Published);
+    Ok(match request.map(|request| request.subject) {
+        Some(Subject::Governance(change)) => change.loosenings().to_vec(),
+        Some(Subject::Key(_)) | None => Vec::new(),
+    })
+}
+
+/// Withdraws the request `id` if it is still open, because newer settings replace it.
+pub(crate) fn withdraw_replaced_request<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    id: Option<&RequestId>,
+    caller: &Caller,
+) -> ApplyResult<(), V> {
+    if let Some(mut request) = load_last_request(context, id)?.filter(|it| !it.state.is_final()) {
+        let comment = Some("newer settings were asked for");
+        withdraw_open_request(context, journal, Some(caller), comment, &mut request);
+    }
+    Ok(())
+}
+
+fn load_last_request<V: StateView>(
+    context: &Context<'_, V>,
+    last: Option<&RequestId>,
+) -> ApplyResult<Option<PublishRequest>, V> {
+    last.map(|id| context.load_request(id)).transpose()
+}
+
+/// Returns `GovernancePending` if `stamp` opened the `last` governance request and that request is still open.
+///
+/// Fails if that request was rejected or withdrawn, so that it is not opened again, or if `stamp` is older than it.
+pub(crate) fn pending_outcome<V: StateView>(
+    context: &Context<'_, V>,
+    last: Option<&RequestId>,
+    stamp: &Signed<GovernanceStatement>,
+) -> ApplyResult<Option<Outcome>, V> {
+    let Some(request) = load_last_request(context, last)? else {
+        return Ok(None);
+    };
+    let Subject::Governance(change) = &request.subject else {
+        return Ok(None);
+    };
+    if change.governance_stamp() != Some(stamp_digest(stamp)) {
+        let submitted_at = request.steps.first().map(|step| step.at);
+        if change.stamped_at().or(submitted_at) > Some(stamp.statement.time) {
+            Err(Rejection::StaleGovernanceStamp)?;
+        }
+        return Ok(None);
+    }
+    match request.state {
+        RequestState::PendingReview | RequestState::Approved => Ok(Some(pending_outcome_of(&request))),
+        RequestState::Rejected | RequestState::Withdrawn => Err(loosening_needs_approval(format!(
+            "publish request {} for it is {}",
+            request.id, request.state
+        )))?,
+        RequestState::Published | RequestState::Superseded => Ok(None),
+    }
+}

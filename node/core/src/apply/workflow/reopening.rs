@@ -1,0 +1,44 @@
+//! Returns an approved request to review when its approvals are no longer enough.
+
+use crate::apply::context::{ApplyResult, Context, Lineage};
+use crate::apply::inheritance::effect_of_request;
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::audit::AuditAction;
+use crate::principal::Principal;
+use crate::publish_request::{PublishRequest, RequestState};
+use crate::reviewers::{count_approvals, required_in_confman};
+use crate::state::StateView;
+use crate::verdict::Verdict;
+use crate::webhook::WebhookEvent;
+
+use super::decide::stale_reason;
+
+/// Counts the approvals of the approved `request` again, and returns whether it now awaits review. An outdated request is
+/// left alone, since no approval could publish it. The caller stores the request.
+pub(crate) fn reopen_if_unapproved<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    request: &mut PublishRequest,
+    lineage: &Lineage,
+    verdict: Option<&Verdict>,
+) -> ApplyResult<bool, V> {
+    let (cluster, effect) = (
+        context.cluster()?,
+        effect_of_request(context, request, lineage, verdict)?,
+    );
+    if let Some(effect) = &effect {
+        request.raise_requirements(effect, cluster);
+    }
+    request.required_approvals = required_in_confman(request, lineage, &cluster.identity);
+    let missing = count_approvals(request, lineage, &cluster.identity).missing();
+    if missing == 0 || stale_reason(context, request, effect.as_ref())?.is_some() {
+        return Ok(false);
+    }
+    (request.state, request.is_held) = (RequestState::PendingReview, false);
+    // Released clients and verifiers know no action for this, and accept a comment in any state.
+    let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), &request.namespace);
+    let note = format!("returned to review: the number of missing approvals is {missing}");
+    journal.record_event(event.for_request(request).comment(Some(&note)));
+    journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?;
+    Ok(true)
+}

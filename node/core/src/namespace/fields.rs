@@ -1,0 +1,173 @@
+//! The parts of a namespace's settings that change independently of each other.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Governance, NamespaceSettings, OmittedFields, Workflow};
+use crate::access::Role;
+use crate::principal::Principal;
+use crate::review_rules::ApproverRule;
+
+/// One part of [`NamespaceSettings`]. The order is the one in which an update tries to apply them: a rule may need its
+/// subjects' roles, and a shorter `maxUndoWindow` needs the shorter default.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum SettingsField {
+    DisplayName,
+    Description,
+    Labels,
+    Webhooks,
+    Owner,
+    Inherit,
+    /// The roles of one subject.
+    Roles(Principal),
+    /// `requireApproval` and `minApprovers`, since setting the second implies the first.
+    Approvals,
+    Publish,
+    Rollback,
+    Channels,
+    MaxKeysPerRequest,
+    Warnings,
+    DefaultUndoWindow,
+    MaxUndoWindow,
+    ProtectInherited,
+    /// Whether the namespace has this rule.
+    ApproverRule(ApproverRule),
+    PullRequests,
+    HistoryRetention,
+    GoesWithObject,
+    Freeze,
+    Schema,
+}
+
+impl SettingsField {
+    const SINGLE: [Self; 20] = [
+        Self::DisplayName,
+        Self::Description,
+        Self::Labels,
+        Self::Webhooks,
+        Self::Owner,
+        Self::Inherit,
+        Self::Approvals,
+        Self::Publish,
+        Self::Rollback,
+        Self::Channels,
+        Self::MaxKeysPerRequest,
+        Self::Warnings,
+        Self::DefaultUndoWindow,
+        Self::MaxUndoWindow,
+        Self::ProtectInherited,
+        Self::PullRequests,
+        Self::HistoryRetention,
+        Self::GoesWithObject,
+        Self::Freeze,
+        Self::Schema,
+    ];
+
+    fn copy(&self, source: &NamespaceSettings, target: &mut NamespaceSettings) {
+        let (from, to) = (&source.governance, &mut target.governance);
+        let given = from.workflow.unwrap_or(Workflow::INHERITED);
+        let before = to.workflow.unwrap_or(Workflow::INHERITED);
+        let mut workflow = before;
+        match self {
+            Self::DisplayName => target.display_name.clone_from(&source.display_name),
+            Self::Description => target.description.clone_from(&source.description),
+            Self::Labels => target.labels.clone_from(&source.labels),
+            Self::Webhooks => target.webhooks.clone_from(&source.webhooks),
+            Self::Owner => to.owner.clone_from(&from.owner),
+            Self::Inherit => to.inherit = from.inherit,
+            Self::Roles(subject) => copy_roles(subject, from, to),
+            Self::Approvals => {
+                workflow.require_approval = given.require_approval;
+                workflow.min_approvers = given.min_approvers;
+                workflow.omitted = given.omitted;
+            }
+            Self::Publish => workflow.publish = given.publish,
+            Self::Rollback => workflow.rollback = given.rollback,
+            Self::Channels => workflow.channels = given.channels,
+            Self::MaxKeysPerRequest => workflow.max_keys_per_request = given.max_keys_per_request,
+            Self::Warnings => workflow.warnings = given.warnings,
+            Self::DefaultUndoWindow => workflow.default_undo_window = given.default_undo_window,
+            Self::MaxUndoWindow => workflow.max_undo_window = given.max_undo_window,
+            Self::ProtectInherited => workflow.protect_inherited = given.protect_inherited,
+            Self::ApproverRule(rule) => {
+                let rules = &mut to.review_rules.approvers;
+                rules.retain(|other| other != rule);
+                rules.extend(from.review_rules.approvers.contains(rule).then(|| rule.clone()));
+            }
+            Self::PullRequests => to
+                .review_rules
+                .pull_requests
+                .clone_from(&from.review_rules.pull_requests),
+            Self::HistoryRetention => to.history_retention = from.history_retention,
+            Self::GoesWithObject => to.goes_with_object = from.goes_with_object,
+            Self::Freeze => to.freeze.clone_from(&from.freeze),
+            Self::Schema => to.schema.clone_from(&from.schema),
+        }
+        to.workflow = (workflow != Workflow::INHERITED || !to.review_rules.is_empty()).then_some(workflow);
+    }
+}
+
+fn copy_roles(subject: &Principal, from: &Governance, to: &mut Governance) {
+    for role in Role::ALL {
+        if from.roles.get(&role).is_some_and(|subjects| subjects.contains(subject)) {
+            to.roles.entry(role).or_default().insert(subject.clone());
+        } else if let Some(subjects) = to.roles.get_mut(&role) {
+            subjects.remove(subject);
+        }
+    }
+    to.roles.retain(|_, subjects| !subjects.is_empty());
+}
+
+impl NamespaceSettings {
+    /// These settings with `fields` taken from `source`.
+    #[must_use]
+    pub(crate) fn with_fields<'f>(
+        mut self,
+        fields: impl IntoIterator<Item = &'f SettingsField>,
+        source: &Self,
+    ) -> Self {
+        for field in fields {
+            field.copy(source, &mut self);
+        }
+        self
+    }
+
+    /// Settings that have only `fields` of these, and inherit everything else.
+    pub(crate) fn only<'f>(&self, fields: impl IntoIterator<Item = &'f SettingsField>) -> Self {
+        Self::from_governance(Governance::inherited()).with_fields(fields, self)
+    }
+
+    pub(crate) fn differing_fields(&self, other: &Self) -> BTreeSet<SettingsField> {
+        let both = [&self.governance, &other.governance];
+        let subjects = both.iter().flat_map(|it| it.roles.values().flatten());
+        let rules = both.iter().flat_map(|it| &it.review_rules.approvers);
+        let fields = SettingsField::SINGLE
+            .into_iter()
+            .chain(subjects.cloned().map(SettingsField::Roles))
+            .chain(rules.cloned().map(SettingsField::ApproverRule));
+        fields.filter(|it| self.only([it]) != other.only([it])).collect()
+    }
+}
+
+impl Workflow {
+    /// The fields of this workflow that differ from `before`, with the others inherited. Writing out an inherited
+    /// default, as released clients do when they send settings back, is no difference.
+    pub(crate) fn changes_since(self, before: Option<Self>) -> Self {
+        let Some(before) = before else { return self };
+        let settings = |workflow| {
+            NamespaceSettings::from_governance(Governance {
+                workflow: Some(workflow),
+                ..Governance::inherited()
+            })
+        };
+        let changed = settings(self).only(&settings(before).differing_fields(&settings(self)));
+        let mut changed = changed.governance.workflow.unwrap_or(Self::INHERITED);
+        changed.require_approval |= !before.require_approval;
+        if self.min_approvers == before.min_approvers {
+            changed.omitted = OmittedFields::MinApprovers;
+        }
+        changed
+    }
+}

@@ -1,0 +1,100 @@
+//! What one person's approval would do to a request. Clients show this answer instead of counting for themselves.
+
+use std::sync::Arc;
+
+use super::{
+    Approvals, can_review, check_distinguishable, count_approvals, find_contributor_name, parent_lineage,
+    resolve_step_authors,
+};
+use crate::access::Action;
+use crate::identity::Identity;
+use crate::namespace::{ConfigNamespace, is_authorized, iter_lineage};
+use crate::principal::Actor;
+use crate::publish_request::{PublishRequest, RequestState, Step, StepKind};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OwnApproval {
+    /// The person has approved in Confman, and the approval was not dismissed.
+    pub is_given: bool,
+    /// Approving now would bring the request closer to publication.
+    pub would_count: bool,
+    /// The fewest further people who would be needed afterwards.
+    pub missing_after: usize,
+}
+
+/// Tries an approval of the open `request` by `login`, and compares the counts.
+pub fn assess_approval(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+    login: &Actor,
+) -> OwnApproval {
+    let actor = identity.resolve_actor(login);
+    let before = count_approvals(request, lineage, identity);
+    let mut approvals = request.approvals();
+    let unchanged = OwnApproval {
+        is_given: approvals.any(|step| resolve_step_authors(identity, step).contains(&actor.principal)),
+        would_count: false,
+        missing_after: before.missing(),
+    };
+    let has_role = can_review(request, lineage, &actor);
+    let is_eligible = (has_role
+        || request
+            .requirements
+            .rules
+            .iter()
+            .any(|it| it.is_met_from_below_by(&actor)))
+        && identity.check_person(&login.principal, &login.groups).is_ok()
+        && find_contributor_name(request, identity, &login.principal).is_none()
+        && check_distinguishable(request, identity, &login.principal).is_ok();
+    let Some(first) = request
+        .steps
+        .first()
+        .filter(|_| is_eligible && !request.state.is_final())
+    else {
+        return unchanged;
+    };
+    let mut approved = request.clone();
+    approved.steps.push(Step {
+        kind: StepKind::Approved,
+        actor: actor.principal.clone(),
+        login: Some(login.principal.clone()),
+        groups: actor.groups.clone(),
+        ..first.clone()
+    });
+    let after = count_approvals(&approved, lineage, identity);
+    let shortfall = |approvals: &Approvals| approvals.shortfalls().sum::<usize>();
+    // An admin of the namespace and one of its parent may both be missing, and the first changes no count.
+    let is_admin_of = |lineage| is_authorized(iter_lineage(lineage), &actor, Action::Govern);
+    let is_new_admin = !before.has_all_sides
+        && !before.persons.contains(&actor.principal)
+        && (is_admin_of(lineage) || parent_lineage(lineage).is_some_and(is_admin_of));
+    // As after a role was restored or a rule removed: only another approval makes the request advance.
+    let completes = has_role && request.state == RequestState::PendingReview && before.are_enough();
+    OwnApproval {
+        would_count: shortfall(&after) < shortfall(&before) || is_new_admin || completes,
+        missing_after: after.missing(),
+        ..unchanged
+    }
+}
+
+/// Returns whether `request` is waiting for `login` to approve it, or to publish it once approved. A recovery of root
+/// admins waits for any of them to object.
+pub fn is_waiting_for(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+    login: &Actor,
+) -> bool {
+    let may = |action| is_authorized(iter_lineage(lineage), &identity.resolve_actor(login), action);
+    match request.state {
+        RequestState::Approved if request.is_admin_recovery() => may(Action::Govern),
+        RequestState::Approved if count_approvals(request, lineage, identity).are_enough() => {
+            !request.is_held && may(Action::Publish)
+        }
+        RequestState::PendingReview | RequestState::Approved => {
+            assess_approval(request, lineage, identity, login).would_count
+        }
+        RequestState::Published | RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => false,
+    }
+}
