@@ -6,4 +6,5 @@ pub mod dev;
 pub mod healthcheck;
 pub mod keys;
 pub mod recover;
+pub mod recover_admins;
 pub mod run;

@@ -264,10 +264,10 @@ impl App {
     }
 
     /// Returns the cache key of a rendered view with entity tag `etag`, without cursor inputs or compression.
-    pub(crate) fn view_key(&self, etag: Digest) -> ViewKey {
+    pub(crate) fn view_key(&self, inputs: Digest) -> ViewKey {
         let validator = self.validator();
         ViewKey {
-            etag,
+            inputs,
             cursor_inputs: None,
             sealing_keys_digest: validator.secrets().fingerprint(),
             schemas_fingerprint: validator.schemas_fingerprint(&self.reader.state().namespaces()),

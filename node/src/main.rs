@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 use confman_node::cli::args::{Args, Command};
-use confman_node::cli::{audit, dev, healthcheck, keys, recover, run};
+use confman_node::cli::{audit, dev, healthcheck, keys, recover, recover_admins, run};
 
 /// mimalloc is faster than the C library's allocator for the many buffer sizes that requests use. It also replaces
 /// `malloc` for the embedded C++ databases.
@@ -23,6 +23,7 @@ fn main() -> ExitCode {
         Command::Backups(args) => recover::list_backups(&args),
         Command::Restore(args) => recover::restore(args),
         Command::Recover(args) => recover::recover(&args),
+        Command::RecoverAdmins(args) => recover_admins::run(&args),
         Command::Healthcheck(args) => healthcheck::run(&args),
     };
     run::exit_code(result)

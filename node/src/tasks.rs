@@ -1,6 +1,7 @@
 //! Background tasks that run on the replicated state: backups, webhook delivery, rotation reminders, scheduled
 //! publishing, pull request checks and the change feed for watches.
 
+pub(crate) mod admin_recovery;
 pub mod backup;
 pub(crate) mod pull_requests;
 pub mod rotation;

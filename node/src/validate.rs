@@ -11,6 +11,7 @@ mod active_schemas;
 mod gate;
 mod namespaces;
 mod plain_secrets;
+mod rule_patterns;
 mod schemas;
 mod secret_schemas;
 mod spec;
@@ -256,6 +257,8 @@ impl Validator {
             | Command::RejectRequest(_)
             | Command::WithdrawRequest(_)
             | Command::AddComment(_)
+            | Command::DismissApproval(_)
+            | Command::RecoverAdmins(_)
             | Command::DeleteDraft(_)
             | Command::DeleteNamespace(_)
             | Command::SetIdentity(_)

@@ -6,7 +6,7 @@ use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{CoveringPullRequest, PullRequestCheck};
 use confman_core::review_rules::ApproverRule;
-use confman_core::reviewers::{Approvals, UnmetRule};
+use confman_core::reviewers::{Approvals, OwnApproval, UnmetRule};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -126,6 +126,29 @@ impl ApprovalCountView {
     }
 }
 
+/// What the caller's approval of an open request would do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct OwnApprovalView {
+    /// True if the caller has approved in Confman, and that was not dismissed. The approval may have stopped counting.
+    pub given: bool,
+    /// True if approving now would bring the request closer to publication. That may also hold after an earlier
+    /// approval, such as when a rule was added since.
+    pub would_count: bool,
+    /// The fewest further people who would still have to approve afterwards.
+    pub missing_after: usize,
+}
+
+impl From<OwnApproval> for OwnApprovalView {
+    fn from(own: OwnApproval) -> Self {
+        Self {
+            given: own.is_given,
+            would_count: own.would_count,
+            missing_after: own.missing_after,
+        }
+    }
+}
+
 /// An approver rule that applies in a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EffectiveRuleView {
@@ -171,6 +194,9 @@ pub struct UnmetRuleView {
     pub approvers: Vec<Principal>,
     /// What is missing, such as `1 approval from group:dba for db.*`.
     pub message: String,
+    /// True if too few of the subjects may approve: they lack the role, or contributed to the request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unmeetable: bool,
 }
 
 impl UnmetRuleView {
@@ -186,6 +212,16 @@ impl UnmetRuleView {
             subjects: rule.subjects,
             count,
             approvers: unmet.approvers,
+            unmeetable: false,
         }
+    }
+
+    /// Marks the rule as one that nobody can meet, and says what to do about it.
+    #[must_use]
+    pub fn unmeetable(mut self) -> Self {
+        self.unmeetable = true;
+        self.message += ", which nobody can give: an admin must grant them the role publisher or change the rule, or \
+                         someone else must submit the change";
+        self
     }
 }

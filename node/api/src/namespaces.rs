@@ -40,8 +40,8 @@ pub struct NamespaceView {
     pub managed_by: Option<Claim>,
     /// Log index of the namespace's last change; also its entity tag.
     pub revision: u64,
-    /// ID of the last publish request that would loosen the settings, whether it is open or was rejected. Absent if the
-    /// settings have changed since.
+    /// ID of the last publish request that would loosen the settings, while it is open, or once it is closed until the
+    /// settings change. Earlier ones may be open too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub governance_request: Option<RequestId>,
@@ -83,6 +83,10 @@ pub struct EffectiveSettingsView {
     /// The approver rules of the namespace and of all its ancestors, nearest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub approver_rules: Vec<EffectiveRuleView>,
+    /// The rules that the people with roles here cannot meet. Each warning's key names the setting.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<WarningSchema>)]
+    pub warnings: Vec<Warning>,
 }
 
 /// A change freeze that is in effect.
@@ -136,6 +140,7 @@ impl NamespaceView {
             approver_rules: approver_rules(lineage)
                 .map(|(path, rule)| EffectiveRuleView::new(path, rule))
                 .collect(),
+            warnings: Vec::new(),
         };
         Self {
             effective: Some(effective),
@@ -271,13 +276,14 @@ pub struct NamespaceWrittenView {
     pub path: NamespacePath,
     /// Log index of the namespace's last change.
     pub revision: u64,
-    /// Warnings about keys that the schema now marks as encrypted, but whose values were stored earlier in plain text.
+    /// Warnings about rules that nobody can meet, requests that the change withdrew, and values in plain text that the
+    /// schema now marks as encrypted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
 }
 
-/// A governance change that awaits approval. The previous settings stay in effect until then.
+/// A governance change that awaits approval. Its parts that loosen nothing, such as a revoked role, already apply.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PendingView {
@@ -287,4 +293,8 @@ pub struct PendingView {
     /// ID of the publish request that needs approval.
     #[schema(value_type = String)]
     pub request_id: RequestId,
+    /// Warnings about rules that nobody can meet meanwhile, and requests that the change withdrew.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<WarningSchema>)]
+    pub warnings: Vec<Warning>,
 }

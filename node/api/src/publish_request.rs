@@ -8,7 +8,9 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Period, RequestId
 use confman_core::namespace::Workflow;
 use confman_core::outcome::Rejection;
 use confman_core::principal::Principal;
-use confman_core::publish_request::{Operation, PublishRequest, RequestState, Step, StepKind, Subject, UndoRecord};
+use confman_core::publish_request::{
+    Operation, PublishRequest, RequestState, SettingsScope, Step, StepKind, Subject, UndoRecord,
+};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::warning::Warning;
 use garde::Validate;
@@ -16,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::approval_status::{ApprovalCountView, PullRequestsView, UnmetRuleView};
+use crate::approval_status::{ApprovalCountView, OwnApprovalView, PullRequestsView, UnmetRuleView};
 use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
@@ -73,10 +75,18 @@ with_terms! {
         /// keys share (`Put` if they differ), and its `baseVersion` is 0.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub changes: Vec<KeyChangeView>,
-        /// The governance change, for the operation `Govern`.
+        /// The governance change, for the operation `Govern`. A change of settings made over HTTP replaces only the
+        /// settings in `review.diff`; while it is open, the others are shown as they are now.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<Object>)]
         pub governance: Option<GovernanceChange>,
+        /// True if the governance change deletes the namespace.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub deletes_namespace: bool,
+        /// True if the governance change adds root admins at `publishAt` without approval, unless a root admin rejects
+        /// it. Someone with access to a node has asked for that.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub recovers_admins: bool,
         /// Digest of the request's content, which reviewers approve.
         #[schema(value_type = String)]
         pub digest: Digest,
@@ -215,6 +225,12 @@ pub struct ReviewView {
     /// The principals whose approvals currently count, in order.
     #[schema(value_type = Vec<String>)]
     pub approvals_counted: Vec<Principal>,
+    /// The fewest further people who must approve an open request, counting every rule. Nodes before 0.4 omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approvals_missing: Option<usize>,
+    /// What the caller's approval of an open request would do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own_approval: Option<OwnApprovalView>,
     /// The approver rules that an open request does not meet yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmet_rules: Vec<UnmetRuleView>,
@@ -555,6 +571,19 @@ pub struct DecisionBody {
     pub comment: Option<String>,
 }
 
+/// Stops one person's approval from counting. They may approve again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
+pub struct DismissalBody {
+    /// The person whose approval is dismissed, such as `user:ada`.
+    #[schema(value_type = String)]
+    pub approver: Principal,
+    /// The reason, for the audit log: at most 2 KiB.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment: Option<String>,
+}
+
 /// Request to roll the key in the URL path back to an earlier version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -603,6 +632,10 @@ pub struct StepView {
     pub position: LogPosition,
     /// The actor's comment.
     pub comment: Option<String>,
+    /// When this approval was dismissed. It no longer counts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub dismissed_at: Option<Timestamp>,
 }
 
 impl PublishRequestView {
@@ -623,6 +656,7 @@ impl PublishRequestView {
             .map(KeyChangeView::from_change);
         let changes = changes.collect::<Option<_>>()?;
         let expected_revision = request.spec().and_then(|spec| spec.expected_revision);
+        let (deletes_namespace, recovers_admins) = (request.deletes_namespace(), request.is_admin_recovery());
         let PublishRequest {
             id,
             object,
@@ -652,7 +686,13 @@ impl PublishRequestView {
         let (to_version, expected_version, governance) = match subject {
             Subject::Key(spec) if spec.is_change_set() => (None, None, None),
             Subject::Key(spec) => (spec.to_version, spec.expected_version, None),
-            Subject::Governance(change) => (None, None, Some(*change)),
+            Subject::Governance(mut change) => {
+                if let GovernanceChange::Settings(settings) = change.as_mut() {
+                    // Released clients reject a member that they do not know here.
+                    settings.scope = SettingsScope::All;
+                }
+                (None, None, Some(*change))
+            }
         };
         Some(Self {
             id,
@@ -670,6 +710,8 @@ impl PublishRequestView {
             expected_revision,
             changes,
             governance,
+            deletes_namespace,
+            recovers_admins,
             digest,
             base_version,
             state,
@@ -711,6 +753,7 @@ impl StepView {
             at,
             position,
             comment,
+            dismissed_at,
         } = step;
         Self {
             kind,
@@ -718,6 +761,7 @@ impl StepView {
             at,
             position,
             comment,
+            dismissed_at,
         }
     }
 }

@@ -230,7 +230,7 @@ routes! {
         success: Success::Json("the updated namespace, or with `dryRun` the schema violations",
             &["NamespaceWrittenView", "SchemaReport"]), accepted: PENDING_GOVERNANCE_RESPONSE;
     DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace", NONE,
-        headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
+        headers: IDEMPOTENCY_HEADERS, success: Success::NoContent, accepted: PENDING_GOVERNANCE_RESPONSE;
     ReadSchema: Public Get "/api/v1/schemas/{*path}", Known, "Reads a schema", READ_SCHEMA_PARAMS,
         success: Success::Json("the schema", &["SchemaView"]);
     WriteSchema: Public Put "/api/v1/schemas/{*path}", Known, "Stores the next revision of a schema", NONE,
@@ -330,6 +330,9 @@ routes! {
     AddComment: Public Post "/api/v1/publish-requests/{id}/comments", Known, "Comments on a publish request", NONE,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["CommentBody"]),
         success: Success::Created("the comment", "CommentView");
+    DismissApproval: Public Post "/api/v1/publish-requests/{id}/dismiss", Known,
+        "Stops one person's approval from counting", NONE, headers: IDEMPOTENCY_HEADERS,
+        body: BodyKind::Json(&["DismissalBody"]), success: Success::Json("the request", &["PublishRequestView"]);
     ListComments: Public Get "/api/v1/publish-requests/{id}/comments", Known,
         "Lists the comments on a publish request, oldest first", PAGED_READ_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of comments", &["CommentPage"]);

@@ -1,11 +1,15 @@
 //! Role and scope checks against the store's in-memory namespaces.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use confman_core::access::{Action, Role, allows};
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, inheritance_chain};
+use confman_core::publish_request::PublishRequest;
+use confman_core::reviewers::is_asked_from_below;
+use confman_store::SnapshotView;
 
 use super::caller::AuthenticatedCaller;
 pub use crate::compat::auth_access::*;
@@ -19,6 +23,35 @@ pub type Namespaces = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action: Action, path: &NamespacePath) -> bool {
     let in_scope = !caller.scope.read_only || is_read_only(action);
     in_scope && strongest_role(namespaces, caller, path).is_some_and(|role| allows(role, action))
+}
+
+/// Returns `true` if the caller may read `request`: with a role in its namespace, or because a descendant's rule asks for
+/// their approval.
+pub(crate) fn may_read_request(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    request: &PublishRequest,
+) -> bool {
+    let namespaces = view.namespaces();
+    let may_review_in = |path: &NamespacePath| is_allowed(namespaces, caller, Action::Review, path);
+    is_allowed(namespaces, caller, Action::ReadPublished, &request.namespace)
+        || is_asked_from_below(&with_rules_naming(view, caller, request), &caller.person, may_review_in)
+}
+
+/// Returns `request` with today's approver rules if a descendant's rule names the caller, since that rule may be newer
+/// than the request. If they cannot be read, the stored ones apply.
+pub(crate) fn with_rules_naming<'r>(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    request: &'r PublishRequest,
+) -> Cow<'r, PublishRequest> {
+    let names_caller = |namespace: &Arc<ConfigNamespace>| {
+        let mut rules = namespace.settings.governance.review_rules.approvers.iter();
+        rules.any(|rule| caller.person.is_among(&rule.subjects)) && namespace.path.is_below(&request.namespace)
+    };
+    let is_named = !request.state.is_final() && view.namespaces().values().any(names_caller);
+    let current = is_named.then(|| request.with_current_rules(view, &lineage(view.namespaces(), &request.namespace)));
+    current.and_then(Result::ok).map_or(Cow::Borrowed(request), Cow::Owned)
 }
 
 /// Returns the caller's strongest own or inherited role at `path`, or `None` if they have no role there or `path` is

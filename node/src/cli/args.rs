@@ -9,6 +9,7 @@ use clap::{Parser, Subcommand};
 use confman_api::limits;
 use confman_core::digest::Digest;
 use confman_core::ids::{ClusterId, NamespacePath, Timestamp};
+use confman_core::principal::Principal;
 use confman_core::webhook::Network;
 
 use crate::auth::service_accounts::KeyDiscovery;
@@ -45,8 +46,25 @@ pub enum Command {
     Restore(RestoreArgs),
     /// Recover from permanent quorum loss: start a new cluster from this node's data.
     Recover(RecoverArgs),
+    /// Add root admins when too few are left to approve that. Run it next to a running node. It applies after three
+    /// days, unless a root admin rejects it.
+    RecoverAdmins(RecoverAdminsArgs),
     /// Check the health of a local node. Exits with 0 if it is healthy.
     Healthcheck(HealthcheckArgs),
+}
+
+/// Options of `recover-admins`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct RecoverAdminsArgs {
+    /// Data directory of the running node.
+    #[arg(long, env = "CONFMAN_DATA_DIR")]
+    pub data_dir: PathBuf,
+    /// A person or group to make root admin, such as `user:ada`. Repeat it for each.
+    #[arg(long = "admin", value_name = "SUBJECT", required = true, value_parser = Principal::parse)]
+    pub admins: Vec<Principal>,
+    /// Who asks and why. Root admins see it, and the audit log records it.
+    #[arg(long)]
+    pub reason: String,
 }
 
 /// Options of `run`.

@@ -233,6 +233,7 @@ async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         RouteId::ReadersRoot | RouteId::Readers => readers::list(app, ctx).await,
         RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).await,
         RouteId::SearchRoot | RouteId::Search => search::list(app, ctx).await,
+        RouteId::DismissApproval => publish_requests::decide::dismiss(app, ctx, body).await,
         RouteId::AddComment => comments::add(app, ctx, body).await,
         RouteId::ListComments => comments::list(app, ctx).await,
         RouteId::History => history::read(app, ctx).await,

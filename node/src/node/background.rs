@@ -7,7 +7,7 @@ use super::{ApiKeySource, NodeOptions};
 use crate::raft::snapshots::{self, SnapshotOptions};
 use crate::raft::{comparison, leader_transfer, leadership, upgrade};
 use crate::tasks::pull_requests::{self, Forges};
-use crate::tasks::schedule;
+use crate::tasks::{admin_recovery, schedule};
 
 impl Components {
     pub(super) fn spawn_background_tasks(&self, options: &NodeOptions) {
@@ -49,7 +49,13 @@ impl Components {
         let upgrade = upgrade::raise_version(reader(), reporter(), proposer(), window, leading(), stop());
         tracker.spawn(upgrade);
         tracker.spawn(self.app.backups.clone().run(leading(), stop()));
-        tracker.spawn(schedule::run(reader(), proposer(), leading(), stop()));
+        tracker.spawn(schedule::run(
+            self.app.validator().clone(),
+            proposer(),
+            leading(),
+            stop(),
+        ));
+        tracker.spawn(admin_recovery::run(options.data_dir.clone(), proposer(), stop()));
         let (secrets_dir, proxy) = (options.forge_secrets_dir.clone(), options.egress_proxy.clone());
         let checker = pull_requests::Checker {
             validator: self.app.validator().clone(),

@@ -1,5 +1,5 @@
 //! Scheduled publishing. The leader publishes approved requests once their `publishAt` time has passed and no freeze
-//! applies.
+//! applies, and returns those that lack approvals to review.
 //!
 //! All inputs are replicated, so a new leader resumes immediately. The state machine rechecks the time and publishes a
 //! request only once, so an early or duplicate proposal is harmless.
@@ -9,6 +9,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_core::causes::with_causes;
+use confman_core::cluster_version::CURRENT_RULES_VERSION;
+use confman_core::digest::Digest;
 use confman_core::hold::Hold;
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::ConfigNamespace;
@@ -24,10 +26,16 @@ use tokio_util::sync::CancellationToken;
 use crate::auth::access::lineage;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::time::now;
+use crate::validate::Validator;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Delay before rechecking a request that failed to publish or is not held for scheduled publishing.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// How often the approvals of a request that awaits a publisher are counted although no settings have changed: a change
+/// of values may have brought it under a descendant's rule.
+const RECOUNT_INTERVAL: Duration = Duration::from_secs(30);
+/// Limits the requests that one check counts again, so that those that are due do not wait.
+const MAX_RECOUNTS: usize = 32;
 /// Number of namespaces published concurrently. Requests within a namespace are published in order.
 const MAX_CONCURRENT_NAMESPACES: usize = 64;
 
@@ -41,6 +49,8 @@ struct WaitingRequest {
     /// False for governance requests, which are exempt from their own namespace's freeze.
     changes_values: bool,
     retry_at: Option<Instant>,
+    /// When its approvals were last counted, and the `rules_revision` at that time.
+    counted: Option<(Instant, Digest)>,
 }
 
 impl WaitingRequest {
@@ -52,6 +62,7 @@ impl WaitingRequest {
             changes_values: request.spec().is_some(),
             namespace: request.namespace,
             retry_at: None,
+            counted: None,
         }
     }
 }
@@ -75,7 +86,8 @@ impl Schedule {
         let mut due = BTreeMap::<_, Vec<_>>::new();
         for (id, waiting) in &mut self.0 {
             let lineage = lineage(view.namespaces(), &waiting.namespace);
-            let is_held = waiting.changes_values && Hold::find(waiting.publish_at, &lineage, time).is_some();
+            let freezing = if waiting.changes_values { &*lineage } else { &[] };
+            let is_held = Hold::find(waiting.publish_at, freezing, time).is_some();
             if waiting.is_manual || waiting.retry_at > Some(instant) || is_held {
                 continue;
             }
@@ -98,9 +110,44 @@ impl Schedule {
         Ok(in_order.collect())
     }
 
-    async fn publish_due(mut self, state: &StateReader, proposer: &Proposer) -> Self {
-        let state = state.clone();
-        let reading = tokio::task::spawn_blocking(move || (state.read(|view| self.due_requests(view)), self));
+    /// Returns the cached requests that no longer have enough approvals, as the state machine would decide.
+    fn unapproved_requests(&mut self, validator: &Validator) -> Result<Vec<RequestId>, ReadError> {
+        if self.0.is_empty() || validator.state.cluster_version() < CURRENT_RULES_VERSION {
+            return Ok(Vec::new());
+        }
+        let revision = rules_revision(&validator.state);
+        let unchecked = self.0.iter_mut().filter(|(_, waiting)| {
+            waiting.counted.is_none_or(|(at, counted)| {
+                counted != revision || (waiting.is_manual && at.elapsed() > RECOUNT_INTERVAL)
+            })
+        });
+        let mut unapproved = Vec::new();
+        for (id, waiting) in unchecked.take(MAX_RECOUNTS) {
+            waiting.counted = Some((Instant::now(), revision));
+            let mut command = publish_command(id);
+            if validator.prepare(&mut command).is_ok()
+                && let Ok(Outcome::Request(request)) = validator.state.read(|view| validator.dry_run(view, command))?
+                && request.state == RequestState::PendingReview
+            {
+                // Count it again if the proposal fails.
+                waiting.counted = None;
+                unapproved.push(id.clone());
+            }
+        }
+        Ok(unapproved)
+    }
+
+    fn requests_to_propose(&mut self, validator: &Validator) -> Result<Vec<Vec<RequestId>>, ReadError> {
+        let mut requests = validator.state.read(|view| self.due_requests(view))?;
+        if requests.is_empty() {
+            requests.push(self.unapproved_requests(validator)?);
+        }
+        Ok(requests)
+    }
+
+    async fn publish_due(mut self, validator: &Validator, proposer: &Proposer) -> Self {
+        let validator = validator.clone();
+        let reading = tokio::task::spawn_blocking(move || (self.requests_to_propose(&validator), self));
         // The task fails only when the runtime shuts down.
         let Ok((due, mut schedule)) = reading.await else {
             return Self::default();
@@ -119,6 +166,21 @@ impl Schedule {
     }
 }
 
+/// Changes whenever a role, a rule or the identity settings may have.
+fn rules_revision(state: &StateReader) -> Digest {
+    let (namespaces, cluster) = (state.namespaces(), state.cluster());
+    let last = namespaces.values().map(|namespace| namespace.revision).max();
+    Digest::of_canonical(&(last, cluster.as_ref().map(|cluster| &cluster.identity)))
+}
+
+fn publish_command(id: &RequestId) -> Command {
+    Command::PublishHeld(PublishHeld {
+        request_id: id.clone(),
+        verdict: None,
+        refusal: None,
+    })
+}
+
 fn changes_frozen_values(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
@@ -134,11 +196,7 @@ fn changes_frozen_values(
 async fn publish_in_order(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId> {
     let mut failed = Vec::new();
     for id in requests {
-        let command = Command::PublishHeld(PublishHeld {
-            request_id: id.clone(),
-            verdict: None,
-            refusal: None,
-        });
+        let command = publish_command(&id);
         let reason = match proposer.propose_as_leader(command).await.map(|result| result.verdict) {
             // Still held by a freeze that only the leader's validation detects.
             Ok(Ok(Outcome::Request(request))) if !request.state.is_final() => {
@@ -158,7 +216,7 @@ async fn publish_in_order(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<
 
 /// Publishes due requests while this node is the leader, until `stop` is cancelled.
 pub(crate) async fn run(
-    state: StateReader,
+    validator: Validator,
     proposer: Proposer,
     mut is_leader: watch::Receiver<bool>,
     stop: CancellationToken,
@@ -166,7 +224,7 @@ pub(crate) async fn run(
     let publishing = async {
         let mut schedule = Schedule::default();
         while is_leader.wait_for(|is_leader| *is_leader).await.is_ok() {
-            schedule = schedule.publish_due(&state, &proposer).await;
+            schedule = schedule.publish_due(&validator, &proposer).await;
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
     };

@@ -1,4 +1,4 @@
-//! Finds the descendants whose values change only for Spring clients. `confman_core` cannot detect this, because it
+//! Finds the descendants whose values change only for Spring or .NET clients. `confman_core` cannot detect this, because it
 //! neither parses nor decrypts values.
 //!
 //! Spring treats `DB.URL`, `db.url`, and `url` inside the object `db` or an `application.yml` as one property, so a
@@ -19,7 +19,7 @@ use super::{ValidationError, Validator};
 use crate::budget::large_work;
 
 impl Validator {
-    /// Returns the descendants in which a final key of `edit` starts or stops overriding a Spring property. Returns
+    /// Returns the descendants in which a final key of `edit` starts or stops overriding a setting. Returns
     /// `None`, without reading any descendant, if the final keys lock the same properties as before.
     pub(super) fn overridden_descendants(
         &self,
@@ -105,7 +105,7 @@ impl Validator {
         Ok(merged)
     }
 
-    /// Returns the Spring properties that the live values of `keys` lock if those keys are final.
+    /// Returns the settings that the live values of `keys` lock if those keys are final.
     pub(super) fn load_final_locks<'k>(
         &self,
         state: &SnapshotView<'_>,
@@ -123,7 +123,7 @@ impl Validator {
         Ok(locks)
     }
 
-    /// Returns `true` if `namespace` sets a Spring property that `wider` locks and `narrower` does not.
+    /// Returns `true` if `namespace` has a setting that `wider` locks and `narrower` does not.
     fn has_locked_property(
         &self,
         state: &SnapshotView<'_>,
@@ -147,7 +147,9 @@ impl Validator {
                     } else {
                         Cow::Borrowed(value)
                     };
-                    overrides = large_work::run_on([&*value], || wider.locks_more_than(narrower, &version.key, &value));
+                    overrides = large_work::run_on([&*value], || {
+                        wider.naming_that_locks_more(narrower, &version.key, &value).is_some()
+                    });
                 }
             })?;
             if overrides || next.is_none() {

@@ -54,6 +54,7 @@ impl Validator {
         };
         if let Edit::Values(values) = edit
             && !self.depends_on_descendants(state, namespace, edit, &descendants)?
+            && !self.may_match_rules_inside(state, namespace, edit, &descendants)?
         {
             let schema_set = &active.schema_set;
             if schema_set.is_empty() {
@@ -88,9 +89,11 @@ impl Validator {
         verdict.violations = report.violations;
         if is_effective {
             let overridden = self.overridden_descendants(state, &effect, edit, started)?;
+            let patterns = self.patterns_matched_inside(state, &effect, edit, started)?;
             let read_set = ReadSet {
                 cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
                 all_descendants: overridden.is_some(),
+                approver_rules: patterns.is_some(),
             };
             verdict.views = Some(Box::new(ValidatedViews {
                 fingerprint: effect.fingerprint(state, &read_set)?,
@@ -98,6 +101,7 @@ impl Validator {
                 reach: OverrideImpact {
                     overridden: overridden.unwrap_or_default(),
                     merged: self.merged_descendants(state, &effect, edit, started)?,
+                    patterns: patterns.unwrap_or_default(),
                 },
                 forbids_undo: report.forbids_undo,
             }));

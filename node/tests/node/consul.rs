@@ -131,10 +131,7 @@ async fn index_rises_exactly_when_view_changes() {
         tree.govern(child, json!({"inherit": inherit})).await;
         expect(value).await;
     }
-    tree.user("ada")
-        .delete(&format!("/namespaces{leaf}"))
-        .await
-        .assert_status(204);
+    tree.delete_namespace(&leaf).await;
     expect("").await;
 }
 

@@ -2,7 +2,9 @@
 //! values.
 
 mod creation;
+mod deletion;
 mod disclosure;
+mod entity_tags;
 mod final_keys;
 mod histories;
 mod protection;
@@ -11,6 +13,7 @@ mod review;
 mod rollback;
 mod schemas;
 mod secrets;
+mod spellings;
 mod spring;
 pub(crate) mod tree;
 mod undo;

@@ -20,6 +20,7 @@ mod comments;
 mod connections;
 mod consul;
 mod contention;
+mod dead_ends;
 mod dev_mode;
 mod divergence;
 mod egress;

@@ -58,21 +58,22 @@ async fn view_etag_changes_with_view_content() {
     let page = dev.get_if_none_match(&format!("{VIEW}?limit=1"), &tag).await;
     assert_eq!(page.status, 200, "another page");
     let changes = [
-        (Method::PUT, "/config/shop/size", json!(1)),
-        (Method::DELETE, "/config/shop/size", json!({})),
-        (Method::DELETE, "/config/shop/web/colour", json!({})),
-        (Method::PATCH, "/config/shop/colour:meta", json!({"final": true})),
+        (Method::PUT, "/config/shop/size", json!(1), 200),
+        (Method::DELETE, "/config/shop/size", json!({}), 200),
+        (Method::DELETE, "/config/shop/web/colour", json!({}), 200),
+        (Method::PATCH, "/config/shop/colour:meta", json!({"final": true}), 304),
         (
             Method::PUT,
             "/namespaces/shop/web:roles",
             json!({"roles": {"viewer": []}}),
+            304,
         ),
     ];
-    for (method, path, body) in changes {
+    for (method, path, body, status) in changes {
         let response = dev.api.request(method, path).json(body).await;
         assert!((200..300).contains(&response.status), "{path}: {}", response.text);
         let view = dev.get_if_none_match(VIEW, &tag).await;
-        assert_eq!(view.status, 200, "{path}");
+        assert_eq!(view.status, status, "{path}");
         view.header("etag").clone_into(&mut tag);
     }
     let view = dev.api.get(VIEW).await.json();

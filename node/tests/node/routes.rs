@@ -35,6 +35,7 @@ fn example_path(route: &Route) -> String {
         RouteId::AzureList => "apps/kv",
         RouteId::AzureKey => "apps/kv/colour",
         RouteId::AddComment | RouteId::ListComments => "request-1/comments",
+        RouteId::DismissApproval => "request-1/dismiss",
         RouteId::Search => "apps?q=colour",
         RouteId::SearchRoot => return "/api/v1/search?q=colour".to_owned(),
         RouteId::ConsulRoot => return "/v1/kv/?recurse".to_owned(),
@@ -108,6 +109,7 @@ fn example_body(route: &Route) -> &'static str {
         RouteId::IssueKey => r#"{"name":"apps/bot","environment":"test","scope":{"namespace":"/apps"}}"#,
         RouteId::DescribeConfig | RouteId::WriteSchema | RouteId::WriteIdentity => "{}",
         RouteId::AddComment => r#"{"comment":"why?"}"#,
+        RouteId::DismissApproval => r#"{"approver":"user:bob"}"#,
         _ => "1",
     }
 }
@@ -142,6 +144,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::DeleteNamespace
         | RouteId::WriteSchema
         | RouteId::ConsulRoot
+        | RouteId::DismissApproval
         | RouteId::IssueKey => 403,
         // The viewer has no role on the root, drafts need an editor, keys need an admin, and no schema exists.
         RouteId::ListRoot

@@ -149,7 +149,7 @@ async fn namespace_is_created_updated_and_deleted_when_empty() {
         .await;
     // Deleting the namespace would remove its stricter workflow.
     let strict = dev.api.delete("/namespaces/teams").await;
-    strict.assert_problem(ProblemType::ApprovalRequired);
+    strict.assert_status(202);
     dev.create_namespace("/plain", json!({"inherit": true})).await;
     dev.api.delete("/namespaces/plain").await.assert_status(204);
     let listed = dev.api.get("/namespaces").await;

@@ -20,6 +20,11 @@ const IGNORED: [&str; 6] = [
 /// Differences that correct a release's document, which did not describe what its nodes did. They always returned a stored
 /// schema of `true` or `false` as such.
 const CORRECTIONS: [&str; 1] = [r#"/components/schemas/SchemaView/properties/schema/type was "object" and is null"#];
+/// Fields of a workflow that are inherited when omitted, like all others. What was stored keeps its explicit values.
+const INHERITED: [&str; 2] = [
+    "/minApprovers/default was 1 and is null",
+    "/requireApproval/default was true and is null",
+];
 const UPPER_BOUNDS: [&str; 4] = ["maximum", "maxLength", "maxItems", "maxProperties"];
 const LOWER_BOUNDS: [&str; 4] = ["minimum", "minLength", "minItems", "minProperties"];
 
@@ -141,6 +146,7 @@ fn assert_compatible(path: &str, pointer: &str) -> anyhow::Result<()> {
             let current = serde_yaml::from_slice(&std::fs::read(format!("{REPOSITORY}/{file}"))?)?;
             let mut breaks = Comparison::of(&released, &current, pointer);
             breaks.retain(|difference| !CORRECTIONS.contains(&difference.as_str()));
+            breaks.retain(|difference| !INHERITED.iter().any(|end| difference.ends_with(end)));
             assert_eq!(breaks, [""; 0], "{file} of release {}", release.version);
         }
     }

@@ -5,16 +5,17 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::{NamespaceSettings, RoleAssignments, SchemaBinding, Workflow};
 use confman_core::review_rules::ReviewRules;
 use confman_core::webhook::WebhookTarget;
-use reqwest::Method;
+use reqwest::{Method, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::public::not_found_as_none;
+use super::transport::{RequestKind, read_json};
 use super::{Client, ClientError, GovernedResult};
 use crate::listing::{Page, Paging};
 use crate::namespaces::{
-    CreateNamespaceBody, NamespaceView, NamespaceWrittenView, RolesView, SchemaBindingView, WorkflowView,
+    CreateNamespaceBody, NamespaceView, NamespaceWrittenView, PendingView, RolesView, SchemaBindingView, WorkflowView,
 };
 use crate::schema::{SchemaReport, SchemaView, SchemaWrittenView};
 use crate::webhook::WebhooksView;
@@ -54,13 +55,24 @@ impl Client {
         self.put_subresource(namespace, ALL_SETTINGS, settings, expected).await
     }
 
-    /// Deletes an empty namespace. `expected` is the required revision of the namespace.
+    /// Like [`Self::request_namespace_deletion`], without saying whether the deletion awaits approval.
     pub async fn delete_namespace(&self, namespace: &NamespacePath, expected: Option<u64>) -> Result<(), ClientError> {
+        self.request_namespace_deletion(namespace, expected).await.map(drop)
+    }
+
+    /// Deletes an empty namespace, or returns the request that awaits approval. `expected` is the required revision of
+    /// the namespace.
+    pub async fn request_namespace_deletion(
+        &self,
+        namespace: &NamespacePath,
+        expected: Option<u64>,
+    ) -> Result<Option<PendingView>, ClientError> {
         let request = self.write_request(Method::DELETE, subresource_path(namespace, ALL_SETTINGS));
-        self.transport
-            .send(&request.with_expected_revision(expected))
-            .await
-            .map(drop)
+        let response = self.transport.send(&request.with_expected_revision(expected)).await?;
+        if response.status() == StatusCode::ACCEPTED {
+            return read_json(response, RequestKind::Write).await.map(Some);
+        }
+        Ok(None)
     }
 
     /// Reads the role assignments of a namespace.

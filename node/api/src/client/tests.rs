@@ -159,6 +159,10 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
             let query = AuditQuery::default();
             drop(client.list_audit_events(&namespace, &query, newest, &first_page).await);
         }
+        RouteId::DismissApproval => {
+            let body = serde_json::from_value(serde_json::json!({"approver": "user:ada"})).expect("a body");
+            drop(client.dismiss_approval(&request, &body).await);
+        }
         RouteId::AddComment => {
             let (comment, key) = ("Why?".to_owned(), Some(key));
             drop(client.add_comment(&request, &CommentBody { comment, key }).await);

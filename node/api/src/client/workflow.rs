@@ -11,7 +11,7 @@ use crate::change_set::ChangeSetBody;
 use crate::comment::{CommentBody, CommentView};
 use crate::listing::{Page, Paging};
 use crate::parse::ParsedView;
-use crate::publish_request::{DecisionBody, OpenRequestBody, PublishRequestView};
+use crate::publish_request::{DecisionBody, DismissalBody, OpenRequestBody, PublishRequestView};
 
 impl Client {
     /// Submits a publish request for one key: a new value, its draft, a deletion or a rollback.
@@ -94,6 +94,16 @@ impl Client {
         comment: Option<&str>,
     ) -> Result<PublishRequestView, ClientError> {
         self.decide(id, "withdraw", digest, comment).await
+    }
+
+    /// Stops one person's approval from counting. Needs cluster version 4.
+    pub async fn dismiss_approval(
+        &self,
+        id: &RequestId,
+        body: &DismissalBody,
+    ) -> Result<PublishRequestView, ClientError> {
+        let request = self.json_request(Method::POST, format!("/api/v1/publish-requests/{id}/dismiss"), body)?;
+        self.send_write(&request).await
     }
 
     /// Adds a comment to a request. Needs cluster version 3.

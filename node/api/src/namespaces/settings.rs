@@ -92,11 +92,12 @@ pub struct RolesSchema {
 #[schema(as = Workflow, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct WorkflowSchema {
-    /// Whether changes need approval. If false, publishers can write directly.
-    #[schema(required = false, default = true)]
+    /// Whether changes need approval. If false, publishers can write directly. Default: true on `/` or with
+    /// `minApprovers`, else inherited.
+    #[schema(required = false)]
     require_approval: bool,
-    /// How many other people must approve, 1 to 16.
-    #[schema(required = false, default = 1, minimum = 1, maximum = 16)]
+    /// How many other people must approve, 1 to 16. Default: inherited, else 1.
+    #[schema(required = false, minimum = 1, maximum = 16)]
     min_approvers: u8,
     /// How an approved request is published: `automatic` (by the last approval) or `manual` (by a publisher).
     #[schema(example = "manual")]
@@ -134,7 +135,8 @@ pub struct WorkflowSchema {
 #[schema(as = ApproverRule)]
 #[expect(dead_code, reason = "only its schema is used")]
 pub(crate) struct ApproverRuleSchema {
-    /// 1 to 16 key patterns, such as `db.*`; `*` matches any text.
+    /// 1 to 16 key patterns, such as `db.*`; `*` matches any text. They also match other spellings, and
+    /// the settings inside objects and Spring files.
     keys: Vec<String>,
     /// 1 to 32 users and groups, such as `group:dba`. They also need the role `publisher`.
     subjects: Vec<String>,

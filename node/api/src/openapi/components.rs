@@ -7,7 +7,8 @@ use super::{API_KEY_SCHEME, BASIC_SCHEME, BEARER_SCHEME, problems};
 use crate::activity::{ActivityKey, ActivityRequest, ActivityValue, ActivityView};
 use crate::api_keys::{ApiKeyView, IssueKeyBody, KeyIssuedView};
 use crate::approval_status::{
-    ApprovalCountView, EffectiveRuleView, PullRequestState, PullRequestView, PullRequestsView, UnmetRuleView,
+    ApprovalCountView, EffectiveRuleView, OwnApprovalView, PullRequestState, PullRequestView, PullRequestsView,
+    UnmetRuleView,
 };
 use crate::audit::{
     ActorType, AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditForgeApprovalSchema, AuditHeadView,
@@ -40,8 +41,9 @@ use crate::parse::{ParseMessageView, ParseOptionView, ParsedView};
 use crate::problem::Problem;
 use crate::publish_request::ConflictView;
 use crate::publish_request::{
-    DecisionBody, ImpactView, NamedRollbackBody, ObjectView, OpenRequestBody, PublishRequestItem, PublishRequestView,
-    RefusalView, RefusalsView, ReviewView, RollbackBody, StepView, UndoneView, WaitingView, WarningSchema,
+    DecisionBody, DismissalBody, ImpactView, NamedRollbackBody, ObjectView, OpenRequestBody, PublishRequestItem,
+    PublishRequestView, RefusalView, RefusalsView, ReviewView, RollbackBody, StepView, UndoneView, WaitingView,
+    WarningSchema,
 };
 use crate::readers::{Protocol, ReaderView, ReadersView};
 use crate::schema::{BrokenRequestView, SchemaReport, SchemaView, SchemaWrittenView};
@@ -175,6 +177,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<ReadersView>()
         .schema_from::<ReaderView>()
         .schema_from::<Protocol>()
+        .schema_from::<DismissalBody>()
+        .schema_from::<OwnApprovalView>()
         .schema_from::<CommentBody>()
         .schema_from::<CommentView>()
         .schema_from::<ActivityView>()

@@ -30,8 +30,8 @@ const MIN_BYTES_TO_COMPRESS: usize = 1024;
 /// The cache key: everything that a rendered view depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct ViewKey {
-    /// The view's entity tag, which covers the cluster, revision, namespace, format and page.
-    pub(crate) etag: Digest,
+    /// A digest of the view's revision, namespace, format and page.
+    pub(crate) inputs: Digest,
     /// The query's fingerprint and the cluster version, on which the next page's cursor depends; `None` if the format
     /// is not paginated.
     pub(crate) cursor_inputs: Option<(String, u16)>,
@@ -61,14 +61,14 @@ impl ViewIndex {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RenderedView {
     pub(crate) status: StatusCode,
-    /// The entity tag, where a protocol derives it from the content.
+    /// The entity tag, which is derived from the content.
     pub(crate) etag: Option<Digest>,
     /// The `Link` header that names the next page.
     pub(crate) link: Option<HeaderValue>,
     pub(crate) body: Bytes,
     pub(crate) is_gzip: bool,
     pub(crate) has_secrets: bool,
-    /// The view's revision when it was read, which may be newer than the revision in the entity tag.
+    /// The view's revision when it was read, which may be newer than the revision in the cache key.
     pub(crate) revision: u64,
 }
 
@@ -127,6 +127,8 @@ impl Weighter<ViewKey, CachedView> for SizeWeighter {
 
 pub struct ViewCache {
     views: Cache<ViewKey, CachedView, SizeWeighter>,
+    /// The entity tags of rendered views. They outlast the views, so that a conditional request rarely renders one.
+    etags: Cache<ViewKey, Digest>,
     /// For each namespace, an applied log index and the revision of its view at that index.
     revisions: Cache<NamespacePath, (u64, u64)>,
     indexes: Cache<NamespacePath, ViewIndex>,
@@ -154,6 +156,7 @@ impl ViewCache {
         let cpus = std::thread::available_parallelism().map_or(1, NonZero::get);
         Self {
             views,
+            etags: Cache::new(items * 4),
             revisions: Cache::new(items),
             indexes: Cache::new(items * 8),
             index_locks: Cache::new(items),
@@ -206,6 +209,10 @@ impl ViewCache {
         self.views.get(key)
     }
 
+    pub(crate) fn known_etag(&self, key: &ViewKey) -> Option<Digest> {
+        self.etags.get(key)
+    }
+
     /// Returns the cached view or renders it. Concurrent misses share one `render`; if that fails or is cancelled, the
     /// next waiter tries.
     pub(crate) async fn get_or_render(
@@ -217,7 +224,12 @@ impl ViewCache {
             let _permit = self.render_permits.acquire().await;
             match render.await {
                 Err(problem) if problem.kind() != Some(ProblemType::NotAcceptable) => Err(problem),
-                rendered => Ok(Arc::new(rendered)),
+                rendered => {
+                    if let Some(etag) = rendered.as_ref().ok().and_then(|view| view.etag) {
+                        self.etags.insert(key.clone(), etag);
+                    }
+                    Ok(Arc::new(rendered))
+                }
             }
         };
         self.views.get_or_insert_async(key, rendering).await
@@ -232,7 +244,7 @@ mod tests {
 
     fn key(number: u32) -> ViewKey {
         ViewKey {
-            etag: Digest::of(&number.to_be_bytes()),
+            inputs: Digest::of(&number.to_be_bytes()),
             cursor_inputs: None,
             sealing_keys_digest: None,
             schemas_fingerprint: Digest::of(b""),

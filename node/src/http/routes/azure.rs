@@ -3,6 +3,7 @@
 
 mod filter;
 mod key_value;
+mod shadowed;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -13,12 +14,14 @@ use confman_api::spring::{child_path, parse_root};
 use confman_api::{cursor, limits, target};
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_formats::dotnet::Remainder;
 use confman_store::{PageBudget, ReadError};
 use http::header::{IF_MATCH, IF_NONE_MATCH, LINK};
 use http::{HeaderValue, Method, Response, StatusCode};
 use serde::Serialize;
 
 use self::key_value::KeyValue;
+use self::shadowed::Rivals;
 use super::adapter::{self, NamePattern, Selection};
 use super::view_index::{current_index, view_revision};
 use crate::auth::access::Namespaces;
@@ -163,8 +166,8 @@ impl PageStart {
 }
 
 /// Builds the link to the page after `last`. Clients append it to their endpoint, so it leaves out `/azure/{root}`.
-fn next_link(query: &str, changed: u64, last: &KeyValue) -> String {
-    let start = format!("{changed} {} {}", last.label.as_deref().unwrap_or(""), last.key);
+fn next_link(query: &str, changed: u64, (label, key): &(String, ConfigKey)) -> String {
+    let start = format!("{changed} {label} {key}");
     let after = format!("after={}", cursor::encode(CURSOR_SCOPE, &start));
     let others = query
         .split('&')
@@ -186,7 +189,7 @@ async fn check_unchanged(app: &App, labels: &Labels, expected: u64, read_at: u64
 
 #[derive(Default)]
 struct Page {
-    selections: Vec<(String, Selection)>,
+    selections: Vec<(String, Selection, Rivals)>,
     has_more: bool,
     has_secrets: bool,
     revision: u64,
@@ -208,7 +211,8 @@ fn read_page(
             let selection = adapter::select_values(gate.view, &namespace, keys, after, &mut budget)?;
             page.has_more = selection.has_more;
             page.has_secrets |= gate.has_secrets(&selection.versions);
-            page.selections.push((label, selection));
+            let rivals = Rivals::load(gate.view, &namespace, &selection.versions, keys)?;
+            page.selections.push((label, selection, rivals));
         }
     }
     Ok(page)
@@ -224,10 +228,13 @@ struct KeyValueList<'l> {
 
 /// Renders `page` as the list for `list_query`, or without one as a single key-value.
 fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets) -> Result<RenderedView, Problem> {
-    let (mut items, has_secrets) = (Vec::new(), page.has_secrets);
-    for (label, selection) in page.selections {
+    let (mut items, mut last_key, has_secrets) = (Vec::new(), None, page.has_secrets);
+    for (label, selection, rivals) in page.selections {
+        let mut remainders = rivals.resolve(secrets)?;
         for version in selection.versions {
-            items.extend(KeyValue::new(decrypt_version(secrets, version)?, &label));
+            last_key = Some((label.clone(), version.key.clone()));
+            let remainder = remainders.remove(&version.key).unwrap_or(Remainder::Whole);
+            items.extend(KeyValue::new(decrypt_version(secrets, version)?, remainder, &label));
         }
     }
     let rendered = match (list_query, items.last()) {
@@ -239,10 +246,10 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets)
             etag: Some(item.etag),
             ..RenderedView::new(reply::to_json(item)?, has_secrets)
         },
-        (Some(query), last) => {
-            let link = last
+        (Some(query), _) => {
+            let link = last_key
                 .filter(|_| page.has_more)
-                .map(|last| next_link(query, changed, last));
+                .map(|last| next_link(query, changed, &last));
             // The tag covers only the selected keys, because clients reload whenever it changes.
             let mut tags: Vec<u8> = items.iter().flat_map(|item| *item.etag.as_bytes()).collect();
             tags.extend(link.iter().flat_map(|_| changed.to_be_bytes()));

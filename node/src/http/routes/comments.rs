@@ -2,16 +2,14 @@
 
 use axum::body::Body;
 use confman_api::comment::{CommentBody, CommentView};
-use confman_api::limits;
 use confman_api::listing::Page;
-use confman_api::problem::{Problem, ProblemType};
-use confman_core::access::Action;
+use confman_api::problem::Problem;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{AddComment, Command};
 use confman_core::state::StateView as _;
 use http::{Response, StatusCode};
 
-use super::publish_requests::{find_for_read, find_for_write, parse_path};
+use super::publish_requests::{begin_write, check_comment_length, find_for_read};
 use super::write;
 use crate::http::App;
 use crate::http::extract::context::RequestContext;
@@ -19,26 +17,13 @@ use crate::http::extract::{body, cursor};
 use crate::http::response::{listing, reply};
 
 pub(crate) async fn add(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let (id, _) = parse_path(ctx)?;
-    let request = find_for_write(app, &id).await?;
-    let incoming = write::begin(app, ctx, body, Action::ReadPublished, &request.namespace).await?;
+    let (request, incoming) = begin_write(app, ctx, body).await?;
     body::expect_json(ctx.headers())?;
     let CommentBody { comment, key } = body::parse_request(&incoming.bytes)?;
-    // The state machine would reject it too, but only after a viewer's megabytes have reached the log.
-    if comment.len() > limits::COMMENT.value {
-        let problem = Problem::new(
-            ProblemType::InvalidBody,
-            format!(
-                "the comment has {} bytes, the limit is {}",
-                comment.len(),
-                limits::COMMENT.value
-            ),
-        );
-        return Err(problem.field("comment").limit(limits::COMMENT.format_value()));
-    }
+    check_comment_length(&comment)?;
     let command = Command::AddComment(AddComment {
         actor: incoming.actor.clone(),
-        request_id: id,
+        request_id: request.id,
         key,
         text: comment,
     });

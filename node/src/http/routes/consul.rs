@@ -298,6 +298,15 @@ impl BlockingQuery {
                 return Ok(());
             }
         }
+        if app
+            .reader
+            .state()
+            .cluster()
+            .is_some_and(|it| it.has_lost_entry(self.index))
+        {
+            // The client has values that a restore took back.
+            return Ok(());
+        }
         let mut listener = Listener::new(
             app.feed.clone(),
             permit,

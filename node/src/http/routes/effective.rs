@@ -18,12 +18,12 @@ use confman_formats::write::dotenv::{self, Dialect};
 use confman_formats::write::{Layout, properties};
 use confman_schema::SchemaSet;
 use confman_store::{PageBudget, ReadError, SnapshotView};
-use http::header::VARY;
+use http::header::{IF_NONE_MATCH, VARY};
 use http::{HeaderValue, Response};
 
 use super::collisions::sort_oldest_first;
 use super::config::value_response;
-use super::view_index::{current_revision, view_revision};
+use super::view_index::{current_index, current_revision, view_revision};
 use crate::auth::access::{self, Namespaces};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::budget::large_work;
@@ -174,18 +174,13 @@ impl ViewFormat {
         })
     }
 
-    /// Returns the text that identifies this format in a view's entity tag.
-    fn etag_component(self, app: &App) -> String {
+    /// Returns the text that identifies this format in a view's cache key.
+    fn cache_key_part(self) -> String {
         let media_type = self.representation.media_type();
-        if self.representation == ViewRepresentation::Dotenv {
-            return format!("{media_type} {} {}", self.dialect, self.is_partial);
-        }
-        if self.masks_secrets {
-            // Schemas outside the view's lineage can mask its keys, and do not raise its revision.
-            let schemas = app.validator().schemas_fingerprint(&app.reader.state().namespaces());
-            return format!("{media_type} masked {schemas}");
-        }
-        media_type.to_owned()
+        format!(
+            "{media_type} {} {} {}",
+            self.dialect, self.is_partial, self.masks_secrets
+        )
     }
 }
 
@@ -205,7 +200,7 @@ async fn read_view(
             (limits::VIEW_KEYS.value, limits::VIEW_BYTES.value)
         }
     };
-    let (after, first_page_revision) = parse_cursor(ctx)?;
+    let (after, first_page_index) = parse_cursor(ctx)?;
     let query = ViewQuery {
         namespace: namespace.clone(),
         format: ViewFormat::from_query(ctx, representation)?,
@@ -213,32 +208,46 @@ async fn read_view(
         budget: PageBudget { items: limit, bytes },
     };
     let state = app.reader.state();
-    // Compute the entity tag before reading the values. A tag older than its values only causes an extra fetch; a newer
-    // one would hide a change.
+    // Read the revision before the values. A key older than its values is only used for a moment; a newer one would hide
+    // a change.
     let key = ViewKey {
         cursor_inputs: (representation == ViewRepresentation::Json)
             .then(|| (cursor::query_fingerprint(ctx), state.cluster_version())),
         accepts_gzip: confman_console::accepts_gzip(ctx.headers()),
-        ..app.view_key(view_etag(app, &query)?)
+        ..app.view_key(view_inputs(app, &query)?)
     };
-    let is_not_modified = negotiate::is_not_modified(ctx.headers(), &key.etag);
-    // Only a first page can return 304 this early; a later page must first be checked against the first page's
-    // revision.
-    if first_page_revision.is_none() && is_not_modified {
-        return Ok(with_view_headers(reply::not_modified(), &key, read_point));
+    let is_current = |etag: &Digest| negotiate::is_not_modified(ctx.headers(), etag);
+    // Only a first page can return 304 this early; a later page must first be checked against the first page.
+    if first_page_index.is_none()
+        && ctx.headers().contains_key(IF_NONE_MATCH)
+        && let Some(etag) = app.views.known_etag(&key).filter(is_current)
+    {
+        return Ok(with_view_headers(reply::not_modified(), &key, &etag, read_point));
     }
     let rendered = app
         .cached_view(ctx, &key, load_and_render(app, ctx, query, key.accepts_gzip))
         .await?;
-    if first_page_revision.is_some_and(|first| first != rendered.revision) {
+    if let Some(first) = first_page_index
+        && has_changed_since(app, namespace, first).await?
+    {
         let detail = "the view has changed since its first page; start again without a cursor";
         return Err(Problem::new(ProblemType::Conflict, detail).field("cursor"));
     }
-    if is_not_modified {
-        return Ok(with_view_headers(reply::not_modified(), &key, read_point));
-    }
-    let content_type = HeaderValue::from_static(representation.media_type());
-    Ok(with_view_headers(rendered.to_response(content_type), &key, read_point))
+    let etag = rendered.etag.ok_or_else(corrupt_value_problem)?;
+    let response = if is_current(&etag) {
+        reply::not_modified()
+    } else {
+        rendered.to_response(HeaderValue::from_static(representation.media_type()))
+    };
+    Ok(with_view_headers(response, &key, &etag, read_point))
+}
+
+/// Returns whether the view is another one than at log `index`: it has changed since, this node has not got that far, or
+/// a restore lost that entry.
+async fn has_changed_since(app: &App, namespace: &NamespacePath, index: u64) -> Result<bool, Problem> {
+    let is_lost = app.reader.state().cluster().is_some_and(|it| it.has_lost_entry(index));
+    let is_ahead = index > app.validator().applied_position().index;
+    Ok(is_lost || is_ahead || current_index(app, namespace).await?.changed > index)
 }
 
 /// Identifies a page of a view, or the whole view.
@@ -258,6 +267,11 @@ async fn load_and_render(
 ) -> Result<RenderedView, Problem> {
     let (view_format, limit) = (query.format, query.budget.items);
     let schemas = app.deprecation_schemas(&query.namespace).await;
+    // Only a paged view needs its change index, but that must be read before the values.
+    let changed = match view_format.representation {
+        ViewRepresentation::Json => current_index(app, &query.namespace).await?.changed,
+        ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => 0,
+    };
     let loaded = app.read_values(move |gate| {
         let (versions, next) = read_versions(gate.view, &query)?;
         let versions: Vec<_> = versions.into_iter().map(|version| gate.mask(version)).collect();
@@ -265,13 +279,15 @@ async fn load_and_render(
     });
     let (versions, next, revision) = loaded.await?;
     let has_secrets = !view_format.masks_secrets && versions.iter().any(Version::is_secret);
-    let suffix = cursor::index_suffix(app.reader.state(), revision);
+    let suffix = cursor::index_suffix(app.reader.state(), changed);
     let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));
     if next_cursor.is_some() && view_format.representation != ViewRepresentation::Json {
         return Err(view_too_large("JSON is paginated").field("Accept"));
     }
     let secrets = app.validator().secrets().clone();
     let rendered = run_blocking(move || {
+        // A tag must not let anyone test guesses of a secret, so a view with secrets is tagged by its masked form.
+        let masked = has_secrets.then(|| masked_tag_input(&versions, &schemas, next_cursor.as_deref(), view_format));
         let versions = if view_format.masks_secrets {
             versions
         } else {
@@ -282,7 +298,11 @@ async fn load_and_render(
         let body = large_work::run(bytes, || {
             render_view(&versions, &schemas, limit, next_cursor, view_format)
         })?;
+        let content = Digest::of(masked.as_ref().map_or(body.as_slice(), String::as_bytes));
         let rendered = RenderedView {
+            etag: Some(Digest::of(
+                format!("{} {content}", view_format.cache_key_part()).as_bytes(),
+            )),
             revision,
             ..RenderedView::new(body, has_secrets)
         };
@@ -291,8 +311,28 @@ async fn load_and_render(
     rendered.await?
 }
 
-/// Parses the cursor into the key to resume after and the first page's revision. Cursors from release 0.1 have no
-/// revision.
+/// Identifies a response that has secrets, by their versions instead of their values.
+fn masked_tag_input(
+    versions: &[Version],
+    schemas: &SchemaSet,
+    next_cursor: Option<&str>,
+    format: ViewFormat,
+) -> String {
+    let has_metadata = matches!(
+        format.representation,
+        ViewRepresentation::Json | ViewRepresentation::Yaml
+    );
+    let items = versions.iter().map(|version| {
+        let (key, digest) = (&version.key, version.digest.filter(|_| !version.is_secret()));
+        let origin = (has_metadata || digest.is_none()).then_some((&version.namespace, version.position.index));
+        let advice = has_metadata.then(|| schemas.key_rules(key.as_str()).deprecated);
+        serde_json::json!([key, digest, origin, advice]).to_string()
+    });
+    items.chain(next_cursor.map(str::to_owned)).collect()
+}
+
+/// Parses the cursor into the key to resume after and the first page's change index. Cursors from release 0.1 have no
+/// index.
 fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>), Problem> {
     let Some(text) = cursor::decode(ctx)? else {
         return Ok((None, None));
@@ -302,22 +342,24 @@ fn parse_cursor(ctx: &RequestContext) -> Result<(Option<ConfigKey>, Option<u64>)
     Ok((Some(key), revision))
 }
 
-/// Computes an entity tag that changes whenever the response may have changed.
-fn view_etag(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
+/// Computes a digest that changes whenever the response may have changed.
+fn view_inputs(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
     let (namespace, limit) = (&query.namespace, query.budget.items);
-    let state = app.reader.state();
-    let revision = current_revision(app, namespace)?;
-    let cluster = state.cluster().map(|cluster| cluster.cluster_id.to_string());
-    let (cluster, format_tag) = (cluster.unwrap_or_default(), query.format.etag_component(app));
+    let (revision, format) = (current_revision(app, namespace)?, query.format.cache_key_part());
     let after = query.after.as_ref().map_or("", ConfigKey::as_str);
-    let text = format!("{cluster} {revision} {namespace} {format_tag} {limit} {after}");
+    let text = format!("{revision} {namespace} {format} {limit} {after}");
     Ok(Digest::of(text.as_bytes()))
 }
 
-fn with_view_headers(mut response: Response<Body>, key: &ViewKey, read_point: ReadPoint) -> Response<Body> {
+fn with_view_headers(
+    mut response: Response<Body>,
+    key: &ViewKey,
+    etag: &Digest,
+    read_point: ReadPoint,
+) -> Response<Body> {
     // A strong entity tag must identify one encoding, so clients that accept gzip get a weak tag. `If-None-Match`
     // matches both kinds.
-    let tag = negotiate::format_etag(&key.etag);
+    let tag = negotiate::format_etag(etag);
     reply::set_etag(&mut response, if key.accepts_gzip { format!("W/{tag}") } else { tag });
     response
         .headers_mut()

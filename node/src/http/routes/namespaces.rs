@@ -2,6 +2,7 @@
 //! publish request.
 
 mod subresource;
+pub(super) mod warnings;
 
 use axum::body::Body;
 use confman_api::listing::Page;
@@ -10,8 +11,10 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
 use confman_api::target;
 use confman_core::access::Action;
+use confman_core::cluster::ClusterRecord;
+use confman_core::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::{NamespaceSettings, SchemaReference};
+use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaReference};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
 use confman_core::schema_text::load_referenced;
@@ -61,12 +64,22 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let items: Vec<_> = page
         .into_iter()
         .filter_map(|path| namespaces.get(path))
-        .map(|namespace| {
-            NamespaceView::with_effective_settings(namespace, &lineage(&namespaces, &namespace.path), now())
-        })
-        .map(|view| view.with_cluster_defaults(cluster.as_deref()))
+        .map(|namespace| namespace_view(&namespaces, namespace, cluster.as_deref()))
         .collect();
     listing::respond(ctx.headers(), read_point, Page::new(items, limit, next)).await
+}
+
+fn namespace_view(
+    namespaces: &Namespaces,
+    namespace: &ConfigNamespace,
+    cluster: Option<&ClusterRecord>,
+) -> NamespaceView {
+    let lineage = lineage(namespaces, &namespace.path);
+    let mut view = NamespaceView::with_effective_settings(namespace, &lineage, now()).with_cluster_defaults(cluster);
+    if let Some((effective, cluster)) = view.effective.as_mut().zip(cluster) {
+        effective.warnings = warnings::unmeetable_rules(&lineage, cluster);
+    }
+    view
 }
 
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
@@ -91,7 +104,7 @@ pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Govern, &path).await?;
     let result = propose_put_namespace(app, incoming, &path, settings, Some(0)).await?;
     let location = HeaderValue::try_from(format!("{PREFIX}{path}"));
-    let mut response = respond_to_write(app, result, StatusCode::CREATED).await?;
+    let mut response = respond_to_write(app, ctx, &path, result, StatusCode::CREATED).await?;
     if let Ok(location) = location {
         response.headers_mut().insert(LOCATION, location);
     }
@@ -129,7 +142,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         return subresource::dry_run_schema(app, &path, &settings).await;
     }
     let result = propose_put_namespace(app, incoming, &path, settings, expected).await?;
-    respond_to_write(app, result, StatusCode::OK).await
+    respond_to_write(app, ctx, &path, result, StatusCode::OK).await
 }
 
 /// Reports a referenced schema that the caller may not read as missing, as the state machine does for a real write.
@@ -170,6 +183,11 @@ async fn propose_put_namespace(
     settings: NamespaceSettings,
     expected_revision: Option<u64>,
 ) -> Result<AcceptedWrite, Problem> {
+    let settings = if app.reader.state().cluster_version() < COMPOSABLE_SETTINGS_VERSION {
+        settings.with_explicit_defaults()
+    } else {
+        settings
+    };
     let command = Command::PutNamespace(PutNamespace {
         actor: incoming.actor.clone(),
         path: path.clone(),
@@ -180,26 +198,26 @@ async fn propose_put_namespace(
 }
 
 /// Responds with `status` and the new revision, or with 202 if the change awaits approval.
-async fn respond_to_write(app: &App, result: AcceptedWrite, status: StatusCode) -> Result<Response<Body>, Problem> {
-    let Outcome::NamespaceDeclared { path, revision } = result.outcome else {
-        return write::pending_response(result);
-    };
+async fn respond_to_write(
+    app: &App,
+    ctx: &RequestContext,
+    path: &NamespacePath,
+    result: AcceptedWrite,
+    status: StatusCode,
+) -> Result<Response<Body>, Problem> {
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
-    let (validator, namespace_path) = (app.validator().clone(), path.clone());
-    let warnings = app.read_blocking(move |view| {
-        let namespace = view.namespace(&namespace_path)?;
-        let schema = namespace
-            .as_ref()
-            .and_then(|stored| stored.settings.governance.schema.as_ref());
-        Ok(validator
-            .plain_secret_warnings(view, &namespace_path, schema)
-            .unwrap_or_default())
-    });
+    let (validator, caller) = (app.validator().clone(), ctx.authenticated()?.clone());
+    let (written, index) = (path.clone(), result.index);
+    let warnings = app.read_blocking(move |view| warnings::after_write(view, &validator, &caller, &written, index));
+    let warnings = warnings.await?;
+    let Outcome::NamespaceDeclared { path, revision } = result.outcome else {
+        return write::pending_response_with(result, warnings);
+    };
     let view = NamespaceWrittenView {
         path,
         revision,
-        warnings: warnings.await?,
+        warnings,
     };
     let mut response = write::json_response(status, &view, result.index)?;
     schemas::set_revision_etag(&mut response, revision);
@@ -223,7 +241,7 @@ pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     });
     let result = write::propose(app, incoming, command).await?;
     let Outcome::NamespaceDeleted { .. } = result.outcome else {
-        return Err(reply::unexpected_outcome(&result.outcome));
+        return write::pending_response(result);
     };
     Ok(write::empty_response(result.index))
 }

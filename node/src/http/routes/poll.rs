@@ -1,6 +1,7 @@
 //! Long polling: delays a read with `wait` and `index` until its target changes. The router calls this before the
 //! handler.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -11,6 +12,7 @@ use confman_api::reading::Consistency;
 use confman_api::routes::{Route, RouteId};
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
+use confman_core::namespace::{ConfigNamespace, SchemaBinding, iter_lineage, schema_lineage};
 use confman_store::AuditPosition;
 use http::{Response, Uri};
 use tokio::time::{Instant, timeout_at};
@@ -18,9 +20,9 @@ use tokio::time::{Instant, timeout_at};
 use super::config::{self, PollTarget};
 use super::consul::BlockingQuery;
 use super::effective;
-use super::view_index::current_revision;
+use super::view_index::current_index;
 use super::watch::{acquire_permit, resolve_start};
-use crate::auth::access::is_allowed;
+use crate::auth::access::{is_allowed, lineage};
 pub use crate::compat::http_routes_poll::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, read_problem, reject_parameters};
@@ -128,8 +130,8 @@ async fn wait_after_index(
     }
 }
 
-/// Waits until the effective view may have changed since `after`. Only changes in the namespaces that make up the view
-/// end the wait, so a reader learns nothing about other namespaces.
+/// Waits until the effective view has changed since `after`, or a schema of the view changes, which may deprecate or mask
+/// keys. Nothing else ends the wait, so a reader learns nothing about other namespaces.
 async fn wait_for_view_change(
     app: &App,
     ctx: &RequestContext,
@@ -145,12 +147,19 @@ async fn wait_for_view_change(
         return Ok(None);
     };
     let mut listener = Listener::new(app.feed.clone(), permit, &namespace);
+    let first_lineage = lineage(&app.reader.state().namespaces(), &namespace);
+    let may_have_new_schema =
+        |it: &ConfigNamespace| it.settings.governance.schema.is_some() && it.revision > position.index;
+    if schema_lineage(iter_lineage(&first_lineage)).any(may_have_new_schema) {
+        return Ok(None);
+    }
     loop {
-        // Read the applied index before the revision, so that a 304 never claims entries that the revision does not
-        // cover.
+        // Read the applied index first, so that a 304 never claims entries that the change index does not cover.
         let applied = app.reader.state().applied_position().map_or(0, |applied| applied.index);
-        let revision = current_revision(app, &namespace)?;
-        if revision > position.index || effective::target_namespace(app, ctx)?.as_ref() != Some(&namespace) {
+        if current_index(app, &namespace).await?.changed > position.index
+            || effective::target_namespace(app, ctx)?.as_ref() != Some(&namespace)
+            || !schemas(&first_lineage).eq(schemas(&lineage(&app.reader.state().namespaces(), &namespace)))
+        {
             return Ok(None);
         }
         if timeout_at(deadline, listener.changed()).await != Ok(true) {
@@ -158,6 +167,10 @@ async fn wait_for_view_change(
             return unchanged_response(app, applied.max(position.index)).await.map(Some);
         }
     }
+}
+
+fn schemas(lineage: &[Arc<ConfigNamespace>]) -> impl Iterator<Item = &Option<SchemaBinding>> {
+    schema_lineage(iter_lineage(lineage)).map(|owner| &owner.settings.governance.schema)
 }
 
 /// Runs `resolve`. If it finds nothing, catches up with the leader and retries, in case the caller's role was only just

@@ -14,19 +14,20 @@ use confman_api::approval_status::PullRequestsView;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestView;
 use confman_api::reading::Consistency;
-use confman_api::target;
+use confman_api::{limits, target};
 use confman_core::access::Action;
 use confman_core::cluster::ClusterRecord;
 use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::namespace::{effective_workflow, iter_lineage};
-use confman_core::publish_request::{PublishRequest, RequestState};
-use confman_core::reviewers::current_evidence;
+use confman_core::publish_request::{GovernanceChange, PublishRequest, RequestState};
+use confman_core::reviewers::{assess_approval, current_evidence};
 use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
 use http::Response;
 
-use crate::auth::access::{Namespaces, is_allowed, lineage};
+use super::write::{self, IncomingWrite};
+use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext, not_found, storage_problem};
@@ -43,6 +44,22 @@ pub(super) fn parse_path(ctx: &RequestContext) -> Result<(RequestId, &str), Prob
     Ok((target::parse_request_id(id)?, action))
 }
 
+/// Begins a write to the request in the path, which the caller must be able to read. The state machine authorizes the
+/// write itself: a requester needs no other role to withdraw.
+pub(super) async fn begin_write(
+    app: &App,
+    ctx: &RequestContext,
+    body: Body,
+) -> Result<(PublishRequest, IncomingWrite), Problem> {
+    let (request, caller) = (find_for_write(app, &parse_path(ctx)?.0).await?, ctx.authenticated()?);
+    let check = |_: &Namespaces| {
+        let is_readable = app.reader.state().read(|view| may_read_request(view, caller, &request));
+        is_readable.then_some(()).ok_or_else(not_found)
+    };
+    let incoming = write::begin_if(app, ctx, body, check).await?;
+    Ok((request, incoming))
+}
+
 /// Loads a request. If it is not found, catches up with the leader and retries, in case it was just opened through
 /// another node.
 pub(super) async fn find_for_write(app: &App, id: &RequestId) -> Result<PublishRequest, Problem> {
@@ -55,20 +72,29 @@ pub(super) async fn find_for_write(app: &App, id: &RequestId) -> Result<PublishR
     request.ok_or_else(not_found)
 }
 
+/// The state machine would reject a long comment too, but only after a viewer's megabytes have reached the log.
+pub(super) fn check_comment_length(comment: &str) -> Result<(), Problem> {
+    let (bytes, limit) = (comment.len(), limits::COMMENT.value);
+    if bytes <= limit {
+        return Ok(());
+    }
+    let detail = format!("the comment has {bytes} bytes, the limit is {limit}");
+    let problem = Problem::new(ProblemType::InvalidBody, detail);
+    Err(problem.field("comment").limit(limits::COMMENT.format_value()))
+}
+
 /// Loads the request in the path at the requested consistency, if the caller may read it.
 pub(super) async fn find_for_read(app: &App, ctx: &RequestContext) -> Result<(PublishRequest, ReadPoint), Problem> {
     let (id, _) = parse_path(ctx)?;
     let (state, actor) = (app.reader.state(), ctx.authenticated()?);
-    let may_read = |namespaces: &Namespaces, request: &PublishRequest| {
-        is_allowed(namespaces, actor, Action::ReadPublished, &request.namespace)
-    };
-    let is_visible = |namespaces: &Namespaces| {
+    let may_read = |request: &PublishRequest| state.read(|view| may_read_request(view, actor, request));
+    let is_visible = |_: &Namespaces| {
         let request = state.get_request(&id).ok().flatten();
-        request.is_some_and(|request| may_read(namespaces, &request))
+        request.is_some_and(|request| may_read(&request))
     };
     let read_point = app.wait_for_consistency(ctx, is_visible).await?;
     let request = state.get_request(&id).map_err(|error| storage_problem(&error))?;
-    let request = request.filter(|request| may_read(&state.namespaces(), request));
+    let request = request.filter(may_read);
     Ok((request.ok_or_else(not_found)?, read_point))
 }
 
@@ -119,14 +145,18 @@ pub(super) async fn view_with_review(
                 return Ok((review, Vec::new(), request));
             }
             let mut current = PublishRequest::clone(&request);
-            let effect = request.compute_effect(view, &lineage(view.namespaces(), &request.namespace))?;
-            let cluster = view
-                .cluster()?
-                .filter(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);
-            if let Some((effect, cluster)) = effect.as_ref().zip(cluster) {
-                current.raise_requirements(effect, &cluster);
+            let (lineage, cluster) = (lineage(view.namespaces(), &request.namespace), view.cluster()?);
+            let effect = request.compute_effect(view, &lineage)?;
+            let with_views = cluster.as_ref().filter(|it| it.version >= EFFECTIVE_VIEWS_VERSION);
+            if let Some((effect, cluster)) = effect.as_ref().zip(with_views) {
+                current.raise_requirements(effect, cluster);
             }
             let mut review = review::review_view(gate, &current, effect.as_ref(), &may_read)?;
+            if let Some((caller, cluster)) = caller.as_ref().zip(cluster) {
+                let mut own = assess_approval(&current, &lineage, &cluster.identity, &caller.login);
+                own.would_count &= review.outdated.is_none();
+                review.own_approval = Some(own.into());
+            }
             if caller.is_some() && review.outdated.is_some() {
                 review.conflicts = conflicts::find(gate, &request, &review.outdated_keys)?;
             }
@@ -153,7 +183,15 @@ pub(super) async fn view_with_review(
     let lacks_result = request.state == RequestState::PendingReview
         && request.spec().is_some()
         && (!uses_pull_requests || request.pull_request_check.is_none() || cluster.as_deref().is_some_and(is_outdated));
+    let open_change = request.settings_change().filter(|_| !request.state.is_final());
+    let settings = open_change
+        .zip(lineage.first())
+        .map(|(change, own)| change.applied_to(&own.settings).into_owned());
     let mut view = request_view(request)?;
+    if let (Some(GovernanceChange::Settings(change)), Some(settings)) = (&mut view.governance, settings) {
+        // Other settings may have changed since the request was made.
+        change.settings = settings;
+    }
     if lacks_result {
         view.pull_requests = uses_pull_requests.then_some(PullRequestsView::CHECKING);
     }

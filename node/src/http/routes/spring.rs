@@ -48,6 +48,8 @@ struct SourceKey {
 struct SourceContents {
     sources: Vec<(SourceNamespace, Vec<SourceKey>)>,
     revision: u64,
+    /// The log index of the last change to their values, which clients see as `version`.
+    changed: u64,
     has_secrets: bool,
 }
 
@@ -186,6 +188,7 @@ fn read_sources(gate: &Gate<'_, '_>, sources: Vec<SourceNamespace>) -> Result<Op
     let mut contents = SourceContents {
         sources: Vec::new(),
         revision: 0,
+        changed: 0,
         has_secrets: false,
     };
     for source in sources {
@@ -206,6 +209,7 @@ fn read_sources(gate: &Gate<'_, '_>, sources: Vec<SourceNamespace>) -> Result<Op
         });
         let keys = keys.collect::<Result<_, ReadError>>()?;
         contents.revision = contents.revision.max(view_revision(view, &source.namespace)?);
+        contents.changed = contents.changed.max(view.content_revision(&source.namespace)?);
         contents.sources.push((source, keys));
     }
     Ok(Some(contents))
@@ -265,7 +269,7 @@ fn render(
             name: target.name,
             profiles: target.profiles,
             label: target.label,
-            version: contents.revision.to_string(),
+            version: contents.changed.to_string(),
         })?,
     };
     Ok(RenderedView {

@@ -73,7 +73,21 @@ pub async fn begin(
     action: Action,
     namespace: &NamespacePath,
 ) -> Result<IncomingWrite, Problem> {
-    let replay = check_access(app, ctx, action, namespace).await?;
+    let caller = ctx.authenticated()?;
+    begin_if(app, ctx, body, |namespaces| {
+        authorize(namespaces, caller, action, namespace)
+    })
+    .await
+}
+
+/// Like [`begin`], with `check` in place of a role in one namespace.
+pub(super) async fn begin_if(
+    app: &App,
+    ctx: &RequestContext,
+    body: Body,
+    check: impl Fn(&Namespaces) -> Result<(), Problem>,
+) -> Result<IncomingWrite, Problem> {
+    let replay = check_access(app, ctx, check).await?;
     accept_body(ctx, body::read(ctx, body).await?, replay)
 }
 
@@ -85,7 +99,9 @@ pub(super) async fn begin_with_bytes(
     action: Action,
     namespace: &NamespacePath,
 ) -> Result<IncomingWrite, Problem> {
-    accept_body(ctx, bytes, check_access(app, ctx, action, namespace).await?)
+    let caller = ctx.authenticated()?;
+    let check = |namespaces: &Namespaces| authorize(namespaces, caller, action, namespace);
+    accept_body(ctx, bytes, check_access(app, ctx, check).await?)
 }
 
 /// A possible retry of an accepted write by a caller who is no longer authorized, perhaps because that write removed
@@ -101,11 +117,10 @@ struct PossibleRetry {
 async fn check_access(
     app: &App,
     ctx: &RequestContext,
-    action: Action,
-    namespace: &NamespacePath,
+    check: impl Fn(&Namespaces) -> Result<(), Problem>,
 ) -> Result<Option<PossibleRetry>, Problem> {
     let caller = ctx.authenticated()?;
-    let check = || authorize(&app.reader.state().namespaces(), caller, action, namespace);
+    let check = || check(&app.reader.state().namespaces());
     if check().is_err() {
         // The role may have been granted by an entry that this node has not applied yet.
         app.read_barrier().await?;
@@ -219,12 +234,17 @@ pub async fn propose(app: &App, incoming: IncomingWrite, command: Command) -> Re
 
 /// Builds the 202 response for a governance change that awaits approval.
 pub fn pending_response(result: AcceptedWrite) -> Result<Response<Body>, Problem> {
+    pending_response_with(result, Vec::new())
+}
+
+pub(super) fn pending_response_with(result: AcceptedWrite, warnings: Vec<Warning>) -> Result<Response<Body>, Problem> {
     let Outcome::GovernancePending { path, request_id } = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
     };
     let view = PendingView {
         namespace: path,
         request_id,
+        warnings,
     };
     json_response(StatusCode::ACCEPTED, &view, result.index)
 }

@@ -6,6 +6,7 @@ use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriti
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::SOAK_LABEL;
 use confman_core::publish_request::PublishRequest;
+use confman_core::setting_name::Naming;
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::OverrideImpact;
@@ -150,10 +151,9 @@ impl Validator {
     ) -> Result<Vec<Warning>, ReadError> {
         let mut warnings = mixed_list_warnings(state, edit, effect, may_read)?;
         warnings.extend(edit.new_values().filter_map(|(key, value)| {
-            invalid_reference_warning(
-                key,
-                &self.secrets.decrypt_or_original(effect.own_view().path(), key, value),
-            )
+            let plain = self.secrets.decrypt_or_original(effect.own_view().path(), key, value);
+            invalid_reference_warning(key, &plain)
+                .or_else(|| inherited_reference_warning(key, &plain, effect, may_read))
         }));
         Ok(warnings)
     }
@@ -165,7 +165,7 @@ impl Validator {
         key: &ConfigKey,
         value: Option<&ConfigValue>,
     ) -> Result<bool, ReadError> {
-        let is_suspect = |value: &ConfigValue| value.is_encrypted() || invalid_reference_warning(key, value).is_some();
+        let is_suspect = |value: &ConfigValue| value.is_encrypted() || key_vault_reference(value).is_some();
         if written_list(key, value).is_some() || value.is_some_and(is_suspect) {
             return Ok(true);
         }
@@ -181,8 +181,8 @@ impl Validator {
         })
     }
 
-    /// Warns about keys that spell the same Spring property as an ancestor's final key. Setting the identical key is
-    /// rejected elsewhere, but a different spelling is accepted, because only Spring treats it as the same key.
+    /// Warns about keys that spell the same setting as an ancestor's final key. Setting the identical key is
+    /// rejected elsewhere, but a different spelling is accepted, because only some clients treat it as the same key.
     fn final_key_warnings(
         &self,
         state: &SnapshotView<'_>,
@@ -194,9 +194,9 @@ impl Validator {
             let locks = self.load_final_locks(state, ancestor, state.final_keys(ancestor)?.iter())?;
             for (key, value) in edit.new_values().filter(|_| !locks.is_empty()) {
                 let plain = self.secrets.decrypt_or_original(namespace, key, value);
-                if large_work::run_on([value], || locks.locks_more_than(&FinalLocks::default(), key, &plain)) {
-                    warnings.push(overridden_by_final_warning(key, ancestor));
-                }
+                let find = || locks.naming_that_locks_more(&FinalLocks::default(), key, &plain);
+                let naming = large_work::run_on([value], find);
+                warnings.extend(naming.map(|naming| overridden_by_final_warning(key, ancestor, naming)));
             }
         }
         Ok(warnings)
@@ -248,19 +248,45 @@ fn secret_in_descendant_warnings<'k>(
         .collect()
 }
 
-fn invalid_reference_warning(key: &ConfigKey, value: &ConfigValue) -> Option<Warning> {
+/// Returns whether `value` is a valid `keyvault://` reference, or `None` if it is not meant as one.
+fn key_vault_reference(value: &ConfigValue) -> Option<Result<(), String>> {
     let is_text = [ValueType::String, ValueType::SecretRef].contains(&value.value_type());
     let text = std::str::from_utf8(is_text.then(|| value.canonical_bytes())?).ok()?;
-    let message = format!(
-        "Azure clients cannot resolve this reference: {}",
-        secret_uri(text)?.err()?
-    );
+    Some(secret_uri(text)?.map(drop).map_err(|error| error.to_string()))
+}
+
+fn invalid_reference_warning(key: &ConfigKey, value: &ConfigValue) -> Option<Warning> {
+    let cause = key_vault_reference(value)?.err()?;
+    let message = format!("Azure clients cannot resolve this reference: {cause}");
     Some(Warning::new(Warning::INVALID_REFERENCE, key, message))
 }
 
-fn overridden_by_final_warning(key: &ConfigKey, ancestor: &NamespacePath) -> Warning {
-    let message =
-        format!("a final key of {ancestor} sets the same Spring property, so Spring Cloud Config omits this value");
+/// Warns about a Key Vault reference that descendants inherit. The .NET provider resolves every reference that it loads,
+/// and fails the whole load if it cannot.
+fn inherited_reference_warning(
+    key: &ConfigKey,
+    value: &ConfigValue,
+    effect: &Effect,
+    may_read: MayRead<'_>,
+) -> Option<Warning> {
+    key_vault_reference(value)?.ok()?;
+    let inherits = |view: &&ViewEffect| view.key(key).is_some_and(KeyEffect::changes_value);
+    let mut heirs = effect.descendants().iter().filter(inherits).peekable();
+    heirs.peek()?;
+    let message = format!(
+        "{} will inherit this Key Vault reference; a .NET application there fails to load any setting unless it has \
+         access to the vault. Set it only in the namespaces that need it",
+        summarise_names(heirs.map(|view| display_name(view, effect, may_read)))
+    );
+    Some(Warning::new(Warning::INHERITED_REFERENCE, key, message))
+}
+
+fn overridden_by_final_warning(key: &ConfigKey, ancestor: &NamespacePath, naming: Naming) -> Warning {
+    let (setting, protocol) = match naming {
+        Naming::Spring => ("Spring property", "Spring Cloud Config"),
+        Naming::DotNet => (".NET setting", "the Azure App Configuration protocol"),
+    };
+    let message = format!("a final key of {ancestor} sets the same {setting}, so {protocol} omits this value");
     Warning::new(Warning::OVERRIDDEN_BY_FINAL, key, message)
 }
 

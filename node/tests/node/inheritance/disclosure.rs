@@ -8,10 +8,9 @@ use super::tree::{Tree, assert_rejected, encrypted, merged, reviewed, users, war
 async fn recreated_namespace_hides_previously_inherited_events() {
     let tree = Tree::new(json!({}), json!({})).await;
     tree.write(&tree.parent, "k", json!("canary")).await.assert_status(200);
-    let deleted = tree.user("ada").delete(&format!("/namespaces{}", tree.child)).await;
-    deleted.assert_status(204);
+    tree.delete_namespace(&tree.child).await;
     let isolated = json!({"inherit": false, "roles": {"viewer": users(&["kim"])}});
-    tree.create(&tree.child, isolated).await.assert_status(200);
+    tree.approve_if_pending(tree.create(&tree.child, isolated).await).await;
     let audit = tree.user("kim").get(&format!("/audit{}?values=true", tree.child)).await;
     let resources = audit.item_fields("resource");
     assert!(resources.iter().all(|it| it["namespace"] == tree.child));

@@ -31,6 +31,7 @@ const REQUIRED_CASES: &[&str] = &[
     "clearing final changes a protected reviewed view",
     "inherit on changes a protected reviewed view",
     "inherit off changes a protected reviewed view",
+    "namespace deletion changes a view",
     "direct write changes a view",
     "instant rollback changes a view",
     "direct write changes an unprotected reviewed view",

@@ -90,13 +90,14 @@ async fn child_created_during_review_raises_required_approvals() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn held_request_is_superseded_when_child_raises_approvals() {
+async fn held_request_needs_more_approval_when_child_raises_approvals() {
     let tree = Tree::new(frozen(), json!({})).await;
     let body = changes(json!({"port": 80}));
     let request = tree.submit_and_approve(&tree.parent, body).await;
     tree.govern(&tree.child, reviewed(2)).await;
     tree.govern(&tree.parent, unfrozen()).await;
-    assert_eq!(tree.wait_finished(&request).await["state"], "Superseded");
+    tree.wait_in_review(&request).await;
+    assert_eq!(tree.approve_by(&request, &["pam"]).await["state"], "Published");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -176,8 +176,7 @@ async fn override_of_required_key_can_be_deleted() {
     tree.publish(&tree.child, json!({"api-version": "v2"})).await;
     tree.publish(&tree.child, json!({"api-version": null})).await;
     assert_eq!(tree.effective(&tree.child, "api-version").await, "v1");
-    let deleted = tree.user("ada").delete(&format!("/namespaces{}", tree.child)).await;
-    deleted.assert_status(204);
+    tree.delete_namespace(&tree.child).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -97,6 +97,11 @@ impl Tree {
         self.approve_if_pending(self.update(path, fields).await).await;
     }
 
+    pub(crate) async fn delete_namespace(&self, path: &str) {
+        let response = self.user("ada").delete(&format!("/namespaces{path}")).await;
+        self.approve_if_pending(response).await;
+    }
+
     /// Requests a change to the child's `inherit` flag and returns the pending request.
     pub(crate) async fn request_inherit(&self, inherit: bool) -> Value {
         let response = self.update(&self.child, json!({"inherit": inherit})).await;
@@ -211,6 +216,14 @@ impl Tree {
     /// Undoes the request as Eve, its requester, without further approval.
     pub(crate) async fn undo(&self, request: &Value) -> HttpResponse {
         self.decide("eve", request, "undo").await
+    }
+
+    pub(crate) async fn wait_in_review(&self, request: &Value) {
+        eventually("the request returns to review", async || {
+            let found = self.read(request).await;
+            (found["state"] == "PendingReview").then_some(()).ok_or(found)
+        })
+        .await;
     }
 
     pub(crate) async fn wait_finished(&self, request: &Value) -> Value {

@@ -188,7 +188,7 @@ pub(super) async fn protect_after_upgrade(recording: &Recording, cluster: &Clust
     let written = api.put("/config/env/replicas", json!(5)).await;
     assert_eq!(written.json()["warnings"][0]["code"], "UnprotectedDescendant");
 
-    let workflow = json!({"workflow": {"protectInherited": true}});
+    let workflow = json!({"workflow": {"requireApproval": true, "protectInherited": true}});
     let protected = team.ada.put("/namespaces/env/prod:workflow", workflow).await;
     protected.assert_status(200);
     api.put("/config/env/replicas", json!(6)).await.assert_status(409);

@@ -4,6 +4,7 @@ use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, Timestamp};
 use confman_core::value::{ConfigValue, ValueType};
+use confman_formats::dotnet::Remainder;
 use confman_formats::key_vault::secret_uri;
 use confman_formats::write::to_flat_text;
 use serde::Serialize;
@@ -14,8 +15,8 @@ const KEY_VAULT_REFERENCE: &str = "application/vnd.microsoft.appconfig.keyvaultr
 #[derive(Serialize)]
 pub(super) struct KeyValue {
     pub(super) etag: Digest,
-    pub(super) key: ConfigKey,
-    pub(super) label: Option<String>,
+    key: ConfigKey,
+    label: Option<String>,
     content_type: Option<&'static str>,
     value: String,
     tags: Map<String, Value>,
@@ -24,10 +25,18 @@ pub(super) struct KeyValue {
 }
 
 impl KeyValue {
-    /// Converts a decrypted version. Returns `None` for a tombstone.
-    pub(super) fn new(version: Version, label: &str) -> Option<Self> {
-        let (content_type, value) = encode(version.value.as_ref()?);
-        let identity = format!("{} {} {label} {}", version.position.index, version.digest?, version.key);
+    /// Converts the `remainder` of a decrypted version. Returns `None` if there is none.
+    pub(super) fn new(version: Version, remainder: Remainder, label: &str) -> Option<Self> {
+        let mut identity = format!("{} {} {label} {}", version.position.index, version.digest?, version.key);
+        let (content_type, value) = match remainder {
+            Remainder::Whole => encode(version.value.as_ref()?),
+            Remainder::Part(part) => {
+                // Together with the keyed digest above, this lets nobody test guesses of a secret.
+                identity += &part.digest().to_string();
+                encode(&part)
+            }
+            Remainder::Nothing => return None,
+        };
         Some(Self {
             etag: Digest::of(identity.as_bytes()),
             key: version.key,

@@ -2,7 +2,7 @@
 //! `:schema`.
 
 use axum::body::Body;
-use confman_api::namespaces::{FreezeSettingView, NamespaceView, RolesView, SchemaBindingView, WorkflowView};
+use confman_api::namespaces::{FreezeSettingView, RolesView, SchemaBindingView, WorkflowView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::schema::{BrokenRequestView, SchemaReport};
 use confman_api::webhook::WebhooksView;
@@ -12,7 +12,6 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings};
 use http::Response;
 
-use crate::auth::access::lineage;
 use crate::http::extract::body;
 use crate::http::extract::context::storage_problem;
 use crate::http::response::reply;
@@ -65,12 +64,8 @@ pub(super) fn read(
     let governance = &namespace.settings.governance;
     match subresource {
         Subresource::Whole => {
-            let lineage = lineage(&app.reader.state().namespaces(), &namespace.path);
-            let cluster = app.reader.state().cluster();
-            reply::json(
-                &NamespaceView::with_effective_settings(namespace, &lineage, now())
-                    .with_cluster_defaults(cluster.as_deref()),
-            )
+            let (namespaces, cluster) = (app.reader.state().namespaces(), app.reader.state().cluster());
+            reply::json(&super::namespace_view(&namespaces, namespace, cluster.as_deref()))
         }
         Subresource::Roles => reply::json(&RolesView {
             roles: governance.roles.clone(),

@@ -1,18 +1,19 @@
-//! Handles decisions on a publish request: approve, reject, withdraw, publish and undo.
+//! Handles decisions on a publish request: approve, reject, withdraw, publish and undo, and the dismissal of an approval.
 
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
-use confman_api::publish_request::DecisionBody;
-use confman_core::access::Action;
+use confman_api::publish_request::{DecisionBody, DismissalBody};
 use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
 use confman_core::outcome::Outcome;
-use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest, WithdrawCause, WithdrawRequest};
+use confman_core::proposal::{
+    AuthenticatedReview, Command, DismissApproval, Review, ReviewRequest, WithdrawCause, WithdrawRequest,
+};
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use http::{Response, StatusCode};
 
 use super::super::write;
-use super::{find_for_write, parse_path, view_after_write};
+use super::{begin_write, parse_path, view_after_write};
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
@@ -31,15 +32,12 @@ fn parse_decision(action: &str) -> Option<Decision> {
 
 /// Handles `{id}/approve`, `/reject`, `/withdraw`, `/publish` and `/undo`.
 pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
-    let (id, action) = parse_path(ctx)?;
+    let (_, action) = parse_path(ctx)?;
     let decision = parse_decision(action).ok_or_else(|| {
         let detail = "a publish request takes approve, reject, withdraw, publish and undo";
         Problem::new(ProblemType::NotFound, detail).field("action")
     })?;
-    let request = find_for_write(app, &id).await?;
-    // Require only read access here, because a requester needs no other role to withdraw. The state machine authorizes
-    // the decision.
-    let incoming = write::begin(app, ctx, body, Action::ReadPublished, &request.namespace).await?;
+    let (request, incoming) = begin_write(app, ctx, body).await?;
     let decision_body: DecisionBody = if incoming.bytes.is_empty() {
         DecisionBody::default()
     } else {
@@ -58,6 +56,25 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     if request.state == RequestState::Superseded {
         return Err(superseded_problem(&request));
     }
+    let view = view_after_write(app, ctx, *request, result.index).await?;
+    write::json_response(StatusCode::OK, &view, result.index)
+}
+
+pub(crate) async fn dismiss(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let (request, incoming) = begin_write(app, ctx, body).await?;
+    body::expect_json(ctx.headers())?;
+    let DismissalBody { approver, comment } = body::parse_request(&incoming.bytes)?;
+    super::check_comment_length(comment.as_deref().unwrap_or_default())?;
+    let command = Command::DismissApproval(DismissApproval {
+        actor: incoming.actor.clone(),
+        request_id: request.id,
+        approver,
+        comment,
+    });
+    let result = write::propose(app, incoming, command).await?;
+    let Outcome::Request(request) = result.outcome else {
+        return Err(reply::unexpected_outcome(&result.outcome));
+    };
     let view = view_after_write(app, ctx, *request, result.index).await?;
     write::json_response(StatusCode::OK, &view, result.index)
 }

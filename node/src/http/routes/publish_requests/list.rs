@@ -12,15 +12,15 @@ use confman_core::access::Action;
 use confman_core::apply::{outdated_reason, undoable_until};
 use confman_core::cluster::ClusterRecord;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
-use confman_core::principal::{Actor, Principal};
+use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState};
-use confman_core::reviewers::{Approvals, UnmetRule, count_approvals, is_waiting_for};
+use confman_core::reviewers::{Approvals, count_approvals, is_waiting_for};
 use confman_core::state::StateView as _;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
 
 use super::review::waiting_view;
-use crate::auth::access::{Namespaces, is_allowed, lineage};
+use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request, with_rules_naming};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
@@ -139,12 +139,19 @@ impl RequestListQuery {
         let cluster = view.cluster()?;
         let page = view.list_requests_in_subtree(range, limit, &mut budget, |request| {
             let is_listed = self.matches(&request, cluster.as_ref())
-                && self.may_read(view.namespaces(), &request.namespace)
+                && may_read_request(view, &self.actor, &request)
                 && self.has_words(&request)
-                && (!self.waiting_for_me || self.awaits_caller(&request, view.namespaces(), cluster.as_ref()));
+                && (!self.waiting_for_me
+                    || self.awaits_caller(
+                        &with_rules_naming(view, &self.actor, &request),
+                        view.namespaces(),
+                        cluster.as_ref(),
+                    ));
             let item = is_listed.then(|| self.build_item(view, &request))?;
             // Nobody can publish an approved request before its schedule or freeze ends.
-            let is_held = |item: &PublishRequestItem| item.state == RequestState::Approved && item.waiting.is_some();
+            let is_held = |item: &PublishRequestItem| {
+                item.state == RequestState::Approved && item.waiting.is_some() && !request.is_admin_recovery()
+            };
             (!(self.waiting_for_me && item.as_ref().is_ok_and(is_held))).then_some(item)
         })?;
         Ok(confman_store::Page {
@@ -208,13 +215,7 @@ impl RequestListQuery {
         cluster: Option<&Arc<ClusterRecord>>,
     ) -> bool {
         let lineage = lineage(namespaces, &request.namespace);
-        cluster.is_some_and(|cluster| {
-            let (identity, login) = (&cluster.identity, &self.actor.login);
-            is_waiting_for(request, &lineage, identity, login)
-                && (request.state != RequestState::PendingReview
-                    || count_under_review_rules(request, namespaces, cluster)
-                        .is_none_or(|counted| would_approval_help(&counted, &identity.resolve_actor(login))))
-        })
+        cluster.is_some_and(|cluster| is_waiting_for(request, &lineage, &cluster.identity, &self.actor.login))
     }
 }
 
@@ -228,18 +229,6 @@ fn count_under_review_rules(
     let has_rules = !request.requirements.rules.is_empty() || request.evidence().is_some();
     (has_rules && !request.state.is_final())
         .then(|| count_approvals(request, &lineage(namespaces, &request.namespace), &cluster.identity))
-}
-
-/// False if `actor` has approved in the pull request already, or if only other people's approvals are missing. With
-/// enough approvals, as after a role was restored, any approval completes the request.
-fn would_approval_help(counted: &Approvals, actor: &Actor) -> bool {
-    let is_new = |approvers: &[Principal]| !approvers.contains(&actor.principal);
-    let helps_rule = |unmet: &UnmetRule| actor.is_among(&unmet.required.rule.subjects) && is_new(&unmet.approvers);
-    (counted.approvers.len() < usize::from(counted.required) && is_new(&counted.approvers))
-        || counted.unmet_rules.iter().any(helps_rule)
-        || counted.missing_native > 0
-        || !counted.has_all_sides
-        || counted.are_enough()
 }
 
 fn parse_state(text: &str) -> Result<RequestState, Problem> {

@@ -16,7 +16,7 @@ use confman_core::identity::Identity;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::json::pointer_token;
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
-use confman_core::reviewers::{count_approvals, eligible_subjects};
+use confman_core::reviewers::{UnmetRule, can_rule_be_met, count_approvals, eligible_subjects};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
@@ -84,9 +84,17 @@ pub(super) fn review_view(
     };
     let is_open = !request.state.is_final();
     let may_name = |path: &NamespacePath| !path.is_below(&request.namespace) || may_read(path);
+    let approvals_missing = is_open.then(|| counted.missing());
     let unmet_rules = counted.unmet_rules.into_iter().filter(|_| is_open);
+    let to_view = |unmet: UnmetRule| {
+        let can_be_met = can_rule_be_met(request, &lineage, identity, &unmet.required);
+        let view = UnmetRuleView::new(unmet, may_name);
+        if can_be_met { view } else { view.unmeetable() }
+    };
     Ok(ReviewView {
-        unmet_rules: unmet_rules.map(|unmet| UnmetRuleView::new(unmet, may_name)).collect(),
+        approvals_missing,
+        own_approval: None,
+        unmet_rules: unmet_rules.map(to_view).collect(),
         native_approvals_missing: Some(counted.missing_native).filter(|missing| is_open && *missing > 0),
         diff,
         last_version,
@@ -112,8 +120,7 @@ pub(super) fn waiting_view(
     may_read: MayRead<'_>,
 ) -> Result<Option<WaitingView>, ReadError> {
     let (lineage, cluster) = (lineage(view.namespaces(), &request.namespace), view.cluster()?);
-    let may_wait = request.spec().is_some() && !request.state.is_final();
-    let hold = Hold::find(request.terms.publish_at, &lineage, now()).filter(|_| may_wait);
+    let hold = request.hold(&lineage, now()).filter(|_| !request.state.is_final());
     let descendant_freeze = effect
         .zip(cluster.as_deref())
         .and_then(|(effect, cluster)| blocking_freeze(request, effect, cluster, may_read));
@@ -216,9 +223,14 @@ fn diff_governance(
     }
     let (before, after) = match change {
         GovernanceChange::Settings(change) => {
-            let namespace = view.namespace(&request.namespace)?;
-            let current = namespace.and_then(|namespace| to_config_value(&namespace.settings));
-            (current, to_config_value(&change.settings))
+            let Some(namespace) = view.namespace(&request.namespace)? else {
+                return Ok(None);
+            };
+            let current = to_config_value(&namespace.settings);
+            if request.deletes_namespace() {
+                return Ok(Some(DiffView::from_diff(diff(current.as_ref(), None, false), false)));
+            }
+            (current, to_config_value(&change.applied_to(&namespace.settings)))
         }
         GovernanceChange::Entry { key, meta } => {
             let entry = view.entry(&request.namespace, key)?;

@@ -55,7 +55,8 @@ impl Drop for Generator {
 impl Generator {
     pub(super) fn run(seed: u64) -> Counts {
         let is_upgraded = seed % 4 == 3;
-        let replica = Replica::start(&json!({"requireApproval": seed % 10 == 9}), is_upgraded);
+        let version = if seed.is_multiple_of(3) { 3 } else { 4 };
+        let replica = Replica::start(&json!({"requireApproval": seed % 10 == 9}), version, is_upgraded);
         let mut generator = Self {
             seed,
             random: TestRng::from_seed(RngAlgorithm::ChaCha, &seed.to_le_bytes().repeat(4)),
@@ -68,7 +69,10 @@ impl Generator {
             key: KEYS[0],
             path: PATHS[0],
             can_interrupt: false,
-            log: format!("protectInherited defaults to {}\n", !is_upgraded),
+            log: format!(
+                "cluster version {version}; protectInherited defaults to {}\n",
+                !is_upgraded
+            ),
         };
         generator.build_tree();
         generator.can_interrupt = true;

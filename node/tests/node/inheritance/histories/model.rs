@@ -58,6 +58,8 @@ pub(super) struct State {
     pub(super) isolated: Vec<Path>,
     pub(super) entries: BTreeMap<(Path, Key), Entry>,
     pub(super) protects_by_default: bool,
+    /// Whether deleting a namespace counts as a change of its view, and omitted approvals are inherited.
+    pub(super) is_version_4: bool,
 }
 
 /// The workflow that applies in a namespace.
@@ -103,7 +105,7 @@ impl State {
 
     pub(super) fn effective_value(&self, path: Path, key: Key) -> Option<EffectiveValue> {
         let mut effective = None;
-        for (origin, _) in self.sources(path) {
+        for (origin, _) in self.sources(path).filter(|_| self.exists(path)) {
             let entry = self.entry(origin, key);
             let Some(value) = entry.value else { continue };
             effective = Some(EffectiveValue {
@@ -170,7 +172,8 @@ impl State {
         let approvers = all("minApprovers").filter_map(Value::as_u64).max().unwrap_or(1);
         let windows = self.ancestry(path).filter_map(|(_, above)| above.max_undo_window);
         Policy {
-            requires_approval: all("requireApproval").any(|it| it == true),
+            requires_approval: all("requireApproval").any(|it| it == true)
+                || self.namespaces["/"].governance["workflow"]["requireApproval"] != false,
             min_approvers: usize::try_from(approvers).expect("a small number"),
             has_instant_rollback: all("rollback").any(|it| it == "instant")
                 && all("rollback").all(|it| it != "reviewed"),

@@ -43,6 +43,7 @@ pub(super) enum RequestContent {
     Values(Submission, BTreeMap<Key, Option<i64>>),
     Final(Key, bool),
     Settings { inherits: bool },
+    Deletion,
 }
 
 pub(super) struct Publication {
@@ -215,14 +216,14 @@ impl Oracle {
                 let inherits = governance["inherit"] != false;
                 Some((path, DEFAULT_ACTOR, RequestContent::Settings { inherits }))
             }
+            Action::DeleteNamespace(path) => Some((path, DEFAULT_ACTOR, RequestContent::Deletion)),
             Action::Write(..)
             | Action::Draft(..)
             | Action::Approve(..)
             | Action::Reject(_)
             | Action::Publish(_)
             | Action::PublishDue(_)
-            | Action::Undo(_)
-            | Action::DeleteNamespace(_) => None,
+            | Action::Undo(_) => None,
         }
     }
 }
@@ -249,14 +250,17 @@ fn comparable_namespaces<'a>(step: &'a Step<'_>) -> impl Iterator<Item = Path> +
 }
 
 fn differences(step: &Step<'_>) -> Vec<Difference> {
-    let all = comparable_namespaces(step).flat_map(|view| {
-        KEYS.map(|key| Difference {
-            view,
-            key,
-            before: step.before.effective_value(view, key),
-            after: step.after.effective_value(view, key),
-        })
-    });
+    let is_deleted = |path: &Path| step.before.is_version_4 && step.before.exists(path) && !step.after.exists(path);
+    let all = comparable_namespaces(step)
+        .chain(PATHS.into_iter().filter(is_deleted))
+        .flat_map(|view| {
+            KEYS.map(|key| Difference {
+                view,
+                key,
+                before: step.before.effective_value(view, key),
+                after: step.after.effective_value(view, key),
+            })
+        });
     all.filter(|it| it.before != it.after).collect()
 }
 
@@ -354,6 +358,7 @@ fn request_kind(request: &TrackedRequest) -> &'static str {
         RequestContent::Final(_, false) => "clearing final",
         RequestContent::Settings { inherits: true } => "inherit on",
         RequestContent::Settings { inherits: false } => "inherit off",
+        RequestContent::Deletion => "namespace deletion",
     }
 }
 
@@ -417,7 +422,7 @@ fn check_reviewed_result(
                 expected.isolated.retain(|path| *path != namespace);
                 expected.value(source, difference.key)
             }
-            RequestContent::Settings { inherits: false } => continue,
+            RequestContent::Settings { inherits: false } | RequestContent::Deletion => continue,
         };
         ensure!(shown == difference.new_value(), "reviewers saw {shown:?}");
     }

@@ -39,8 +39,8 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    /// Creates a cluster at cluster version 3, either directly or by upgrade.
-    pub(super) fn start(workflow: &Value, is_upgraded: bool) -> Self {
+    /// Creates a cluster at cluster `version`, either directly or by upgrade.
+    pub(super) fn start(workflow: &Value, version: u16, is_upgraded: bool) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let store = confman_store::open(&directory.path().join("data"), &confman_store::Options::default());
         let store = store.expect("the store opens");
@@ -73,11 +73,11 @@ impl Replica {
             "identity": Identity::default().with_defaults(),
         });
         if !is_upgraded {
-            initialise["initialVersion"] = json!(3);
+            initialise["initialVersion"] = json!(version);
         }
         for command in [
             json!({"initialiseCluster": initialise}),
-            json!({"raiseClusterVersion": {"to": 3}}),
+            json!({"raiseClusterVersion": {"to": version}}),
         ] {
             let applied = replica.apply(serde_json::from_value(command).expect("a command"), 0);
             applied.result.expect("the cluster starts");
@@ -122,6 +122,7 @@ impl Replica {
     pub(super) fn state(&self) -> State {
         let mut state = State {
             protects_by_default: !self.is_upgraded,
+            is_version_4: self.store.reader.cluster_version() >= 4,
             ..State::default()
         };
         for path in PATHS {

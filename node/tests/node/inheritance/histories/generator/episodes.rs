@@ -313,7 +313,8 @@ impl Generator {
             }
         }
         self.perform(&Action::Draft(leaf, self.key, None));
-        if self.perform(&Action::DeleteNamespace(leaf)).is_some() && self.chance(80) {
+        self.perform_and_review(&Action::DeleteNamespace(leaf));
+        if !self.state.exists(leaf) && self.chance(80) {
             self.create(leaf);
             if let Some(id) = deletion {
                 self.oracle.count("undo is tried in a recreated namespace");

@@ -1,0 +1,78 @@
+//! Warns about what a change of settings leaves behind.
+
+use std::ops::Bound;
+use std::sync::Arc;
+
+use confman_core::access::Action;
+use confman_core::audit::AuditAction;
+use confman_core::cluster::ClusterRecord;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::ConfigNamespace;
+use confman_core::obstacles::find_obstacles;
+use confman_core::state::StateView as _;
+use confman_core::warning::Warning;
+use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
+
+use crate::auth::access::{is_allowed, lineage};
+use crate::auth::caller::AuthenticatedCaller;
+use crate::validate::Validator;
+
+fn warning(code: &str, field: &str, message: String) -> Option<Warning> {
+    Some(Warning::new(code, &ConfigKey::parse(field).ok()?, message))
+}
+
+/// The rules that nobody can meet in the first namespace of `lineage`.
+pub(in crate::http::routes) fn unmeetable_rules(
+    lineage: &[Arc<ConfigNamespace>],
+    cluster: &ClusterRecord,
+) -> Vec<Warning> {
+    let obstacles = find_obstacles(lineage, &cluster.identity).into_iter();
+    let warnings = obstacles.filter_map(|it| warning(Warning::UNMEETABLE_RULE, it.field, it.message));
+    warnings.collect()
+}
+
+/// The warnings for `caller`, who changed the settings of `path` at log `index`.
+pub(super) fn after_write(
+    view: &SnapshotView<'_>,
+    validator: &Validator,
+    caller: &AuthenticatedCaller,
+    path: &NamespacePath,
+    index: u64,
+) -> Result<Vec<Warning>, ReadError> {
+    let (Some(namespace), Some(cluster)) = (view.namespace(path)?, view.cluster()?) else {
+        return Ok(Vec::new());
+    };
+    let schema = namespace.settings.governance.schema.as_ref();
+    let mut warnings = validator.plain_secret_warnings(view, path, schema).unwrap_or_default();
+    warnings.extend(withdrawn_requests(view, path, index)?);
+    let descendants = view.namespaces_below(path)?;
+    let readable = descendants.iter().map(|it| &it.path);
+    let readable = readable.filter(|it| is_allowed(view.namespaces(), caller, Action::ReadPublished, it));
+    let unmeetable = [path].into_iter().chain(readable);
+    let unmeetable = unmeetable.flat_map(|it| unmeetable_rules(&lineage(view.namespaces(), it), &cluster));
+    warnings.extend(unmeetable.take(Warning::MAX_LISTED));
+    Ok(warnings)
+}
+
+fn withdrawn_requests(view: &SnapshotView<'_>, path: &NamespacePath, index: u64) -> Result<Vec<Warning>, ReadError> {
+    let range = AuditRange {
+        from: Bound::Included(AuditPosition { index, seq: 0 }),
+        to: Bound::Included(AuditPosition { index, seq: u32::MAX }),
+        order: ScanOrder::NewestFirst,
+        limit: Warning::MAX_LISTED,
+        walk: usize::MAX,
+    };
+    let page = view.audit_in_subtree(path, range, |event| {
+        if event.action == AuditAction::RequestWithdrawn {
+            FilterAction::Keep
+        } else {
+            FilterAction::PassOver
+        }
+    })?;
+    let withdrawn = page.items.into_iter().filter_map(|event| {
+        let id = event.workflow?.request_id;
+        let message = format!("this withdrew request {id} for the same settings; request what is still needed again");
+        warning(Warning::REQUEST_WITHDRAWN, "settings", message)
+    });
+    Ok(withdrawn.collect())
+}
