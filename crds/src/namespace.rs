@@ -120,12 +120,14 @@ fn default_inherit() -> bool {
 }
 
 /// What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
-/// config namespace if it is empty. Published values are never deleted. Default: `Retain`.
+/// config namespace if it is empty and deleting it needs no approval. Published values are never deleted. Default:
+/// `Retain`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DeletionPolicy {
     /// Delete nothing.
     Retain,
-    /// Delete what can be recreated: the projected `ConfigMap`s, and the config namespace if it is empty.
+    /// Delete what can be recreated: the projected `ConfigMap`s, and the config namespace if it is empty and that
+    /// needs no approval.
     Delete,
 }
 

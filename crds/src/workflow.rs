@@ -2,22 +2,25 @@
 
 use garde::Validate;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 
 use crate::review_rules::{ApproverRule, PullRequestSource};
 use crate::validation::byte_limit;
 
 /// The approval rules that a change must satisfy before it is published; see `docs/concepts/approvals.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
-#[serde(rename_all = "camelCase")]
+#[serde(remote = "Self", rename_all = "camelCase")]
+#[schemars(rename = "Workflow")]
 #[garde(allow_unvalidated)]
 pub struct Workflow {
     /// Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
-    /// unreviewed. Default: true.
+    /// unreviewed. Default: true on `/` or with `minApprovers`, else inherited.
     #[serde(default = "default_require_approval")]
+    #[schemars(skip_serializing_if = "is_inherited")]
     pub require_approval: bool,
-    /// Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.
+    /// Number of distinct people, other than the requester, who must approve: 1 to 16. Default: inherited, else 1.
     #[serde(default = "default_min_approvers")]
+    #[schemars(skip_serializing_if = "is_inherited")]
     #[garde(range(min = 1, max = 16))]
     pub min_approvers: i32,
     /// How an approved change is published. The generated CRD replaces this text with that of [`PublishMode`].
@@ -64,6 +67,96 @@ pub struct Workflow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub pull_requests: Option<PullRequestSource>,
+    /// True if the manifest leaves out `requireApproval`. It stays left out while `require_approval` is true.
+    #[serde(skip)]
+    pub omits_require_approval: bool,
+    /// True if the manifest leaves out `minApprovers`. It stays left out while `min_approvers` is 1.
+    #[serde(skip)]
+    pub omits_min_approvers: bool,
+}
+
+const REQUIRE_APPROVAL: &str = "requireApproval";
+const MIN_APPROVERS: &str = "minApprovers";
+
+impl Workflow {
+    /// Returns `false` if `requireApproval` is left out.
+    pub fn sets_require_approval(&self) -> bool {
+        !self.omits_require_approval || self.require_approval != default_require_approval()
+    }
+
+    /// Returns `false` if `minApprovers` is left out.
+    pub fn sets_min_approvers(&self) -> bool {
+        !self.omits_min_approvers || self.min_approvers != default_min_approvers()
+    }
+}
+
+impl<'de> Deserialize<'de> for Workflow {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(WorkflowVisitor)
+    }
+}
+
+struct WorkflowVisitor;
+
+impl<'de> de::Visitor<'de> for WorkflowVisitor {
+    type Value = Workflow;
+
+    fn expecting(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("struct Workflow")
+    }
+
+    fn visit_map<A: de::MapAccess<'de>>(self, map: A) -> Result<Workflow, A::Error> {
+        let mut members = RecordedMembers { map, names: Vec::new() };
+        let workflow = Workflow::deserialize(de::value::MapAccessDeserializer::new(&mut members))?;
+        let omits = |name| !members.names.iter().any(|member| member == name);
+        Ok(Workflow {
+            omits_require_approval: omits(REQUIRE_APPROVAL),
+            omits_min_approvers: omits(MIN_APPROVERS),
+            ..workflow
+        })
+    }
+}
+
+/// Records the names of an object's members. It does not buffer their values, so an error keeps its field path.
+struct RecordedMembers<A> {
+    map: A,
+    names: Vec<String>,
+}
+
+impl<'de, A: de::MapAccess<'de>> de::MapAccess<'de> for RecordedMembers<A> {
+    type Error = A::Error;
+
+    fn next_key_seed<K: de::DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
+        let Some(name) = self.map.next_key::<String>()? else {
+            return Ok(None);
+        };
+        let key = seed.deserialize(de::value::StrDeserializer::new(&name))?;
+        self.names.push(name);
+        Ok(Some(key))
+    }
+
+    fn next_value_seed<V: de::DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, A::Error> {
+        self.map.next_value_seed(seed)
+    }
+}
+
+impl Serialize for Workflow {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut json = Self::serialize(self, serde_json::value::Serializer).map_err(ser::Error::custom)?;
+        if let Some(members) = json.as_object_mut() {
+            members.retain(|name, _| match name.as_str() {
+                REQUIRE_APPROVAL => self.sets_require_approval(),
+                MIN_APPROVERS => self.sets_min_approvers(),
+                _ => true,
+            });
+        }
+        json.serialize(serializer)
+    }
+}
+
+/// Keeps a default out of the CRD, since the API server would write it into the object.
+const fn is_inherited<T>(_: &T) -> bool {
+    true
 }
 
 /// A period during which publishing in the namespace is blocked.

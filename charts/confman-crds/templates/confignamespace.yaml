@@ -77,7 +77,8 @@ spec:
               deletionPolicy:
                 description: |-
                   What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
-                  config namespace if it is empty. Published values are never deleted. Default: `Retain`.
+                  config namespace if it is empty and deleting it needs no approval. Published values are never deleted. Default:
+                  `Retain`.
                 enum:
                 - Retain
                 - Delete
@@ -672,8 +673,7 @@ spec:
                     pattern: ^([0-9]+[dhms])+$
                     type: string
                   minApprovers:
-                    default: 1
-                    description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
+                    description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: inherited, else 1.'
                     format: int32
                     maximum: 16.0
                     minimum: 1.0
@@ -757,10 +757,9 @@ spec:
                     - repositoryId
                     type: object
                   requireApproval:
-                    default: true
                     description: |-
                       Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
-                      unreviewed. Default: true.
+                      unreviewed. Default: true on `/` or with `minApprovers`, else inherited.
                     type: boolean
                   rollback:
                     description: |-
@@ -841,7 +840,8 @@ spec:
               deletionPolicy:
                 description: |-
                   What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
-                  config namespace if it is empty. Published values are never deleted. Default: `Retain`.
+                  config namespace if it is empty and deleting it needs no approval. Published values are never deleted. Default:
+                  `Retain`.
                 enum:
                 - Retain
                 - Delete

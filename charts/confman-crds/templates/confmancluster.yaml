@@ -248,8 +248,7 @@ spec:
                         pattern: ^([0-9]+[dhms])+$
                         type: string
                       minApprovers:
-                        default: 1
-                        description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: 1.'
+                        description: 'Number of distinct people, other than the requester, who must approve: 1 to 16. Default: inherited, else 1.'
                         format: int32
                         maximum: 16.0
                         minimum: 1.0
@@ -333,10 +332,9 @@ spec:
                         - repositoryId
                         type: object
                       requireApproval:
-                        default: true
                         description: |-
                           Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
-                          unreviewed. Default: true.
+                          unreviewed. Default: true on `/` or with `minApprovers`, else inherited.
                         type: boolean
                       rollback:
                         description: |-

@@ -6,6 +6,7 @@ mod comment;
 mod compare;
 mod decide;
 mod diff;
+mod dismiss;
 mod doctor;
 mod edit;
 mod explain;
@@ -71,6 +72,8 @@ pub(crate) enum Command {
     Comment(comment::Comment),
     /// Approve another person's request.
     Approve(DecisionArgs),
+    /// Stop a person's approval from counting, such as after they left the team.
+    Dismiss(dismiss::Dismiss),
     /// Reject another person's request.
     Reject(DecisionArgs),
     /// Publish an approved request, in a namespace with manual publishing.
@@ -133,6 +136,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Export(args) => Box::pin(export::run(&options, &args)).await,
         Command::Get(args) => Box::pin(get::run(&options, &args)).await,
         Command::Readers(args) => Box::pin(readers::run(&options, &args)).await,
+        Command::Dismiss(args) => Box::pin(dismiss::run(&options, &args)).await,
         Command::Comment(args) => Box::pin(comment::run(&options, &args)).await,
         Command::Whoami => Box::pin(whoami::run(&options)).await,
         Command::Submit(args) => Box::pin(submit::run(&options, &args)).await,

@@ -23,6 +23,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Table, WARNING};
 use crate::request::difference::{format_review_settings, format_unified};
+use crate::request::inbox::Inbox;
 use crate::request::{colorize_diff, format_effective_changes, format_fields};
 use crate::text::{excerpt, sanitize};
 
@@ -157,27 +158,32 @@ pub(crate) struct PendingLoosening {
     pending: PendingGovernance,
 }
 
-/// Returns the pending loosenings of `objects`; without `all`, only those that `user` may still review. The filter is
-/// only a hint: the cluster decides.
-pub(crate) fn pending_loosenings<K: Governed>(
-    objects: &[K],
-    user: &KubernetesUser,
-    all: bool,
-) -> Vec<PendingLoosening> {
-    let to_item = |object: &K| {
+/// Lists the pending loosenings of the objects of one kind; with an `inbox`, only those that await the caller.
+pub(crate) async fn pending_loosenings<K: Governed>(
+    connection: &Connection,
+    mut inbox: Option<&mut Inbox<'_>>,
+) -> Result<Vec<PendingLoosening>, Failure> {
+    let mut loosenings = Vec::new();
+    for object in connection.list::<K>().await? {
         let state = object.governance_state();
-        let (path, pending, held) = (state.path, state.pending?, state.hold_reason());
-        let is_requester = user.is_among(std::slice::from_ref(&pending.requested_by));
-        let has_approved = user.is_among(&pending.approved_by) || pending.accepted_reviews.contains_key(&user.name);
-        let can_review = !is_requester && !has_approved && held.is_none();
-        (all || can_review).then(|| PendingLoosening {
+        let (Some(pending), held) = (state.pending, state.hold_reason()) else {
+            continue;
+        };
+        let may_await =
+            |user: &KubernetesUser| held.is_none() && !user.is_among(std::slice::from_ref(&pending.requested_by));
+        if let Some(inbox) = &mut inbox
+            && !inbox.has(&object.cluster_ref(), &pending.request_id, may_await).await
+        {
+            continue;
+        }
+        loosenings.push(PendingLoosening {
             object: object.qualified_name(),
-            path: path.to_owned(),
+            path: state.path.to_owned(),
             held: held.map(str::to_owned),
             pending: pending.clone(),
-        })
-    };
-    objects.iter().filter_map(to_item).collect()
+        });
+    }
+    Ok(loosenings)
 }
 
 pub(crate) fn format_table(loosenings: &[PendingLoosening]) -> String {
@@ -335,16 +341,6 @@ mod tests {
             "status": {"governance": {"requestId": "pr-7", "digest": format!("sha256:{}", "a".repeat(64)),
                 "requestedBy": "user:ada", "loosens": "minApprovers from 2 to 1", "approvedBy": ["user:cleo"]}}});
         serde_json::from_value(object).expect("a namespace")
-    }
-
-    #[test]
-    fn loosening_is_hidden_from_requester_and_past_approvers() {
-        let waits_for = |name: &str, all| {
-            let (name, groups) = (name.to_owned(), Vec::new());
-            !pending_loosenings(&[example()], &KubernetesUser { name, groups }, all).is_empty()
-        };
-        assert!(waits_for("bob", false) && !waits_for("ada", false) && !waits_for("cleo", false));
-        assert!(waits_for("ada", true), "--all lists it for the requester");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Admission for `ConfigNamespace`: stamps the author of a governance change, and the reviews of a change that loosens
 //! governance.
 
+use confman_api::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use confman_api::ids::Timestamp;
 use confman_crds::ConfigNamespace;
 
@@ -25,11 +26,24 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
         translate::rollout::convert_safeguards(&namespace.spec.projections, namespace.spec.watch.as_ref())
     };
     let with_same_safeguards = old.as_ref().filter(|old| safeguards(old) == safeguards(&new));
+    let cluster = request.cluster_or_placeholder(cluster)?;
+    let with_defaults = translate::governance_digest_with_defaults(&new.spec)?;
+    // An update that changes no governance keeps the stamp, and with it the meaning of an omitted field.
+    let keeps_defaults = with_same_safeguards.is_some_and(|old| {
+        translate::governance_digest(&old.spec) == Ok(digest)
+            && governance::stamped_digest(&old.metadata) == Some(with_defaults)
+    });
+    let is_old_cluster = cluster.has_version && cluster.version < COMPOSABLE_SETTINGS_VERSION;
+    let digest = if keeps_defaults || is_old_cluster {
+        with_defaults
+    } else {
+        digest
+    };
     let write = GovernanceWrite {
         new: &new.metadata,
         old: with_same_safeguards.map(|old| &old.metadata),
         active_stamp: status.and_then(|it| it.signed_governance_stamp.as_deref().or(it.governance_stamp.as_deref())),
-        cluster: request.cluster_or_placeholder(cluster)?,
+        cluster,
         path,
         digest,
     };

@@ -89,6 +89,12 @@ fn is_stamp_reusable(text: &str, write: &GovernanceWrite<'_>, active_stamp: Opti
     signed.statement.cluster_id == write.cluster.id && covers_fields && follows
 }
 
+/// The governance digest in the object's stamp, if it has one.
+pub(super) fn stamped_digest(metadata: &ObjectMeta) -> Option<Digest> {
+    let signed = serde_json::from_str::<Signed<GovernanceStatement>>(get_stamp_annotation(metadata)?);
+    Some(signed.ok()?.statement.governance_digest)
+}
+
 fn get_stamp_annotation(metadata: &ObjectMeta) -> Option<&str> {
     let annotations = metadata.annotations.as_ref()?;
     annotations.get(GOVERNANCE_STAMP_ANNOTATION).map(String::as_str)

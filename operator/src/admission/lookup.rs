@@ -24,6 +24,8 @@ pub struct TargetCluster {
     pub group_patterns: Vec<String>,
     /// The cluster version; 1 until the status reports one.
     pub version: u16,
+    /// Whether the status reports a version. A cluster that is still being created will most likely have the latest.
+    pub has_version: bool,
 }
 
 impl TargetCluster {
@@ -34,6 +36,7 @@ impl TargetCluster {
             namespaced_name: (cluster.namespace().unwrap_or_default(), cluster.name_any()),
             group_patterns: Self::group_patterns(cluster),
             version: cluster_version(cluster),
+            has_version: cluster.status.as_ref().is_some_and(|it| it.cluster_version.is_some()),
         })
     }
 
@@ -53,6 +56,7 @@ impl AdmissionRequest<'_> {
                 namespaced_name: Default::default(),
                 group_patterns: Vec::new(),
                 version: u16::MAX,
+                has_version: false,
             }),
             found => found,
         }

@@ -266,6 +266,7 @@ mod tests {
                 namespaced_name: ("config".to_owned(), "demo".to_owned()),
                 group_patterns: patterns.iter().map(|pattern| (*pattern).to_owned()).collect(),
                 version: 1,
+                has_version: true,
             };
             to_stamped_user(&user, &cluster).map(|user| user.groups)
         };

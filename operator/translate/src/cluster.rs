@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{ClusterGovernance, Delegations};
-use confman_api::namespace::{HistoryRetention, Workflow};
+use confman_api::namespace::{HistoryRetention, OmittedFields, Workflow};
 use confman_api::principal::PrincipalKind;
 use confman_crds::{ConfmanClusterSpec, Delegation};
 
@@ -55,7 +55,9 @@ pub fn cluster_defaults(spec: &ConfmanClusterSpec) -> Result<(Workflow, Option<H
     let given = defaults.history_retention.as_ref();
     let retention = given.map(|given| convert_retention("spec.defaults.historyRetention", given));
     let workflow = workflow.transpose()?.unwrap_or(Workflow::REVIEWED);
-    Ok((workflow, retention.transpose()?))
+    // `/` has nothing to inherit.
+    let omitted = OmittedFields::None;
+    Ok((Workflow { omitted, ..workflow }, retention.transpose()?))
 }
 
 fn convert_delegations(given: &[Delegation]) -> Result<Delegations, FieldError> {

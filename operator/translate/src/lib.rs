@@ -36,7 +36,10 @@ use serde_json::Value;
 
 pub use self::compat::root::*;
 pub use cluster::{admins_warning, cluster_defaults, cluster_governance};
-pub use namespace::{convert_workflow, governance_digest, namespace_path, namespace_settings, schema_in_config_map};
+pub use namespace::{
+    convert_workflow, governance_digest, governance_digest_with_defaults, namespace_path, namespace_settings,
+    schema_in_config_map,
+};
 pub use request::request_spec;
 pub use subject::parse_subjects;
 pub use webhook::secret_file_name;

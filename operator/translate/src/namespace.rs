@@ -8,8 +8,8 @@ use confman_api::digest::Digest;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{Governance, NamespaceSettings};
 use confman_api::namespace::{
-    Channels, Freeze, HistoryRetention, PublishMode, RoleAssignments, RollbackMode, SchemaBinding, SchemaReference,
-    WarningMode, Workflow,
+    Channels, Freeze, HistoryRetention, OmittedFields, PublishMode, RoleAssignments, RollbackMode, SchemaBinding,
+    SchemaReference, WarningMode, Workflow,
 };
 use confman_api::principal::Principal;
 use confman_api::schema_text::canonical_text;
@@ -38,10 +38,19 @@ pub fn namespace_settings(spec: &ConfigNamespaceSpec) -> Result<NamespaceSetting
 /// Returns the digest that a governance stamp covers. A schema in a `ConfigMap` is represented by the digest pinned in
 /// the spec, so editing the `ConfigMap` cannot change what was stamped.
 pub fn governance_digest(spec: &ConfigNamespaceSpec) -> Result<Digest, FieldError> {
-    let settings = namespace_settings(spec)?;
+    digest_of(spec, &namespace_settings(spec)?)
+}
+
+/// Like [`governance_digest`], as a stamp from before cluster version 4 has it: an omitted `requireApproval` or
+/// `minApprovers` has its default instead of being inherited. The spec keeps that meaning for as long as the stamp.
+pub fn governance_digest_with_defaults(spec: &ConfigNamespaceSpec) -> Result<Digest, FieldError> {
+    digest_of(spec, &namespace_settings(spec)?.with_explicit_defaults())
+}
+
+fn digest_of(spec: &ConfigNamespaceSpec, settings: &NamespaceSettings) -> Result<Digest, FieldError> {
     Ok(match schema_in_config_map(spec)? {
-        Some((_, pinned)) => confman_api::namespace::governance_digest_with(&settings, Some(pinned)),
-        None => confman_api::namespace::governance_digest(&settings),
+        Some((_, pinned)) => confman_api::namespace::governance_digest_with(settings, Some(pinned)),
+        None => confman_api::namespace::governance_digest(settings),
     })
 }
 
@@ -134,6 +143,8 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
         protect_inherited,
         approvers: _,
         pull_requests: _,
+        omits_require_approval: _,
+        omits_min_approvers: _,
     } = given;
     let default_field = format!("{field}.defaultUndoWindow");
     let default_undo_window = terms::parse_undo_window(&default_field, default_undo_window.as_deref())?;
@@ -151,6 +162,7 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
     Ok(Workflow {
         require_approval: *require_approval,
         min_approvers: approvers,
+        omitted: OmittedFields::new(given.sets_require_approval(), given.sets_min_approvers()),
         default_undo_window,
         max_undo_window,
         max_keys_per_request: max_keys_per_request

@@ -9,10 +9,11 @@ use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
 use confman_translate::inheritance;
 
 use crate::client::connection::Options;
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::warnings;
+use crate::request::inbox;
 use crate::request::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
 use crate::request::print_effective_changes;
 use crate::request::view::status_message;
@@ -29,21 +30,6 @@ pub(crate) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<Pu
             "there is no request {name}, or you hold no role there.\n`{KUBECTL_CONFMAN} review --all` lists those that are open"
         ))
     })
-}
-
-/// Lists the open requests that match `filter`, oldest first.
-pub(crate) async fn list_open(
-    nodes: &NodeConnection,
-    mut filter: RequestFilter,
-) -> Result<Vec<PublishRequestItem>, Failure> {
-    let mut items = Vec::new();
-    for state in [RequestState::PendingReview, RequestState::Approved] {
-        filter.state = Some(state);
-        let found = collect_pages(async |paging| nodes.client.list_publish_requests(&filter, &paging).await).await;
-        items.extend(found.map_err(|error| nodes.to_failure("list the requests", &error))?);
-    }
-    items.sort_by_key(|item| item.submitted_at);
-    Ok(items)
 }
 
 /// Rejects `--wait=delivered`, because only Kubernetes knows about rollouts.
@@ -134,7 +120,7 @@ pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decisi
         filter.waiting_for_me = true;
         "awaits your review"
     };
-    let mut items = list_open(nodes, filter).await?;
+    let mut items = inbox::list_open(nodes, filter).await?;
     let is_approved = |item: &PublishRequestItem| item.state == RequestState::Approved;
     items.retain(|item| decision == Decision::Withdraw || is_approved(item) == (decision == Decision::Publish));
     match items.as_slice() {

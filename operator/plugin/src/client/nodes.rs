@@ -148,6 +148,12 @@ impl NodeConnection {
         Ok(self.with_credential(fallback.unwrap_or(Credential::Anonymous), Some(failure)))
     }
 
+    /// Returns whether the nodes know the caller as the person who would review. With Kubernetes that is its user, and
+    /// not the owner of an API key or token.
+    pub(crate) fn reviews_as_caller(&self) -> bool {
+        self.object_uid.is_none() || matches!(self.credential, Credential::Kubernetes(_))
+    }
+
     pub(crate) async fn whoami(&self) -> Result<WhoamiView, Failure> {
         let response = self.client.whoami().await;
         response.map_err(|error| self.to_failure("log in to the nodes", &error))

@@ -33,14 +33,7 @@ pub(crate) struct Comment {
 
 pub(crate) async fn run(options: &Options, args: &Comment) -> Result<(), Failure> {
     let name = &args.name;
-    let (nodes, id) = if backend::is_direct_mode(options, Target::Request(name)).await {
-        (NodeConnection::connect_direct(options)?, name.clone())
-    } else {
-        let connection = Connection::open(options)?;
-        let (cluster, id) = Box::pin(find_request(&connection, name)).await?;
-        (NodeConnection::connect(&connection, Some(&cluster)).await?, id)
-    };
-    let id = RequestId::parse(&id).map_err(|error| FailureKind::Usage.with_message(format!("{name}: {error}")))?;
+    let (nodes, id) = connect_to_request(options, name).await?;
     let body = CommentBody {
         comment: args.text.clone().or_else(|| args.message.clone()).unwrap_or_default(),
         key: args.key.clone(),
@@ -50,6 +43,19 @@ pub(crate) async fn run(options: &Options, args: &Comment) -> Result<(), Failure
     options
         .output
         .print(&added, || sanitize(&format!("{name}: commented as {}\n", added.author)))
+}
+
+/// Connects to the nodes that have the named request, and returns its ID there.
+pub(super) async fn connect_to_request(options: &Options, name: &str) -> Result<(NodeConnection, RequestId), Failure> {
+    let (nodes, id) = if backend::is_direct_mode(options, Target::Request(name)).await {
+        (NodeConnection::connect_direct(options)?, name.to_owned())
+    } else {
+        let connection = Connection::open(options)?;
+        let (cluster, id) = Box::pin(find_request(&connection, name)).await?;
+        (NodeConnection::connect(&connection, Some(&cluster)).await?, id)
+    };
+    let id = RequestId::parse(&id).map_err(|error| FailureKind::Usage.with_message(format!("{name}: {error}")))?;
+    Ok((nodes, id))
 }
 
 /// Returns the cluster of the named object's request, and its ID there.

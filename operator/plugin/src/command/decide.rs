@@ -10,13 +10,11 @@ use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 use std::time::Duration;
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::internal::RequestState;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, Review};
 use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use super::review::awaits_user;
 use crate::backend::{self, Target, http_api};
 use crate::candidates;
 use crate::client::connection::{Connection, NamespacedObject, Options};
@@ -32,7 +30,7 @@ use crate::request::difference::status_effective_lines;
 use crate::request::outcome::{self, Decision, TimeoutArgs};
 use crate::request::view::{self, RequestView};
 use crate::request::{
-    DigestCheck, is_final, print_effective_changes, select, state, state_name, status_digest, verify_digest,
+    DigestCheck, is_final, print_effective_changes, select, state_name, status_digest, verify_digest,
 };
 
 /// Arguments that select a request and confirm a decision on it.
@@ -141,11 +139,7 @@ pub(super) async fn run_in_kubernetes(connection: &Connection, input: &DecisionI
 }
 
 async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
-    let is_candidate = |request: &PublishRequest, user: &KubernetesUser| {
-        let is_approved = state(request) == Some(RequestState::Approved);
-        awaits_user(request, user) && is_approved == (input.decision == Decision::Publish)
-    };
-    let object = select::find_open_request(connection, input.name, "awaits your review", is_candidate).await?;
+    let object = select::find_waiting_request(connection, input.name, input.decision == Decision::Publish).await?;
     let (name, digest) = (object.name_any(), status_digest(&object));
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     if is_final(&object) {

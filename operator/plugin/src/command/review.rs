@@ -2,7 +2,6 @@
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::client::RequestFilter;
-use confman_api::internal::RequestState;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -12,7 +11,6 @@ use crate::backend::{self, Target, http_api};
 use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
-use crate::client::user::KubernetesUser;
 use crate::failure::Failure;
 use crate::governance::{
     self, GovernanceDiff, GovernanceState, Governed, GovernedRef, nothing_pending_error, pending_loosenings,
@@ -20,8 +18,9 @@ use crate::governance::{
 use crate::output::Format;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::request::details::{self, Comments};
+use crate::request::inbox::Inbox;
 use crate::request::view::{self, RequestView};
-use crate::request::{hold_reason, is_final, requester, state, verify_digest};
+use crate::request::{is_final, verify_digest};
 
 /// Arguments of `review`.
 #[derive(Clone, Debug, clap::Args)]
@@ -46,13 +45,19 @@ pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure>
             Some(GovernedRef::Cluster(name)) => show_governance::<ConfmanCluster>(connection, &name).await,
         };
     }
-    let user = KubernetesUser::current(connection).await?;
-    let mut requests = connection.list::<PublishRequest>().await?;
-    requests.retain(|request| !is_final(request) && (args.all || awaits_user(request, &user)));
+    let mut inbox = if args.all {
+        None
+    } else {
+        Some(Inbox::open(connection).await?)
+    };
+    let mut requests = match &mut inbox {
+        Some(inbox) => inbox.requests().await?,
+        None => connection.list::<PublishRequest>().await?,
+    };
+    requests.retain(|request| !is_final(request));
     requests.sort_by_key(|request| request.creation_timestamp().map(|created| created.0));
-    let mut governance = pending_loosenings(&connection.list::<ConfmanCluster>().await?, &user, args.all);
-    let namespaces = connection.list::<ConfigNamespace>().await?;
-    governance.extend(pending_loosenings(&namespaces, &user, args.all));
+    let mut governance = pending_loosenings::<ConfmanCluster>(connection, inbox.as_mut()).await?;
+    governance.extend(pending_loosenings::<ConfigNamespace>(connection, inbox.as_mut()).await?);
     connection.print(&json!({"items": requests, "governance": governance}), || {
         let mut parts = vec![governance::format_table(&governance)];
         if !requests.is_empty() || governance.is_empty() {
@@ -77,7 +82,7 @@ async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
         waiting_for_me: !args.all,
         ..RequestFilter::default()
     };
-    let items = http_api::list_open(&nodes, filter).await?;
+    let items = crate::request::inbox::list_open(&nodes, filter).await?;
     output.print(&json!({"items": items}), || match (items.is_empty(), args.all) {
         (true, true) => "No request is open.\n".to_owned(),
         (true, false) => "No request awaits your review. --all lists all open requests.\n".to_owned(),
@@ -113,27 +118,6 @@ async fn show_request(connection: &Connection, name: &str) -> Result<(), Failure
     }
 }
 
-/// Returns whether the request awaits this user's approval or publication. This only filters listings; the cluster
-/// decides who may review.
-pub(crate) fn awaits_user(request: &PublishRequest, user: &KubernetesUser) -> bool {
-    let Some(status) = &request.status else {
-        return false;
-    };
-    let is_contributor =
-        user.is_same_user(requester(request)) || request.spec.on_behalf_of.iter().any(|name| user.is_same_user(name));
-    // A rule that was added after an approval may need that approval again.
-    let has_reviewed =
-        status.unmet_rules.is_empty() && status.reviews.iter().any(|review| user.is_same_user(&review.reviewer));
-    // An empty list of eligible approvers excludes nobody.
-    let is_eligible = status.eligible_approvers.is_empty() || user.is_among(&status.eligible_approvers);
-    match state(request) {
-        Some(RequestState::PendingReview) => is_eligible && !is_contributor && !has_reviewed,
-        // Contributors cannot approve their own change, but any publisher may publish an approved one.
-        Some(RequestState::Approved) => hold_reason(status).is_none() && (is_eligible || is_contributor),
-        Some(_) | None => false,
-    }
-}
-
 fn format_request_list(requests: &[PublishRequest], all: bool, now: Timestamp) -> String {
     match (requests.is_empty(), all) {
         (true, true) => "No request is open here.\n".to_owned(),
@@ -153,18 +137,6 @@ fn with_read_hint(table: &str) -> String {
 mod tests {
     use super::*;
     use crate::request::example;
-
-    #[test]
-    fn approved_request_awaits_requester_and_approvers() {
-        let waits = |state: &str, name: &str| {
-            let (request, _) = example(&json!({"state": state, "eligibleApprovers": ["user:bob"]}));
-            let (name, groups) = (name.to_owned(), Vec::new());
-            awaits_user(&request, &KubernetesUser { name, groups })
-        };
-        assert!(!waits("PendingReview", "ada") && waits("Approved", "ada"));
-        assert!(waits("PendingReview", "bob") && waits("Approved", "bob"));
-        assert!(!waits("Approved", "dan"));
-    }
 
     #[test]
     fn open_request_with_changed_key_lists_as_outdated() {

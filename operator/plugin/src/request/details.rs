@@ -1,8 +1,10 @@
 //! Prints the end of a review screen, which only the nodes know: whom a request reaches, and its comments. What they
 //! cannot supply is left out, because a review must work with Kubernetes alone, and with older nodes.
 
+use confman_api::approval_status::OwnApprovalView;
 use confman_api::comment::CommentView;
 use confman_api::ids::RequestId;
+use confman_api::internal::RequestState;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::readers::{ReaderScope, ReadersView};
 use confman_crds::ClusterRef;
@@ -66,8 +68,27 @@ pub(crate) async fn print(
     {
         write(&format_fields([("Readers", format_readers(&readers))]))?;
     }
+    let own = request.review.as_ref().and_then(|review| review.own_approval);
+    if let Some(own) = own.filter(|_| request.state == RequestState::PendingReview && nodes.reviews_as_caller()) {
+        write(&format_fields([("Your approval", format_own_approval(own))]))?;
+    }
     let comments = collect_pages(async |paging| client.list_comments(id, &paging).await).await;
     write(&format_comments(&comments.unwrap_or_default(), shown))
+}
+
+fn format_own_approval(own: OwnApprovalView) -> String {
+    let effect = match (own.would_count, own.given) {
+        (true, false) => "would count",
+        (true, true) => "would count if you gave it again",
+        (false, true) => "is given",
+        (false, false) => "would not count",
+    };
+    match own.missing_after {
+        0 if own.would_count => format!("{effect}, and is the last one needed"),
+        0 => effect.to_owned(),
+        1 => format!("{effect}; 1 other person must approve"),
+        count => format!("{effect}; {count} other people must approve"),
+    }
 }
 
 fn format_readers(readers: &ReadersView) -> String {

@@ -1,5 +1,6 @@
 //! Selects the publish request that a command acts on: the named one, or else the only one that qualifies.
 
+use confman_api::internal::RequestState;
 use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 
@@ -7,7 +8,8 @@ use crate::client::connection::Connection;
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
-use crate::request::{is_final, is_undoable};
+use crate::request::inbox::Inbox;
+use crate::request::{is_final, is_undoable, state};
 
 /// Returns the request called `name`, or without a name the only request whose undo window is open.
 pub(crate) async fn find_undoable_request(
@@ -24,7 +26,7 @@ pub(crate) async fn find_undoable_request(
 }
 
 /// Returns the request called `name`, or without a name the only open request that satisfies `predicate`. `description`
-/// describes the predicate in error messages, such as "awaits your review".
+/// describes the predicate in error messages, such as "is open".
 pub(crate) async fn find_open_request(
     connection: &Connection,
     name: Option<&str>,
@@ -37,8 +39,26 @@ pub(crate) async fn find_open_request(
     let user = KubernetesUser::current(connection).await?;
     let mut requests = connection.list::<PublishRequest>().await?;
     requests.retain(|request| !is_final(request) && predicate(request, &user));
-    let advice = format!("`{KUBECTL_CONFMAN} review --all` lists every open one");
-    exactly_one(connection, requests, description, &advice)
+    exactly_one(connection, requests, description, &list_advice())
+}
+
+/// Returns the request called `name`, or without a name the only one that awaits the caller: for publication if
+/// `is_approved`, else for review.
+pub(crate) async fn find_waiting_request(
+    connection: &Connection,
+    name: Option<&str>,
+    is_approved: bool,
+) -> Result<PublishRequest, Failure> {
+    if let Some(name) = name {
+        return connection.get_request(name).await;
+    }
+    let mut requests = Inbox::open(connection).await?.requests().await?;
+    requests.retain(|request| (state(request) == Some(RequestState::Approved)) == is_approved);
+    exactly_one(connection, requests, "awaits your review", &list_advice())
+}
+
+fn list_advice() -> String {
+    format!("`{KUBECTL_CONFMAN} review --all` lists every open one")
 }
 
 fn exactly_one(

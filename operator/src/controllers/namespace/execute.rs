@@ -2,6 +2,7 @@
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::Outcome;
+use confman_api::namespace::OmittedFields;
 use confman_crds::{ConfigNamespaceSpec, Workflow};
 
 use super::model::{DeclareResult, Observed, Plan};
@@ -21,7 +22,12 @@ pub(super) async fn execute(
     let (Plan::Declare(releases, command), Some(client)) = (plan, client) else {
         return Ok(DeclareResult::NotSent);
     };
-    if let Some((version, field)) = required_cluster_version(&observed.object.spec)
+    let workflow = command.settings.governance.workflow;
+    let omission = workflow.filter(|it| it.omitted != OmittedFields::None).map(|it| {
+        let what = "omitting spec.workflow.minApprovers or requireApproval";
+        (it.min_cluster_version(), what)
+    });
+    if let Some((version, field)) = omission.or_else(|| required_cluster_version(&observed.object.spec))
         && let Err(cause) = connect::check_version(observed.cluster_version, version, field)
     {
         return Ok(DeclareResult::Rejected(cause));
@@ -126,6 +132,7 @@ mod tests {
             let spec: ConfigNamespaceSpec = serde_json::from_value(spec).expect("a spec");
             let required = confman_translate::namespace_settings(&spec)
                 .expect("settings")
+                .with_explicit_defaults()
                 .min_cluster_version();
             assert_eq!(required_cluster_version(&spec), field.map(|field| (required, field)));
         }

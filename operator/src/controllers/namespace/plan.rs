@@ -63,6 +63,11 @@ fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
     if !observed.cluster_supports_safeguards() {
         settings.labels.remove(SAFEGUARDS_LABEL);
     }
+    let mut settings = schema::inline_schema(settings, observed)?;
+    let governance = parse_governance_stamp(observed)?;
+    if translate::governance_digest_with_defaults(&object.spec) == Ok(governance.statement.governance_digest) {
+        settings = settings.with_explicit_defaults();
+    }
     Ok(DeclareNamespace {
         claim: Claim {
             kubernetes_namespace: object.namespace().unwrap_or_default(),
@@ -70,8 +75,8 @@ fn build_declaration(observed: &Observed) -> Result<DeclareNamespace, Plan> {
             uid: object.uid().unwrap_or_default(),
         },
         path,
-        settings: schema::inline_schema(settings, observed)?,
-        governance: parse_governance_stamp(observed)?,
+        settings,
+        governance,
     })
 }
 

@@ -155,7 +155,7 @@ fn pending_cause(
     });
     let mut parts = vec![format!(
         "{} would be governed less strictly{}. Another admin of it and one of its parent must approve publish request \
-         {request}: {}; until then the old settings apply",
+         {request}: {}; until then only its tightenings apply",
         object.spec.path,
         details.unwrap_or_default(),
         approve_command(object)

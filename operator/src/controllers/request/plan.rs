@@ -2,8 +2,7 @@
 //! request or approve is decided by the nodes, not here.
 
 use confman_api::internal::{
-    Decision, PublishRequestView, RequestState, ReviewRequest, ReviewSource, StepKind, SubmitRequest, WithdrawCause,
-    WithdrawRequest,
+    Decision, PublishRequestView, ReviewRequest, ReviewSource, StepKind, SubmitRequest, WithdrawCause, WithdrawRequest,
 };
 use confman_api::principal::Principal;
 use confman_crds::{RefusedReview, Review};
@@ -62,6 +61,7 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
     let unrecorded = status.reviews.iter().filter(|review| !is_recorded(view, review));
     let unrecorded = sort_for_relay(unrecorded).into_iter();
     unrecorded
+        .filter(|review| !is_known_repetition(observed, view, review))
         .map(|review| {
             let mut rejections = status.refused_reviews.iter();
             let reported = rejections.find(|refused| is_rejection_of(refused, review));
@@ -82,6 +82,16 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
             }
         })
         .collect()
+}
+
+/// Whether the nodes have accepted `review` under the current settings without recording it, because the reviewer's
+/// earlier approval still counts.
+fn is_known_repetition(observed: &Observed, view: &PublishRequestView, review: &Review) -> bool {
+    let cache_key = review_cache_key(review, observed.namespace_revision);
+    let reviewer = Principal::from_kubernetes_username(&review.reviewer);
+    matches!(translate::parse_decision(&review.decision), Ok(Decision::Approve))
+        && observed.cached_results.get(cache_key) == Some(&CommandResult::Accepted(()))
+        && view.approvers.contains(&reviewer)
 }
 
 /// Whether `refused` records the rejection of `review`. A rejected undo, or a rejection because of a freeze, matches
@@ -107,33 +117,8 @@ fn is_recorded(view: &PublishRequestView, review: &Review) -> bool {
     let reviewer = Principal::from_kubernetes_username(&review.reviewer);
     let mut steps = view.steps.iter().rev();
     let last = steps.find(|step| step.kind == kind && step.actor == reviewer);
-    last.is_some_and(|last| {
-        view.state.is_final() || approval_still_counts(view, &reviewer, review) || !is_stamped_after(review, last.at)
-    })
-}
-
-/// Whether the reviewer's recorded approval still counts, so that a newer one need not be relayed. False if it stopped
-/// counting, as after a lost role, or does not count towards an unmet rule: an approval records only the groups that
-/// rules named at the time. Also false if the request has enough approvals but is still pending, because only a new
-/// approval makes the cluster complete it.
-fn approval_still_counts(view: &PublishRequestView, reviewer: &Principal, latest: &Review) -> bool {
-    let Some(review) = &view.review else {
-        return false;
-    };
-    let has_enough_approvals = review.approvals_counted.len() >= usize::from(review.approvals_needed);
-    let is_stuck_pending = view.state == RequestState::PendingReview && has_enough_approvals;
-    let groups = || {
-        latest
-            .stamp
-            .iter()
-            .flat_map(|stamp| &stamp.groups)
-            .map(|group| Principal::group(group))
-    };
-    let may_help_rule = review
-        .unmet_rules
-        .iter()
-        .any(|rule| !rule.approvers.contains(reviewer) && groups().any(|group| rule.subjects.contains(&group)));
-    review.approvals_counted.contains(reviewer) && !is_stuck_pending && !may_help_rule
+    // Whether a repeated approval counts is for the nodes to say.
+    last.is_some_and(|last| view.state.is_final() || !is_stamped_after(review, last.at))
 }
 
 fn review_action(observed: &Observed, review: &Review) -> ReviewAction {

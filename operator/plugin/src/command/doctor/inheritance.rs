@@ -1,4 +1,4 @@
-//! Checks that a change in an ancestor namespace cannot bypass a namespace's approvals or freeze.
+//! Checks that a namespace's rules can be met, and that a change in an ancestor cannot bypass its approvals or freeze.
 
 use std::collections::BTreeMap;
 
@@ -22,12 +22,26 @@ pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
         return vec![Finding::skipped(CHECK_NAME, "this check needs the nodes")];
     };
     match collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await {
-        Ok(namespaces) => check_namespaces(&namespaces),
+        Ok(namespaces) => check_namespaces(&namespaces)
+            .into_iter()
+            .chain(unmeetable_rules(&namespaces))
+            .collect(),
         Err(_) => vec![Finding::skipped(
             CHECK_NAME,
             "the nodes do not list the config namespaces for you",
         )],
     }
+}
+
+fn unmeetable_rules(namespaces: &[NamespaceView]) -> impl Iterator<Item = Finding> {
+    let warnings = namespaces
+        .iter()
+        .flat_map(|view| &view.effective)
+        .flat_map(|it| &it.warnings);
+    warnings.take(MAX_WARNINGS).map(|warning| {
+        let (problem, fix) = warning.message.rsplit_once("; ").unwrap_or((&warning.message, ""));
+        Finding::warning("approvers", problem).with_fix(fix)
+    })
 }
 
 fn check_namespaces(namespaces: &[NamespaceView]) -> Vec<Finding> {
@@ -60,7 +74,7 @@ fn check_cluster_default(readable: &ReadableNamespaces<'_>) -> Option<Finding> {
                    freezes do not cover inherited values";
     let fix = readable.get(&NamespacePath::root()).map_or_else(
         || "ask an admin of / to set workflow.protectInherited to true there".to_owned(),
-        |(root, effective)| fix_command(root, effective),
+        |(root, _)| fix_command(root),
     );
     Some(Finding::warning("protect-inherited-default", message).with_fix(fix))
 }
@@ -76,7 +90,7 @@ fn check_unprotected(readable: &ReadableNamespaces<'_>) -> Vec<Finding> {
         if let Some(gap) = protection_gap(view, effective, readable) {
             paths.push(path);
             let message = format!("{path} {gap}; workflow.protectInherited is off");
-            findings.push(Finding::warning(CHECK_NAME, message).with_fix(fix_command(view, effective)));
+            findings.push(Finding::warning(CHECK_NAME, message).with_fix(fix_command(view)));
         }
     }
     if findings.len() > MAX_WARNINGS {
@@ -121,14 +135,10 @@ fn required_approvals(workflow: Workflow) -> u8 {
 }
 
 /// Returns the kubectl command or HTTP request that enables the protection and leaves other rules unchanged.
-fn fix_command(view: &NamespaceView, effective: &EffectiveSettingsView) -> String {
+fn fix_command(view: &NamespaceView) -> String {
     let own = view.settings.governance.workflow;
-    // A newly created workflow would reset these two fields to their defaults, so copy their inherited values.
-    let inherited = json!({"requireApproval": effective.workflow.require_approval,
-        "minApprovers": effective.workflow.min_approvers});
     let mut workflow = match (own, &view.managed_by) {
-        (None, _) => inherited,
-        (Some(_), Some(_)) => json!({}),
+        (None, _) | (Some(_), Some(_)) => json!({}),
         (Some(_), None) => json!(WorkflowSettings::join(
             own,
             view.settings.governance.review_rules.clone()

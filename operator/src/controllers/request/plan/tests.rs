@@ -54,6 +54,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
             index: index as u64 + 10,
         },
         comment: None,
+        dismissed_at: None,
     };
     let spec = serde_json::from_value(json!({"namespaceRef": "payments", "key": "api-version", "operation": "Put"}));
     let request = PublishRequestView::from_request(Recorded {
@@ -91,6 +92,8 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
     });
     let request = request.expect("a view");
     let review = ReviewView {
+        approvals_missing: None,
+        own_approval: None,
         waiting: None,
         diff: serde_json::from_str(
             r#"{"entries":[{"op":"add","path":"","value":"v2"}],"truncated":false,"masked":false}"#,
