@@ -47,6 +47,8 @@ export async function send(request: Request): Promise<Response> {
   await renewIfDue();
   const headers = authHeaders();
   for (const [name, value] of Object.entries(headers)) request.headers.set(name, value);
+  // A login with an API key would otherwise read the values that a rollout gives to applications, and edit those.
+  if (request.method === "GET") request.headers.set("Confman-View", "live");
   const sentAt = performance.now();
   const response = await fetch(request, { cache: "no-store" }).catch((cause: unknown) => {
     if (request.signal.aborted) throw cause;

@@ -1,6 +1,6 @@
 // How soon to read again what changes without an event of the watch API: deliveries, checks of pull requests, and
 // whatever depends on the clock.
-import type { Namespace, PublishRequest } from "./types";
+import type { Namespace, PublishRequest, Rollout } from "./types";
 
 const SOON_MS = 2000;
 const LATER_MS = 15_000;
@@ -21,6 +21,12 @@ export function requestInterval(request: PublishRequest | undefined, now: number
   const left = undoUntil && !undone ? Date.parse(undoUntil) - now : -Infinity;
   // A little longer than the window, since the node's clock decides.
   return left > -LATER_MS && Math.max(left, SOON_MS);
+}
+
+/** Stages and reads cause no events; configuring a rollout does. */
+export function rolloutInterval(rollout: Rollout | null | undefined): number | false {
+  if (!rollout) return false;
+  return rollout.changes.length > 0 ? SOON_MS : LATER_MS;
 }
 
 export function namespacesInterval(namespaces: Namespace[] | undefined, now: number): number | false {

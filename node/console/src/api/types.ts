@@ -73,6 +73,7 @@ export type EffectiveChange = Schemas["EffectiveChangeView"];
 export type RequestItem = Schemas["PublishRequestItem"];
 export type Comment = Schemas["CommentView"];
 export type Warning = Schemas["Warning"];
+export type Rollout = Schemas["RolloutView"];
 export type Draft = Schemas["DraftView"];
 export type DiffEntry = Schemas["DiffEntryView"];
 

@@ -17,6 +17,7 @@ export function TermsFields({ namespace, value, onChange }: Props): ReactNode {
   const workflow = namespace?.effective?.workflow;
   const [usual, longest] = [workflow?.defaultUndoWindow, workflow?.maxUndoWindow ?? MAX_UNDO_WINDOW];
   const hasWindow = isPositive(value.undoWindow.trim() || usual);
+  const undoesByDefault = hasWindow && workflow?.autoUndo === true;
   const limits = `At most ${longest}. ${isPositive(usual) ? `The default is ${usual}; 0s turns it off.` : "Off by default."}`;
   return (
     <>
@@ -32,8 +33,9 @@ export function TermsFields({ namespace, value, onChange }: Props): ReactNode {
         />
         <Checkbox
           label="Undo automatically if a rollout or watch fails"
-          disabled={!hasWindow && !value.autoUndo}
-          checked={value.autoUndo}
+          description={undoesByDefault ? "The namespace's workflow turns this on." : undefined}
+          disabled={undoesByDefault || (!hasWindow && !value.autoUndo)}
+          checked={undoesByDefault || value.autoUndo}
           onChange={(event) => onChange({ ...value, autoUndo: event.target.checked })}
         />
       </div>

@@ -22,6 +22,7 @@ const CHOICES = [
     "Submit and review through",
     { kubernetes: "Kubernetes", http: "HTTP", "kubernetes http": "Kubernetes and HTTP" },
   ],
+  ["autoUndo", "Automatic undo", { true: "On by default", false: "Only if a request asks for it" }],
 ] as const;
 const APPROVALS = { type: "number", min: 1, max: 16 };
 const DURATION = {
@@ -53,6 +54,7 @@ function inputOf({ settings }: Namespace): Input {
     channels: (["kubernetes", "http"] as const).filter((channel) => own?.channels?.[channel]).join(" "),
     maxKeysPerRequest: String(own?.maxKeysPerRequest ?? ""),
     defaultUndoWindow: own?.defaultUndoWindow ?? "",
+    autoUndo: String(own?.autoUndo ?? ""),
     maxUndoWindow: own?.maxUndoWindow ?? "",
     approvers: (own?.approvers ?? []).map(({ keys, subjects, count = 1 }) => ({
       keys: keys.join("\n"),
@@ -65,7 +67,7 @@ function inputOf({ settings }: Namespace): Input {
 /** Keeps what the form has no field for, such as `pullRequests`. */
 function workflowOf(input: Input, { settings }: Namespace): Schemas["Workflow"] | null {
   if (!input.isOwn) return null;
-  const { channels, protectInherited, requireApproval } = input;
+  const { autoUndo, channels, protectInherited, requireApproval } = input;
   const approvers = input.approvers.map(({ keys, subjects, count }) => ({
     keys: linesOf(keys),
     subjects: linesOf(subjects).map(subjectOf),
@@ -82,6 +84,7 @@ function workflowOf(input: Input, { settings }: Namespace): Schemas["Workflow"] 
     channels: channels ? { kubernetes: channels.includes("kubernetes"), http: channels.includes("http") } : undefined,
     maxKeysPerRequest: Number(input.maxKeysPerRequest) || undefined,
     defaultUndoWindow: input.defaultUndoWindow || undefined,
+    autoUndo: autoUndo ? autoUndo === "true" : undefined,
     maxUndoWindow: input.maxUndoWindow || undefined,
     approvers: approvers.length > 0 ? approvers : undefined,
   };

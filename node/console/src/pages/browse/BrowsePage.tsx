@@ -4,14 +4,17 @@ import type { ReactNode } from "react";
 import { Link, Redirect } from "wouter";
 
 import { useAncestors, useNamespaces } from "../../api/queries";
+import { useRollout } from "../../api/rollouts";
 import type { Namespace } from "../../api/types";
 import { FreezeNotice } from "../../components/FreezeNotice";
+import { HeldNotice } from "../../components/HeldNotice";
 import { Label, NamespaceLink, PageHeader, TabLinks } from "../../components/page";
 import { Empty, Pending } from "../../components/states";
 import { Visible } from "../../components/Visible";
 import { useUnsent } from "../../edits";
 import { isWithin } from "../../paths";
 import { urls, useQueryParameters } from "../../urls";
+import { RolloutTab } from "../rollout/RolloutTab";
 import { NamespaceTree } from "./NamespaceTree";
 import { Policy } from "./Policy";
 import { Readers } from "./Readers";
@@ -56,6 +59,14 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
   const tab = useQueryParameters().get("tab");
   const { edits } = useUnsent(path).unsent;
   const ancestors = useAncestors(namespace);
+  const rollout = useRollout(path).data;
+  const rolloutTab = {
+    label: "Rollout",
+    href: urls.browse(path, { tab: "rollout" }),
+    isCurrent: tab === "rollout",
+    badge: rollout?.changes.length ? String(rollout.changes.length) : undefined,
+  };
+  const showsValues = tab !== "policy" && tab !== "readers" && tab !== "rollout";
   const about = [settings.displayName, settings.description].filter(Boolean).join(": ");
   const links = [
     ["Activity", urls.activity(path), PulseIcon],
@@ -97,11 +108,13 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
       </PageHeader>
       <FreezeNotice namespace={path} />
       <FreezesBelow path={path} />
+      {showsValues && <HeldNotice namespace={path} />}
       <TabLinks
         label="Namespace"
         tabs={[
-          { label: "Values", href: urls.browse(path), isCurrent: tab !== "policy" && tab !== "readers" },
+          { label: "Values", href: urls.browse(path), isCurrent: showsValues },
           { label: "Readers", href: urls.browse(path, { tab: "readers" }), isCurrent: tab === "readers" },
+          ...(rollout || tab === "rollout" ? [rolloutTab] : []),
           { label: "Roles and policy", href: urls.browse(path, { tab: "policy" }), isCurrent: tab === "policy" },
         ]}
       />
@@ -109,6 +122,8 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
         <Policy namespace={namespace} ancestors={ancestors} />
       ) : tab === "readers" ? (
         <Readers namespace={path} />
+      ) : tab === "rollout" ? (
+        <RolloutTab namespace={path} />
       ) : (
         <ValueList namespace={path} parent={ancestors[0]?.path} />
       )}

@@ -9,6 +9,7 @@ import { useConfigSets, useKeysBelow, useNamespace } from "../../api/queries";
 import type { EffectiveValue, KeyMeta } from "../../api/types";
 import { useLogin } from "../../auth/login";
 import { CodeBlock } from "../../components/CodeBlock";
+import { HeldNotice } from "../../components/HeldNotice";
 import { OpenRequestsNotice, useOpenRequests } from "../../components/OpenRequests";
 import { Facts, Label, NamespaceLink } from "../../components/page";
 import { Notice } from "../../components/states";
@@ -56,6 +57,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
           </Notice>
         )}
         <OpenRequestsNotice requests={open} />
+        <HeldNotice namespace={namespace} onlyKey={key} />
         <Value value={value} />
         <div className="row">
           <Button component={Link} href={urls.edit(namespace, key)} className="go" leftSection={<PencilIcon />}>

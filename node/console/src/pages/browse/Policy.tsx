@@ -58,6 +58,7 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
               ],
               ["Default undo window", workflow?.defaultUndoWindow],
               ["Longest undo window", workflow?.maxUndoWindow],
+              ["Automatic undo", workflow?.autoUndo && "On by default"],
               ["Keys per request", workflow?.maxKeysPerRequest],
               ["Warnings", workflow && (workflow.warnings === "deny" ? "Refuse the request" : "Shown to reviewers")],
               ["Requests through", channels.filter(Boolean).join(" and ")],

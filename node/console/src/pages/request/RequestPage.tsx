@@ -24,6 +24,7 @@ import { EffectiveChanges } from "../../diff/inherited";
 import { count, shortDigest, splitLinks } from "../../text";
 import { titleOf } from "../../title";
 import { urls } from "../../urls";
+import { RequestRollout } from "../rollout/RolloutPanel";
 import { AffectedReaders } from "./AffectedReaders";
 import { Delivery } from "./Delivery";
 import { FollowUp } from "./FollowUp";
@@ -117,6 +118,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
             </section>
           )}
           <Notices request={request} />
+          {state === "Published" && !governance && !isUnreadable && <RequestRollout request={request} />}
           {request.delivery && <Delivery delivery={request.delivery} />}
           <PullRequests request={request} />
           {!recoversAdmins && <TermsPanel request={request} />}

@@ -1,0 +1,102 @@
+import { Button, Modal, Textarea } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+
+import { decideRollout } from "../../api/rollouts";
+import type { Rollout } from "../../api/types";
+import { useLogin } from "../../auth/login";
+import { ErrorAlert } from "../../components/states";
+import { Name, Visible } from "../../components/Visible";
+import { count } from "../../text";
+import { type Decision, decisionsFor } from "./decisions";
+
+/** `rollout` is as it was when the button was pressed. */
+interface Choice {
+  decision: Decision;
+  rollout: Rollout;
+}
+
+export function Decide({ rollout }: { rollout: Rollout }): ReactNode {
+  const { me } = useLogin();
+  const [choice, setChoice] = useState<Choice>();
+  const decisions = decisionsFor(rollout);
+  // The list of roles may be truncated, so the node judges a login that it does not mention.
+  const role = me.roles.find(({ namespace }) => namespace === rollout.namespace)?.role;
+  const lacksRole = role === "viewer" || role === "editor";
+  return (
+    <>
+      {decisions.length > 0 && (
+        <div className="row">
+          {decisions.map((decision) => (
+            <Button
+              key={decision.label}
+              variant={isRoutine(decision) ? undefined : "default"}
+              className={classOf(decision)}
+              disabled={lacksRole || (decision.body.action === "promote" && !me.person)}
+              onClick={() => setChoice({ decision, rollout })}
+            >
+              {decision.label}
+            </Button>
+          ))}
+          {(lacksRole || !me.person) && (
+            <span className="muted">
+              {lacksRole ? `This takes a publisher of ${rollout.namespace}.` : "Only people can promote."}
+            </span>
+          )}
+        </div>
+      )}
+      {choice && <Confirmation {...choice} onClose={() => setChoice(undefined)} />}
+    </>
+  );
+}
+
+function isRoutine({ body, takesTwo }: Decision): boolean {
+  return body.action === "promote" && !body.retry && !takesTwo;
+}
+
+function classOf(decision: Decision): string | undefined {
+  if (decision.body.action === "abort") return "danger";
+  return isRoutine(decision) ? "go" : undefined;
+}
+
+function Confirmation({ decision, rollout, onClose }: Choice & { onClose: () => void }): ReactNode {
+  const { label, effect, body, takesTwo } = decision;
+  const [comment, setComment] = useState("");
+  const decide = useMutation({
+    mutationFn: () => decideRollout(rollout, { ...body, comment: comment.trim() || undefined }),
+    onSuccess: onClose,
+  });
+  return (
+    <Modal opened onClose={onClose} title={`${label}?`}>
+      <div className="stack">
+        <p>
+          The rollout of <Name text={rollout.namespace} /> has {count(rollout.changes.length, "change")}.{" "}
+          <Visible text={effect} />
+        </p>
+        {takesTwo && <p>This takes two publishers: nothing moves until both have pressed {label}.</p>}
+        <Textarea
+          label="Reason"
+          placeholder="For the audit log"
+          rows={3}
+          data-autofocus
+          value={comment}
+          onChange={(event) => setComment(event.target.value)}
+        />
+        <ErrorAlert error={decide.error} />
+        <div className="row end">
+          <Button variant="default" onClick={onClose}>
+            Cancel
+          </Button>
+          <Button
+            variant={isRoutine(decision) ? undefined : "default"}
+            className={classOf(decision)}
+            loading={decide.isPending}
+            onClick={() => decide.mutate()}
+          >
+            {label}
+          </Button>
+        </div>
+      </div>
+    </Modal>
+  );
+}

@@ -1,0 +1,153 @@
+import type { ReactNode } from "react";
+import { Link } from "wouter";
+
+import { useRollout } from "../../api/rollouts";
+import type { PublishRequest, Rollout, Schemas } from "../../api/types";
+import { Facts, Label, NamespaceLink } from "../../components/page";
+import { Principal } from "../../components/Principal";
+import { ErrorAlert, Notice } from "../../components/states";
+import { Moment, Time } from "../../components/Time";
+import { Name, Visible } from "../../components/Visible";
+import { count, shortId } from "../../text";
+import { urls } from "../../urls";
+import { Decide } from "./Decide";
+
+type Change = Schemas["RolloutChangeView"];
+type Attempt = Schemas["AttemptView"];
+
+const LOOKS: Record<Change["state"], [label: string, tone: string, audience: string]> = {
+  Queued: ["Queued", "neutral", "No application gets it yet"],
+  RollingOut: ["Rolling out", "info", "The selected applications get it"],
+  Baking: ["Baking", "info", "All applications get it"],
+  Failed: ["Failed", "danger", "No application gets it"],
+};
+
+export function nameOf({ requestName, requestId, index }: Change): string {
+  return requestName ?? (requestId ? shortId(requestId) : `Write ${index}`);
+}
+
+/** The rollout that a published request is still in. */
+export function RequestRollout({ request: { id, namespace } }: { request: PublishRequest }): ReactNode {
+  const { data, error, refetch } = useRollout(namespace);
+  if (!data?.changes.some(({ requestId }) => requestId === id)) return null;
+  return (
+    <>
+      <ErrorAlert error={error} retry={refetch} />
+      <RolloutPanel rollout={data}>
+        <Link className="push" href={urls.browse(namespace, { tab: "rollout" })}>
+          Who has it
+        </Link>
+      </RolloutPanel>
+    </>
+  );
+}
+
+/** `children` end the header. */
+export function RolloutPanel({ rollout, children }: { rollout: Rollout; children?: ReactNode }): ReactNode {
+  const { namespace, stages, changes, attempt, blocked, promotedBy } = rollout;
+  const hasFailed = changes.some(({ state }) => state === "Failed");
+  return (
+    <section className="panel" aria-label="Rollout">
+      <div className="panel-header">
+        <h2>Rollout</h2>
+        <span role="status" aria-label="Rollout state">
+          {attempt ? (
+            <Label tone="info">
+              <Visible text={attempt.stage == null ? "Baking" : `Stage ${attempt.stage}`} />
+            </Label>
+          ) : changes.length > 0 ? (
+            <Label tone={hasFailed ? "danger" : "warning"}>Held back</Label>
+          ) : (
+            <Label tone="success">Delivered</Label>
+          )}
+        </span>
+        {children}
+      </div>
+      {changes.length > 0 && (
+        <ul className="list">
+          {changes.map((change) => (
+            <ChangeRow key={change.index} change={change} />
+          ))}
+        </ul>
+      )}
+      <div className="stack padded">
+        <Facts
+          facts={[
+            ["Set in", <NamespaceLink path={namespace} />],
+            ["Stages", <Visible text={[...stages, "bake"].join(", ")} />],
+            ["Selected", attempt && <Visible text={selectionOf(attempt)} />],
+            ["Began", attempt && <Time at={attempt.since} />],
+            ["Waits for", attempt && <Wait attempt={attempt} />],
+          ]}
+        />
+        {changes.length === 0 && <p className="muted">All applications get the published values.</p>}
+        {blocked && (
+          <Notice tone="warning" title="Blocked">
+            <p>
+              <Visible text={blocked} />
+            </p>
+          </Notice>
+        )}
+        {promotedBy && (
+          <Notice tone="info">
+            <p>
+              <Principal name={promotedBy} /> has asked to skip. Nothing moves until a second publisher does the same.
+            </p>
+          </Notice>
+        )}
+        {hasFailed && (
+          <p>Failed changes are still published. Undo or revert their requests, publish a fix, or retry.</p>
+        )}
+        <Decide rollout={rollout} />
+      </div>
+    </section>
+  );
+}
+
+function ChangeRow({ change }: { change: Change }): ReactNode {
+  const { namespace, requestId, firstIndex, keys, state, message } = change;
+  const [label, tone, audience] = LOOKS[state];
+  const name = <Visible text={nameOf(change)} />;
+  return (
+    <li>
+      <div className="grow stack tight">
+        <div className="row">
+          <span>
+            {requestId ? <Link href={urls.request(requestId)}>{name}</Link> : name}
+            {firstIndex != null && " and earlier changes"} in <NamespaceLink path={namespace} />
+          </span>
+          <span className="muted small push">{audience}</span>
+          <Label tone={tone}>{label}</Label>
+        </div>
+        <div className="row wraps">
+          {keys.map((key) => (
+            <Name key={key} text={key} />
+          ))}
+        </div>
+        {message && (
+          <p className="small prose">
+            <Visible text={message} />
+          </p>
+        )}
+      </div>
+    </li>
+  );
+}
+
+function selectionOf({ isForEveryone, readers, namespaces, pods }: Attempt): string {
+  if (isForEveryone) return "All applications";
+  const selected = [...readers, ...namespaces.map((path) => `readers of ${path}`)];
+  if (pods.length > 0) selected.push(count(pods.length, "pod"));
+  return selected.length > 0 ? `${selected.join(", ")}; all others get the last good values` : "Nobody yet";
+}
+
+function Wait({ attempt: { stage, hasSoaked, endsAt } }: { attempt: Attempt }): ReactNode {
+  const period = stage == null ? "bake" : "soak";
+  if (hasSoaked) return `A promotion; the ${period} is over`;
+  if (!endsAt) return `The operator to see healthy applications; the ${period} begins then`;
+  return (
+    <span>
+      The {period} to end, on <Moment at={endsAt} /> if all stays healthy
+    </span>
+  );
+}

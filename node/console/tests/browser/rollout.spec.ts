@@ -1,0 +1,62 @@
+import { expect, type Locator, type Page } from "@playwright/test";
+
+import type { Namespace } from "../../src/api/types";
+import { button, region, test, visit } from "../support/fixtures";
+import { inspect } from "../support/inspect";
+
+const SAFEGUARDS = { rollout: { stages: [{ name: "canary", readers: ["key:canary"], soak: "1h" }], bake: "10m" } };
+
+function stateOf(page: Page): Locator {
+  return page.getByRole("status", { name: "Rollout state" });
+}
+
+async function decide(page: Page, label: string, reason = ""): Promise<void> {
+  await button(region(page, "Rollout"), label).click();
+  await page.getByRole("dialog").getByLabel("Reason").fill(reason);
+  await button(page.getByRole("dialog"), label).click();
+  await expect(page.getByRole("dialog")).toBeHidden();
+}
+
+test("a change is promoted, aborted and retried, and two people skip its soak", async ({ node, open }) => {
+  const governance = { workflow: { minApprovers: 1 }, roles: { viewer: ["user:dev/vic"] } };
+  const settings = { labels: { "confman.io/safeguards": JSON.stringify(SAFEGUARDS) }, governance };
+  await node.call("ada", "POST", "/namespaces", { path: "/staged", settings });
+  const { id } = await node.publish("/staged", { limit: 5 });
+
+  const ada = await open("ada", "/browse/staged");
+  await expect(ada.getByText("A rollout holds back 1 published change")).toBeVisible();
+  await ada.getByRole("link", { name: "See the rollout" }).click();
+  await expect(region(ada, "Rollout")).toContainText("Queued");
+  await decide(ada, "Promote");
+  await expect(stateOf(ada)).toHaveText("Stage canary");
+  await expect(region(ada, "Rollout")).toContainText("key:canary");
+  await inspect(ada, "rollout");
+
+  const vic = await open("vic", "/browse/staged?tab=rollout");
+  await expect(button(vic, "Abort")).toBeDisabled();
+
+  const bob = await open("bob", `/requests/${id}`);
+  await decide(bob, "Abort", "It crashes");
+  await expect(region(ada, "Rollout")).toContainText("Failed changes are still published");
+  await inspect(bob, "request-rollout");
+
+  await decide(ada, "Retry");
+  await decide(ada, "Skip the soak");
+  await expect(region(bob, "Rollout")).toContainText("has asked to skip");
+  await expect(stateOf(bob)).toHaveText("Stage canary");
+  await decide(bob, "Skip the soak");
+  await expect(stateOf(ada)).toHaveText("Baking");
+  await visit(ada, "/browse/staged");
+  await expect(ada.getByText("A rollout holds back")).toBeHidden();
+});
+
+test("the workflow form shows the default for automatic undo, and keeps it", async ({ node, open }) => {
+  await node.createNamespace("/undo", { workflow: { minApprovers: 1, defaultUndoWindow: "1h", autoUndo: true } });
+  const page = await open("ada", "/settings/undo?tab=workflow");
+  await expect(page.getByLabel("Automatic undo")).toHaveValue("true");
+  await page.getByLabel("Keys per request").fill("5");
+  await button(page, "Save").click();
+  await expect(page.getByText("Saved", { exact: true })).toBeVisible();
+  const { settings } = await node.call<Namespace>("ada", "GET", "/namespaces/undo");
+  expect(settings.governance.workflow).toMatchObject({ autoUndo: true, maxKeysPerRequest: 5 });
+});

@@ -1,0 +1,42 @@
+import { expect, test } from "@playwright/test";
+
+import { rolloutInterval } from "../../src/api/polling";
+import type { Rollout, Schemas } from "../../src/api/types";
+import { decisionsFor } from "../../src/pages/rollout/decisions";
+
+const IDLE: Rollout = { namespace: "/shop", revision: 1, stages: ["canary", "half"], changes: [], readers: [] };
+
+function rollout(change: Partial<Schemas["RolloutChangeView"]>, attempt?: Partial<Schemas["AttemptView"]>): Rollout {
+  const running = { id: 1, since: "", hasSoaked: false, isForEveryone: false, readers: [], namespaces: [], pods: [] };
+  return {
+    ...IDLE,
+    changes: [{ index: 1, namespace: "/shop", keys: [], state: "RollingOut", ...change }],
+    attempt: attempt && { ...running, ...attempt },
+  };
+}
+
+function offered(given: Rollout): string {
+  return decisionsFor(given)
+    .map(({ label, takesTwo }) => (takesTwo ? `${label} (2)` : label))
+    .join(", ");
+}
+
+test("each state of a rollout offers its decisions, and skipping takes two people", () => {
+  expect(offered(IDLE)).toBe("");
+  expect(offered(rollout({ state: "Queued" }))).toBe("Promote, Skip all stages (2)");
+  expect(offered(rollout({ state: "Queued", message: "waits for the rollout of /" }))).toBe("");
+  expect(offered(rollout({}, { stage: "canary" }))).toBe("Skip the soak (2), Skip all stages (2), Abort");
+  expect(offered(rollout({}, { stage: "canary", hasSoaked: true }))).toBe("Promote, Skip all stages (2), Abort");
+  expect(offered(rollout({ state: "Baking" }, {}))).toBe("Skip the bake (2), Abort");
+  expect(offered(rollout({ state: "Failed" }))).toBe("Retry, Retry without stages (2)");
+});
+
+test("a promotion names who gets the changes next", () => {
+  expect(decisionsFor(rollout({}, { stage: "canary" }))[0]?.effect).toContain("stage half");
+  expect(decisionsFor(rollout({}, { stage: "half" }))[0]?.effect).toContain("All applications");
+});
+
+test("a rollout is polled sooner while it has changes, and not at all if there is none", () => {
+  expect(rolloutInterval(null)).toBe(false);
+  expect(rolloutInterval(rollout({}))).toBeLessThan(Number(rolloutInterval(IDLE)));
+});
