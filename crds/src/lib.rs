@@ -41,6 +41,7 @@ mod network;
 mod operation;
 mod projection;
 mod publish_request;
+mod reader_rollout;
 mod requests;
 mod review_rules;
 mod rollout;
@@ -78,12 +79,13 @@ pub use publish_request::{
     ConfigSetRef, DraftRef, KeyChange, NamespaceRef, PublishRequest, PublishRequestSpec, PublishRequestStatus,
     RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Undone, Violation, Warning,
 };
+pub use reader_rollout::{PendingChange, PromoteMode, ReaderProgress, ReaderRollout, ReaderStage};
 pub use requests::Requests;
 pub use review_rules::{ApproverRule, PullRequestSource, PullRequestStatus};
 pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadKind, WorkloadRef};
 pub use rollout_status::{
-    CheckState, CheckStatus, Delivery, DeliveryState, GoodContent, ProjectionProblem, ReadyPods, RolloutStatus,
-    StageStatus, WatchProgress, WorkloadStatus,
+    CheckState, CheckStatus, Delivery, DeliveryState, FailedChange, GoodContent, ProjectionProblem, ReadyPods,
+    RolloutStatus, StageStatus, WatchProgress, WorkloadStatus,
 };
 pub use terms::Terms;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::projection::Projection;
 use crate::publish_request::{RefusedReview, Review};
+use crate::reader_rollout::ReaderRollout;
 use crate::rollout::Watch;
 use crate::rollout_status::{RolloutStatus, WatchProgress};
 use crate::schema;
@@ -113,6 +114,11 @@ pub struct ConfigNamespaceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub watch: Option<Watch>,
+    /// Delivers each change in stages to applications that read over HTTP, in place of `watch`; see
+    /// `docs/guides/rollouts.md`. Needs cluster version 4. Default: all of them get a change at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(dive)]
+    pub rollout: Option<ReaderRollout>,
 }
 
 fn default_inherit() -> bool {
@@ -211,7 +217,10 @@ pub struct ConfigNamespaceStatus {
     /// The `spec.watch` that is in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watch: Option<Watch>,
-    /// The progress of the watch in effect.
+    /// The `spec.rollout` that is in effect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<ReaderRollout>,
+    /// The progress of the watch or `rollout` in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watch_progress: Option<WatchProgress>,
     /// The deletion policy that applies to the projections in effect.

@@ -80,6 +80,11 @@ pub struct Prometheus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub secret_ref: Option<SecretRef>,
+    /// The tenant of Mimir or Cortex, sent as `X-Scope-OrgID`. A vertical bar separates several. Default: no header.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^[A-Za-z0-9!._*'()-]+(\|[A-Za-z0-9!._*'()-]+)*$"))]
+    #[garde(length(chars, min = 1, max = 512))]
+    pub tenant: Option<String>,
 }
 
 /// A group of workloads that receive a change together, through the stage's own `ConfigMap`.

@@ -4,6 +4,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::reader_rollout::ReaderProgress;
 use crate::rollout::WorkloadKind;
 
 /// Progress of a change in one workload.
@@ -69,6 +70,19 @@ pub struct RolloutStatus {
     /// Log indexes of the most recent changes that touched both secrets and other keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub partly_withheld: Vec<i64>,
+    /// The most recent changes that have failed and are still published. Later changes do not carry them along.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed: Vec<FailedChange>,
+    /// Log indexes of the failed changes that the content leaves out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub held: Vec<i64>,
+    /// Log indexes of the changes that the content leaves out until their turn: an undo or an urgent change goes first,
+    /// or an ancestor's rollout holds them back.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deferred: Vec<i64>,
+    /// Log indexes above `lastGood.revision` that are part of the last good content, because they went first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub delivered_early: Vec<i64>,
     /// The last content that finished its bake. A failed stage is rolled back to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_good: Option<GoodContent>,
@@ -89,6 +103,27 @@ pub struct RolloutStatus {
     pub blocked: Option<String>,
     /// The progress of each stage, in order.
     pub stages: Vec<StageStatus>,
+}
+
+/// A change whose rollout has failed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct FailedChange {
+    /// Log index of the publish.
+    pub revision: i64,
+    /// Log index of the content that failed with it.
+    pub content_revision: i64,
+    /// Why it has failed.
+    pub message: String,
+    /// Whether pods failed, and not only a check.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failed_pods: bool,
+    /// Whether someone has asked to roll it out again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retrying: bool,
+    /// Whether all of its keys have been published again since.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replaced: bool,
 }
 
 /// The progress of one stage.
@@ -131,6 +166,9 @@ pub struct StageStatus {
     /// Whether the stage's failure is attributed to the change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub change_blamed: bool,
+    /// Whether the failure is one of pods, and not only of a check.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failed_pods: bool,
     /// IDs of the publish requests that still have to be undone because of the failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pending_undos: Vec<String>,
@@ -164,6 +202,9 @@ pub struct WorkloadStatus {
     /// Whether the workload was healthy before the restart. Only then can its failure undo a change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_healthy: bool,
+    /// Whether the workload was still replacing its pods before the restart.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_updating: bool,
     /// Whether the workload had no healthy pod before the restart, and so has no good content to roll back to.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_down: bool,
@@ -274,7 +315,7 @@ pub enum CheckState {
     Error,
 }
 
-/// The progress of `spec.watch`.
+/// The progress of `spec.watch` or `spec.rollout`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WatchProgress {
@@ -310,6 +351,9 @@ pub struct WatchProgress {
     /// Whether the failure is attributed to a change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub change_blamed: bool,
+    /// Whether the failure is one of pods, and not only of a check.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failed_pods: bool,
     /// IDs of the publish requests that still have to be undone because of the failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pending_undos: Vec<String>,
@@ -319,6 +363,12 @@ pub struct WatchProgress {
     /// Results of the watch's checks, while a change is being monitored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<CheckStatus>,
+    /// Whether the newest publish is an undo.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub undone: bool,
+    /// The stage and the pending changes of `spec.rollout`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<ReaderProgress>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]

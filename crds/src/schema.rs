@@ -37,6 +37,11 @@ pub(crate) fn quantities(_: &mut SchemaGenerator) -> Schema {
     })
 }
 
+/// Schema of a count such as `1` or `25%`.
+pub(crate) fn number_or_percentage(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({"x-kubernetes-int-or-string": true, "pattern": "^[0-9]{1,3}%$"})
+}
+
 /// Schema of an arbitrary JSON value. CEL cannot inspect it, so admission limits its depth and size.
 pub(crate) fn any_json(_: &mut SchemaGenerator) -> Schema {
     json_schema!({

@@ -56,6 +56,11 @@ pub struct Workflow {
     /// in a cluster created at cluster version 3 or later, and false in an upgraded one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
+    /// Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
+    /// within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
+    /// approval. Needs cluster version 4. Default: inherited, else false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub auto_undo: Option<bool>,
     /// Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
     /// including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -10,6 +10,7 @@ pub mod middleware;
 pub mod response;
 pub mod router;
 pub mod routes;
+mod served;
 
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
@@ -29,10 +30,12 @@ use tokio::sync::Semaphore;
 use self::extract::concurrency::ConcurrencyLimiter;
 use self::extract::context::{Caller, RequestContext, read_problem, storage_problem};
 use self::response::view_cache::{RenderedView, ViewCache, ViewKey};
+use self::served::Served;
 use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
 use crate::auth::credential::Credential;
 pub use crate::compat::http::*;
+use crate::net::remote::RemoteAddress;
 use crate::raft::Raft;
 use crate::raft::bootstrap::Bootstrap;
 use crate::raft::disk_space::DiskSpace;
@@ -187,11 +190,19 @@ impl App {
 
     /// Records that the caller has the values of `namespace` up to log index `index`. A masked read comes from a person
     /// who is browsing, and is not recorded.
-    pub(crate) fn record_read(&self, ctx: &RequestContext, namespace: &NamespacePath, scope: ReadScope, index: u64) {
+    pub(crate) fn record_read(
+        &self,
+        ctx: &RequestContext,
+        namespace: &NamespacePath,
+        scope: ReadScope,
+        served: &Served,
+        index: u64,
+    ) {
         if ctx.parameter("secrets").is_none()
             && let Some(entry) = self.reader_entry(ctx, namespace, scope)
         {
             entry.update(index, crate::time::now());
+            entry.record_attempt(served.attempt);
         }
     }
 
@@ -212,6 +223,7 @@ impl App {
             namespace,
             principal,
             token,
+            address: RemoteAddress::from_head(ctx.head()).to_canonical(),
             protocol,
             scope,
         }))

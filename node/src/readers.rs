@@ -2,6 +2,7 @@
 //! merged with the other nodes' logs when somebody asks for it.
 
 use std::hash::BuildHasher as _;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
@@ -17,7 +18,7 @@ use crate::auth::jws::Token;
 /// How long a reader stays listed. Many applications read only at startup.
 const RETENTION_MILLIS: i64 = 24 * 60 * 60 * 1000;
 /// Estimated memory of an entry, excluding its names.
-const ENTRY_OVERHEAD_BYTES: usize = 320;
+const ENTRY_OVERHEAD_BYTES: usize = 400;
 /// Kubernetes' limit.
 const MAX_POD_NAME_BYTES: usize = 253;
 
@@ -35,6 +36,7 @@ pub(crate) struct Read<'r> {
     pub(crate) principal: &'r Principal,
     /// The caller's JWT, which must already be verified.
     pub(crate) token: Option<&'r str>,
+    pub(crate) address: IpAddr,
     pub(crate) protocol: Protocol,
     pub(crate) scope: ReadScope,
 }
@@ -47,7 +49,7 @@ pub(crate) struct ReaderId {
     pub(crate) protocol: Protocol,
 }
 
-/// A reader as one node reports it to another. A reader has a record for each token that it has used.
+/// A reader as one node reports it to another. A reader has a record for each token and address that it has used.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ReaderRecord {
     pub(crate) id: ReaderId,
@@ -55,6 +57,14 @@ pub(crate) struct ReaderRecord {
     pub(crate) last_read: Timestamp,
     /// The log index up to which the reader has the values.
     pub(crate) index: u64,
+    /// The UID of the pod that its token names.
+    #[serde(default)]
+    pub(crate) pod_uid: Option<String>,
+    #[serde(default)]
+    pub(crate) address: Option<IpAddr>,
+    /// ID of the newest rollout attempt whose changes it was served; 0 for none.
+    #[serde(default)]
+    pub(crate) attempt: u64,
 }
 
 pub(crate) struct ReaderEntry {
@@ -62,9 +72,18 @@ pub(crate) struct ReaderEntry {
     scope: ReadScope,
     last_read: AtomicI64,
     index: AtomicU64,
+    pod_uid: Option<String>,
+    address: IpAddr,
+    attempt: AtomicU64,
 }
 
 impl ReaderEntry {
+    pub(crate) fn record_attempt(&self, attempt: u64) {
+        if self.attempt.load(Ordering::Relaxed) < attempt {
+            self.attempt.fetch_max(attempt, Ordering::Relaxed);
+        }
+    }
+
     pub(crate) fn update(&self, index: u64, now: Timestamp) {
         // Usually unchanged on a busy reader; a plain load avoids taking the cache line from other threads.
         if self.last_read.load(Ordering::Relaxed) != now.as_millis() {
@@ -109,20 +128,29 @@ impl ReaderLog {
             .filter(|_| read.principal.kind == PrincipalKind::ServiceAccount);
         // The end of the signature tells pods apart, so that a token is parsed only once.
         let signature = token.and_then(|token| token.as_bytes().last_chunk::<16>());
-        let key = self
-            .hasher
-            .hash_one((read.namespace, read.principal, signature, read.protocol, read.scope));
+        let key = self.hasher.hash_one((
+            read.namespace,
+            read.principal,
+            signature,
+            read.address,
+            read.protocol,
+            read.scope,
+        ));
         self.entries.get(&key).unwrap_or_else(|| {
+            let (pod, pod_uid) = token.and_then(TokenPod::parse).map(|it| (it.name, it.uid)).unzip();
             let entry = Arc::new(ReaderEntry {
                 id: ReaderId {
                     namespace: read.namespace.clone(),
                     principal: read.principal.to_string(),
-                    pod: token.and_then(pod_name),
+                    pod,
                     protocol: read.protocol,
                 },
                 scope: read.scope,
                 last_read: AtomicI64::new(0),
                 index: AtomicU64::new(0),
+                pod_uid,
+                address: read.address,
+                attempt: AtomicU64::new(0),
             });
             self.entries.insert(key, Arc::clone(&entry));
             entry
@@ -139,20 +167,33 @@ impl ReaderLog {
                 scope: entry.scope,
                 last_read: Timestamp::from_millis(last_read),
                 index: entry.index.load(Ordering::Relaxed),
+                pod_uid: entry.pod_uid.clone(),
+                address: Some(entry.address),
+                attempt: entry.attempt.load(Ordering::Relaxed),
             })
         });
         records.collect()
     }
 }
 
-fn pod_name(token: &str) -> Option<String> {
-    let token = Token::parse(token).ok()?;
-    let name = token
-        .unverified_claim("kubernetes.io")?
-        .pointer("/pod/name")?
-        .as_str()?;
-    let is_valid = name.len() <= MAX_POD_NAME_BYTES && name.bytes().all(|byte| byte.is_ascii_graphic());
-    is_valid.then(|| name.to_owned())
+/// The pod that a `ServiceAccount` token is bound to.
+pub(crate) struct TokenPod {
+    name: String,
+    pub(crate) uid: String,
+}
+
+impl TokenPod {
+    /// `token` must already be verified.
+    pub(crate) fn parse(token: &str) -> Option<Self> {
+        let token = Token::parse(token).ok()?;
+        let pod = token.unverified_claim("kubernetes.io")?.get("pod")?;
+        let is_valid = |text: &&str| text.len() <= MAX_POD_NAME_BYTES && text.bytes().all(|it| it.is_ascii_graphic());
+        let member = |name| Some(pod.get(name)?.as_str().filter(is_valid)?.to_owned());
+        Some(Self {
+            name: member("name")?,
+            uid: member("uid").unwrap_or_default(),
+        })
+    }
 }
 
 #[cfg(test)]
@@ -167,6 +208,7 @@ mod tests {
                 namespace: &root,
                 principal: &Principal::api_key(&number.to_string()),
                 token: None,
+                address: [127, 0, 0, 1].into(),
                 protocol: Protocol::Http,
                 scope: ReadScope::Own,
             };

@@ -11,6 +11,7 @@ mod active_schemas;
 mod gate;
 mod namespaces;
 mod plain_secrets;
+mod rollout;
 mod rule_patterns;
 mod schemas;
 mod secret_schemas;
@@ -33,7 +34,9 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, is_authorized, iter_lineage, schema_lineage};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
-use confman_core::proposal::{Command, DeclareNamespace, Proposal, PutNamespace, UpdateEntryMetadata};
+use confman_core::proposal::{
+    Command, DeclareNamespace, Proposal, PutNamespace, RolloutDecision, RolloutStep, UpdateEntryMetadata,
+};
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
@@ -242,6 +245,18 @@ impl Validator {
                 undo.verdict = self.validate_undo(view, &undo.request_id, http_reviewer(&undo.review))?;
             }
             Command::UndoRollout(undo) => undo.verdict = self.validate_undo(view, &undo.request_id, None)?,
+            Command::UndoWrite(undo) => undo.verdict = self.validate_undo_of_write(view, undo)?,
+            Command::MoveRollout(step) if step.step == RolloutStep::Start => {
+                step.batch = self.choose_batch(view, &step.namespace, false)?;
+            }
+            Command::DecideRollout(decide) => {
+                let is_idle = view
+                    .stored_rollout(&decide.namespace)?
+                    .is_some_and(|it| it.attempt.is_none());
+                if let (RolloutDecision::Promote { is_retry, .. }, true) = (decide.decision, is_idle) {
+                    decide.batch = self.choose_batch(view, &decide.namespace, is_retry)?;
+                }
+            }
             Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
                 self.check_schema(view, command)?;
                 if let Command::DeclareNamespace(DeclareNamespace { path, settings, .. })
@@ -259,6 +274,7 @@ impl Validator {
             | Command::AddComment(_)
             | Command::DismissApproval(_)
             | Command::RecoverAdmins(_)
+            | Command::MoveRollout(_)
             | Command::DeleteDraft(_)
             | Command::DeleteNamespace(_)
             | Command::SetIdentity(_)

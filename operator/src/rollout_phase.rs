@@ -1,7 +1,9 @@
 //! Derives the phases of a `ConfigNamespace`'s rollouts and of its `spec.watch` (health monitoring after a publish)
 //! from the object's status. Used by planners, conditions and metrics.
 
-use confman_crds::{ConfigNamespaceStatus, DeliveryState, RolloutStatus, StageStatus, WatchProgress, WorkloadStatus};
+use confman_crds::{
+    ConfigNamespaceStatus, DeliveryState, FailedChange, RolloutStatus, StageStatus, WatchProgress, WorkloadStatus,
+};
 
 pub(crate) use crate::telemetry::metrics::RolloutPhase;
 
@@ -12,7 +14,10 @@ pub(crate) fn saturating_i64(index: u64) -> i64 {
 
 /// Whether `status` records an active watch, a projection with a rollout, or the progress of a rollout.
 pub(crate) fn has_rollouts(status: &ConfigNamespaceStatus) -> bool {
-    status.watch.is_some() || !status.rollouts.is_empty() || status.projections.iter().any(|it| it.rollout.is_some())
+    status.watch.is_some()
+        || status.rollout.is_some()
+        || !status.rollouts.is_empty()
+        || status.projections.iter().any(|it| it.rollout.is_some())
 }
 
 /// Whether `stage` has finished rolling out the current content of `rollout`.
@@ -78,8 +83,29 @@ pub(crate) fn rollout_blockers(rollout: &RolloutStatus) -> Vec<String> {
     reached_stages(rollout).flat_map(stage_blockers).collect()
 }
 
+/// Names what `watch` is monitoring: the watch, or the stage or bake of a rollout to HTTP readers.
+pub(crate) fn watch_name(watch: &WatchProgress) -> String {
+    match &watch.rollout {
+        None => "watch".to_owned(),
+        Some(rollout) => match &rollout.stage {
+            Some(stage) => format!("stage {stage}"),
+            None if rollout.attempt > 0 => "bake".to_owned(),
+            None => "rollout".to_owned(),
+        },
+    }
+}
+
+/// Returns the failed changes that the content of `rollout` leaves out, and that somebody must revert or retry.
+pub(crate) fn held_failures(rollout: &RolloutStatus) -> impl Iterator<Item = &FailedChange> {
+    let held = rollout.failed.iter().filter(|it| rollout.held.contains(&it.revision));
+    held.filter(|it| !it.retrying && !it.replaced)
+}
+
 pub(crate) fn watch_blockers(watch: &WatchProgress) -> Vec<String> {
-    let check = watch.blocked.as_ref().map(|why| format!("watch: {why}"));
+    let check = watch
+        .blocked
+        .as_ref()
+        .map(|why| format!("{}: {why}", watch_name(watch)));
     describe_workloads_in_state(&watch.workloads, DeliveryState::Waiting)
         .chain(check)
         .collect()
@@ -98,7 +124,8 @@ pub(crate) fn phase(rollout: &RolloutStatus) -> RolloutPhase {
 }
 
 fn watch_phase(watch: &WatchProgress) -> RolloutPhase {
-    if watch.failure.is_some() {
+    let mut changes = watch.rollout.iter().flat_map(|it| &it.changes);
+    if watch.failure.is_some() || changes.any(|it| it.failed) {
         RolloutPhase::Failed
     } else if !watch_blockers(watch).is_empty() {
         RolloutPhase::Blocked
@@ -112,6 +139,7 @@ fn watch_phase(watch: &WatchProgress) -> RolloutPhase {
 /// Returns the worst phase of all rollouts and the watch in `status`; `None` if there are none.
 pub(crate) fn worst_phase(status: &ConfigNamespaceStatus) -> Option<RolloutPhase> {
     let blocked_phase = |rollout: &RolloutStatus| match rollout.blocked {
+        _ if held_failures(rollout).next().is_some() => RolloutPhase::Failed,
         Some(_) => RolloutPhase::Blocked,
         None => RolloutPhase::Complete,
     };

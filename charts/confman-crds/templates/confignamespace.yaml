@@ -374,6 +374,146 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                 type: object
+              rollout:
+                description: |-
+                  Delivers each change in stages to applications that read over HTTP, in place of `watch`; see
+                  `docs/guides/rollouts.md`. Needs cluster version 4. Default: all of them get a change at once.
+                nullable: true
+                properties:
+                  bake:
+                    description: 'How long a change can still fail after it has reached every reader. Default: `10m`.'
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
+                  stages:
+                    description: |-
+                      The stages, in order: 1 to 8. Each adds to the readers of those before it. After the last, every reader gets the
+                      change.
+                    items:
+                      description: The readers that get a change together. Set at most one of `pods`, `readers` and `namespaces`.
+                      properties:
+                        checks:
+                          description: |-
+                            The metrics that must stay within their thresholds from this stage to the end of the bake: at most 8. `$pods` in
+                            a query is a regular expression for the names of the pods that have the change.
+                          items:
+                            description: A metric that must stay within a threshold. Set exactly one of `max` and `min`.
+                            properties:
+                              max:
+                                description: The highest value that passes.
+                                nullable: true
+                                type: number
+                              min:
+                                description: The lowest value that passes.
+                                nullable: true
+                                type: number
+                              name:
+                                description: Name of the check, such as `error-rate`.
+                                maxLength: 63
+                                minLength: 1
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                                type: string
+                              query:
+                                description: |-
+                                  `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                                  the result must be within the threshold.
+                                maxLength: 1024
+                                minLength: 1
+                                type: string
+                            required:
+                            - name
+                            - query
+                            type: object
+                          maxItems: 8
+                          type: array
+                        deadline:
+                          description: 'How long a pod that has the change may stay unready before the stage fails. Default: `10m`.'
+                          maxLength: 32
+                          nullable: true
+                          pattern: ^([0-9]+[dhms])+$
+                          type: string
+                        name:
+                          description: Name of the stage, such as `canary`.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                          type: string
+                        namespaces:
+                          description: |-
+                            Paths of the descendants that get the change before the others: at most 16. A failure of their pods fails this
+                            stage.
+                          items:
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          maxItems: 16
+                          type: array
+                        pods:
+                          description: |-
+                            How many pods of `workloads` get the change: a number, or a percentage such as `25%`, which is rounded up.
+                            Default: all of them.
+                          nullable: true
+                          pattern: ^[0-9]{1,3}%$
+                          x-kubernetes-int-or-string: true
+                        promote:
+                          description: |-
+                            What follows a stage's soak. `automatic`: the next stage. `manual`: it waits for `kubectl confman rollout promote`.
+                            Default: `automatic`.
+                          enum:
+                          - automatic
+                          - manual
+                          nullable: true
+                          type: string
+                        readers:
+                          description: 'The subjects that get the change, such as `key:canary`: at most 16.'
+                          items:
+                            maxLength: 320
+                            minLength: 1
+                            type: string
+                          maxItems: 16
+                          type: array
+                        soak:
+                          description: |-
+                            How long the stage must stay healthy once its readers have fetched the change. Default: the time that its slowest
+                            liveness probe takes to kill a container twice, and at least `2m`.
+                          maxLength: 32
+                          nullable: true
+                          pattern: ^([0-9]+[dhms])+$
+                          type: string
+                        workloads:
+                          description: 'The workloads whose pods must stay healthy: at most 16. Nothing is restarted.'
+                          items:
+                            description: A workload in the same Kubernetes namespace.
+                            properties:
+                              kind:
+                                description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                enum:
+                                - Deployment
+                                - StatefulSet
+                                - DaemonSet
+                                type: string
+                              name:
+                                description: Name of the workload.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - kind
+                            - name
+                            type: object
+                          maxItems: 16
+                          type: array
+                      required:
+                      - name
+                      type: object
+                    maxItems: 8
+                    minItems: 1
+                    type: array
+                required:
+                - stages
+                type: object
               schema:
                 description: |-
                   JSON Schema that validates the values, in addition to the ancestors' schemas. Set exactly one of `inline`, `ref`
@@ -638,6 +778,13 @@ spec:
                       type: object
                     maxItems: 32
                     type: array
+                  autoUndo:
+                    description: |-
+                      Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
+                      within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
+                      approval. Needs cluster version 4. Default: inherited, else false.
+                    nullable: true
+                    type: boolean
                   channels:
                     description: |-
                       Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
@@ -1217,6 +1364,144 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              rollout:
+                description: The `spec.rollout` that is in effect.
+                nullable: true
+                properties:
+                  bake:
+                    description: 'How long a change can still fail after it has reached every reader. Default: `10m`.'
+                    maxLength: 32
+                    nullable: true
+                    pattern: ^([0-9]+[dhms])+$
+                    type: string
+                  stages:
+                    description: |-
+                      The stages, in order: 1 to 8. Each adds to the readers of those before it. After the last, every reader gets the
+                      change.
+                    items:
+                      description: The readers that get a change together. Set at most one of `pods`, `readers` and `namespaces`.
+                      properties:
+                        checks:
+                          description: |-
+                            The metrics that must stay within their thresholds from this stage to the end of the bake: at most 8. `$pods` in
+                            a query is a regular expression for the names of the pods that have the change.
+                          items:
+                            description: A metric that must stay within a threshold. Set exactly one of `max` and `min`.
+                            properties:
+                              max:
+                                description: The highest value that passes.
+                                nullable: true
+                                type: number
+                              min:
+                                description: The lowest value that passes.
+                                nullable: true
+                                type: number
+                              name:
+                                description: Name of the check, such as `error-rate`.
+                                maxLength: 63
+                                minLength: 1
+                                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                                type: string
+                              query:
+                                description: |-
+                                  `PromQL` query, evaluated by the Prometheus of the `ConfmanCluster`: at most 1024 characters. Every series of
+                                  the result must be within the threshold.
+                                maxLength: 1024
+                                minLength: 1
+                                type: string
+                            required:
+                            - name
+                            - query
+                            type: object
+                          maxItems: 8
+                          type: array
+                        deadline:
+                          description: 'How long a pod that has the change may stay unready before the stage fails. Default: `10m`.'
+                          maxLength: 32
+                          nullable: true
+                          pattern: ^([0-9]+[dhms])+$
+                          type: string
+                        name:
+                          description: Name of the stage, such as `canary`.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                          type: string
+                        namespaces:
+                          description: |-
+                            Paths of the descendants that get the change before the others: at most 16. A failure of their pods fails this
+                            stage.
+                          items:
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          maxItems: 16
+                          type: array
+                        pods:
+                          description: |-
+                            How many pods of `workloads` get the change: a number, or a percentage such as `25%`, which is rounded up.
+                            Default: all of them.
+                          nullable: true
+                          pattern: ^[0-9]{1,3}%$
+                          x-kubernetes-int-or-string: true
+                        promote:
+                          description: |-
+                            What follows a stage's soak. `automatic`: the next stage. `manual`: it waits for `kubectl confman rollout promote`.
+                            Default: `automatic`.
+                          enum:
+                          - automatic
+                          - manual
+                          nullable: true
+                          type: string
+                        readers:
+                          description: 'The subjects that get the change, such as `key:canary`: at most 16.'
+                          items:
+                            maxLength: 320
+                            minLength: 1
+                            type: string
+                          maxItems: 16
+                          type: array
+                        soak:
+                          description: |-
+                            How long the stage must stay healthy once its readers have fetched the change. Default: the time that its slowest
+                            liveness probe takes to kill a container twice, and at least `2m`.
+                          maxLength: 32
+                          nullable: true
+                          pattern: ^([0-9]+[dhms])+$
+                          type: string
+                        workloads:
+                          description: 'The workloads whose pods must stay healthy: at most 16. Nothing is restarted.'
+                          items:
+                            description: A workload in the same Kubernetes namespace.
+                            properties:
+                              kind:
+                                description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                enum:
+                                - Deployment
+                                - StatefulSet
+                                - DaemonSet
+                                type: string
+                              name:
+                                description: Name of the workload.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - kind
+                            - name
+                            type: object
+                          maxItems: 16
+                          type: array
+                      required:
+                      - name
+                      type: object
+                    maxItems: 8
+                    minItems: 1
+                    type: array
+                required:
+                - stages
+                type: object
               rollouts:
                 description: The progress of each projection that has a `rollout`.
                 items:
@@ -1244,10 +1529,46 @@ spec:
                     digest:
                       description: Digest of the content that is being rolled out.
                       type: string
+                    failed:
+                      description: The most recent changes that have failed and are still published. Later changes do not carry them along.
+                      items:
+                        description: A change whose rollout has failed.
+                        properties:
+                          contentRevision:
+                            default: 0
+                            description: Log index of the content that failed with it.
+                            format: int64
+                            type: integer
+                          failedPods:
+                            description: Whether pods failed, and not only a check.
+                            type: boolean
+                          message:
+                            default: ''
+                            description: Why it has failed.
+                            type: string
+                          replaced:
+                            description: Whether all of its keys have been published again since.
+                            type: boolean
+                          retrying:
+                            description: Whether someone has asked to roll it out again.
+                            type: boolean
+                          revision:
+                            default: 0
+                            description: Log index of the publish.
+                            format: int64
+                            type: integer
+                        type: object
+                      type: array
                     firstRevision:
                       description: Log index at which the rollout was configured. Changes before this index did not restart any workload.
                       format: int64
                       type: integer
+                    held:
+                      description: Log indexes of the failed changes that the content leaves out.
+                      items:
+                        format: int64
+                        type: integer
+                      type: array
                     lastGood:
                       description: The last content that finished its bake. A failed stage is rolled back to it.
                       nullable: true
@@ -1383,6 +1704,9 @@ spec:
                           digest:
                             description: Digest of the content in the stage's `ConfigMap`.
                             type: string
+                          failedPods:
+                            description: Whether the failure is one of pods, and not only of a check.
+                            type: boolean
                           failedRevision:
                             description: Log index of the content that was blamed for a failure of this stage. Cleared when a rollout finishes.
                             format: int64
@@ -1509,6 +1833,9 @@ spec:
                                 wasHealthy:
                                   description: Whether the workload was healthy before the restart. Only then can its failure undo a change.
                                   type: boolean
+                                wasUpdating:
+                                  description: Whether the workload was still replacing its pods before the restart.
+                                  type: boolean
                               required:
                               - desired
                               - kind
@@ -1628,7 +1955,7 @@ spec:
                     type: array
                 type: object
               watchProgress:
-                description: The progress of the watch in effect.
+                description: The progress of the watch or `rollout` in effect.
                 nullable: true
                 properties:
                   blocked:
@@ -1711,6 +2038,9 @@ spec:
                       format: int64
                       type: integer
                     type: array
+                  failedPods:
+                    description: Whether the failure is one of pods, and not only of a check.
+                    type: boolean
                   failure:
                     description: Why the watch has failed.
                     nullable: true
@@ -1738,6 +2068,91 @@ spec:
                     description: Log index of the newest change or undo.
                     format: int64
                     type: integer
+                  rollout:
+                    description: The stage and the pending changes of `spec.rollout`.
+                    nullable: true
+                    properties:
+                      attempt:
+                        default: 0
+                        description: Log index at which the running attempt began; 0 if none is running.
+                        format: int64
+                        type: integer
+                      changes:
+                        description: The changes that have not finished their bake, oldest first.
+                        items:
+                          description: A change that has not finished its bake.
+                          properties:
+                            failed:
+                              description: Whether it has failed or was aborted.
+                              type: boolean
+                            firstRevision:
+                              default: 0
+                              description: Lower than `revision` if the entry stands for several publishes.
+                              format: int64
+                              type: integer
+                            message:
+                              description: Why it has failed, or which ancestor's rollout it waits for.
+                              nullable: true
+                              type: string
+                            revision:
+                              default: 0
+                              description: Log index of the publish.
+                              format: int64
+                              type: integer
+                            running:
+                              description: Whether some readers get it.
+                              type: boolean
+                            source:
+                              default: ''
+                              description: The request that it came from, with its namespace if it is inherited.
+                              type: string
+                          type: object
+                        type: array
+                      excluded:
+                        description: Beginnings of the UIDs of the pods that were failing before they got the changes. They do not count.
+                        items:
+                          type: string
+                        type: array
+                      failedAt:
+                        description: Time of the last failure. The next attempt waits until the checks have recovered.
+                        nullable: true
+                        type: string
+                      failedAttempt:
+                        default: 0
+                        description: The attempt that `failure` belongs to.
+                        format: int64
+                        type: integer
+                      fetched:
+                        description: The subjects, and the beginnings of the UIDs of the pods, that have fetched the running changes.
+                        items:
+                          type: string
+                        type: array
+                      fetchingSince:
+                        description: Time since which the stage has waited for readers to fetch.
+                        nullable: true
+                        type: string
+                      message:
+                        description: What the running stage or bake waits for, and until when.
+                        nullable: true
+                        type: string
+                      refusal:
+                        description: Why the nodes do not start the queued changes.
+                        nullable: true
+                        type: string
+                      retryAnnotation:
+                        description: The last value of the annotation `confman.io/retry-rollout` that was acted on.
+                        nullable: true
+                        type: string
+                      revision:
+                        default: 0
+                        description: Log index of the rollout's last move.
+                        format: int64
+                        type: integer
+                      stage:
+                        description: Name of the running stage; absent during the bake.
+                        nullable: true
+                        type: string
+                    type: object
                   startedAt:
                     description: |-
                       Publish time of the first change after `suspectsAfter`. Checks use the minute before this time as their
@@ -1748,6 +2163,9 @@ spec:
                     description: Log index after which changes are held responsible if the watch fails.
                     format: int64
                     type: integer
+                  undone:
+                    description: Whether the newest publish is an undo.
+                    type: boolean
                   workloads:
                     description: The health of the watched workloads.
                     items:
@@ -1829,6 +2247,9 @@ spec:
                           type: boolean
                         wasHealthy:
                           description: Whether the workload was healthy before the restart. Only then can its failure undo a change.
+                          type: boolean
+                        wasUpdating:
+                          description: Whether the workload was still replacing its pods before the restart.
                           type: boolean
                       required:
                       - desired

@@ -51,7 +51,7 @@ spec:
               autoUndo:
                 description: |-
                   Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.
-                  Default: false.
+                  Default: `workflow.autoUndo`.
                 type: boolean
               binaryValues:
                 additionalProperties:

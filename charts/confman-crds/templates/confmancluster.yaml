@@ -213,6 +213,13 @@ spec:
                           type: object
                         maxItems: 32
                         type: array
+                      autoUndo:
+                        description: |-
+                          Whether every change here and below, except of a secret, is undone automatically if its rollout or watch fails
+                          within `defaultUndoWindow`, or else an hour. A request opts out with `undoWindow: 0s`. Turning it off needs
+                          approval. Needs cluster version 4. Default: inherited, else false.
+                        nullable: true
+                        type: boolean
                       channels:
                         description: |-
                           Where people can submit and review: `kubernetes`, `http` or both. Default: inherited, else the channel through
@@ -1668,6 +1675,13 @@ spec:
                     required:
                     - name
                     type: object
+                  tenant:
+                    description: 'The tenant of Mimir or Cortex, sent as `X-Scope-OrgID`. A vertical bar separates several. Default: no header.'
+                    maxLength: 512
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[A-Za-z0-9!._*'()-]+(\|[A-Za-z0-9!._*'()-]+)*$
+                    type: string
                   url:
                     description: Base URL of the Prometheus HTTP API, without credentials, such as `http://prometheus.monitoring:9090`.
                     maxLength: 512

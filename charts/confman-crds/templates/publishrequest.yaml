@@ -58,7 +58,7 @@ spec:
             description: The requested change. Immutable.
             properties:
               autoUndo:
-                description: 'Undo the change automatically if its rollout or watch fails within the undo window. Default: false.'
+                description: 'Undo the change automatically if its rollout or watch fails within the undo window. Default: `workflow.autoUndo`.'
                 type: boolean
               binary:
                 description: 'The value as bytes in base64: at most 131072 bytes decoded.'

@@ -4,7 +4,9 @@ mod assertions;
 mod blocked;
 mod case;
 mod checks;
+mod consul_readers;
 mod crashes;
+mod exposure;
 mod governance;
 mod http_readers;
 mod manifests;
@@ -22,10 +24,13 @@ use super::{DemoContext, OPERATOR_KILL_STEPS};
 use crate::harness::watcher::Watcher;
 
 type CaseFn = fn(&Case<'_>) -> anyhow::Result<String>;
+type NamedCase = (&'static str, CaseFn);
+/// The name of a case, and its result and duration.
+type Outcome = (&'static str, anyhow::Result<(String, Duration)>);
 
 /// Slowest first; `checks-outage` waits for the other users of Prometheus. A case's objects are named after it, so no
 /// name may be a prefix of another.
-const CASES: &[(&str, CaseFn)] = &[
+const CASES: &[NamedCase] = &[
     ("governance", governance::removal_needs_two_admins),
     ("checks-failing", checks::failing_before_blocks),
     ("checks-errors", checks::errors_are_undone),
@@ -49,6 +54,22 @@ const CASES: &[(&str, CaseFn)] = &[
     ("zero-replicas", blocked::zero_replicas),
     ("no-trigger", http_readers::undo_without_trigger_warns),
 ];
+/// These run eight pods each, so only a few fit on two cores.
+const CONSUL_CASES: &[NamedCase] = &[
+    ("checks-consul-kill-canary", consul_readers::canary_is_killed),
+    ("checks-consul-inherited", consul_readers::inherited_values_are_undone),
+    ("checks-consul-bad", consul_readers::bad_values_are_undone),
+    ("checks-consul-good", consul_readers::good_value_reaches_all),
+];
+/// These would disturb any other case.
+const SOLITARY_CASES: &[NamedCase] = &[
+    ("checks-consul-kill-leader", consul_readers::leader_is_killed),
+    ("checks-consul-kill-operator", consul_readers::operator_is_killed),
+];
+/// The groups run one after the other, each with that many cases at a time.
+const GROUPS: [(&[NamedCase], usize); 3] = [(CASES, MAX_CONCURRENT_CASES), (CONSUL_CASES, 2), (SOLITARY_CASES, 1)];
+/// The cases with this prefix need the image of `e2e/clients/application`.
+const CONSUL_PREFIX: &str = "checks-consul-";
 /// The cases with this prefix need Prometheus.
 const CHECKS_PREFIX: &str = "checks-";
 /// Selects [`OPERATOR_KILL_STEPS`]. Those steps kill the operator, so they run after the other cases.
@@ -69,7 +90,7 @@ const WATCHED_KINDS: &[&str] = &[
 
 #[derive(Debug)]
 pub struct RolloutCases {
-    concurrent: Vec<(&'static str, CaseFn)>,
+    names: Vec<&'static str>,
     operator_kills: bool,
 }
 
@@ -80,14 +101,14 @@ impl RolloutCases {
     /// When a word matches no case.
     pub fn select(filter: &str) -> anyhow::Result<Self> {
         let words: Vec<_> = filter.split_whitespace().collect();
-        let names: Vec<_> = CASES.iter().map(|(name, _)| *name).chain([OPERATOR_KILLS]).collect();
+        let names: Vec<_> = case_names().chain([OPERATOR_KILLS]).collect();
         for word in &words {
             let is_known = names.iter().any(|name| name.starts_with(word));
             anyhow::ensure!(is_known, "no case starts with {word:?}; there are: {}", names.join(" "));
         }
         let is_selected = |name: &str| words.is_empty() || words.iter().any(|word| name.starts_with(word));
         Ok(Self {
-            concurrent: CASES.iter().copied().filter(|(name, _)| is_selected(name)).collect(),
+            names: case_names().filter(|name| is_selected(name)).collect(),
             operator_kills: is_selected(OPERATOR_KILLS),
         })
     }
@@ -97,46 +118,47 @@ impl RolloutCases {
     /// # Errors
     /// If any case fails; the others still run to completion.
     pub fn run(&self, demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
-        let concurrent = self.run_concurrently(demo);
+        let cases = self.run_groups(demo);
         let kills = if self.operator_kills {
             demo.run_steps(OPERATOR_KILL_STEPS)
         } else {
             Ok(())
         };
-        concurrent.and(kills)
+        cases.and(kills)
     }
 
-    fn run_concurrently(&self, demo: &DemoContext<'_>) -> anyhow::Result<()> {
-        if self.concurrent.is_empty() {
+    fn run_groups(&self, demo: &DemoContext<'_>) -> anyhow::Result<()> {
+        if self.names.is_empty() {
             return Ok(());
         }
         let console = demo.console;
-        let count = self.concurrent.len();
-        console.title(&format!("{count} rollout cases, {MAX_CONCURRENT_CASES} at a time"));
+        let count = self.names.len();
+        console.title(&format!(
+            "{count} rollout cases, up to {MAX_CONCURRENT_CASES} at a time"
+        ));
         let started = Instant::now();
         case::apply(demo, None, &[manifests::operator_binding()])?;
         let prometheus = Prometheus::new(demo);
-        if self.concurrent.iter().any(|(name, _)| name.starts_with(CHECKS_PREFIX)) {
+        if self.names.iter().any(|name| name.starts_with(CHECKS_PREFIX)) {
             prometheus.install()?;
         }
+        if self.names.iter().any(|name| name.starts_with(CONSUL_PREFIX)) {
+            consul_readers::load_image(demo)?;
+        }
         let watcher = Watcher::start(&demo.kubectl, WATCHED_KINDS)?;
-        let next = AtomicUsize::new(0);
-        let (sender, outcomes) = mpsc::channel();
-        std::thread::scope(|scope| {
-            for _ in 0..MAX_CONCURRENT_CASES.min(count) {
-                scope.spawn(|| {
-                    while let Some(&(name, run)) = self.concurrent.get(next.fetch_add(1, Ordering::Relaxed)) {
-                        // The receiver outlives this thread.
-                        let _ = sender.send((name, Case::new(name, demo, &watcher, &prometheus).run(run)));
-                    }
-                });
-                std::thread::sleep(STAGGER_DELAY);
-            }
-        });
+        let mut outcomes = Vec::new();
+        for (group, limit) in GROUPS {
+            let cases: Vec<_> = group
+                .iter()
+                .copied()
+                .filter(|(name, _)| self.names.contains(name))
+                .collect();
+            outcomes.extend(run_concurrently(&cases, limit, demo, &watcher, &prometheus));
+        }
 
         console.title("Results");
         let mut failed = Vec::new();
-        for (name, outcome) in outcomes.try_iter() {
+        for (name, outcome) in outcomes {
             match outcome {
                 Ok((result, elapsed)) => console.done(&format!("{name}: {result}"), elapsed),
                 Err(error) => {
@@ -151,15 +173,42 @@ impl RolloutCases {
     }
 }
 
+fn case_names() -> impl Iterator<Item = &'static str> {
+    GROUPS.into_iter().flat_map(|(group, _)| group).map(|(name, _)| *name)
+}
+
+fn run_concurrently(
+    cases: &[NamedCase],
+    limit: usize,
+    demo: &DemoContext<'_>,
+    watcher: &Watcher,
+    prometheus: &Prometheus<'_>,
+) -> Vec<Outcome> {
+    let next = AtomicUsize::new(0);
+    let (sender, outcomes) = mpsc::channel();
+    std::thread::scope(|scope| {
+        for _ in 0..limit.min(cases.len()) {
+            scope.spawn(|| {
+                while let Some(&(name, run)) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
+                    // The receiver outlives this thread.
+                    let _ = sender.send((name, Case::new(name, demo, watcher, prometheus).run(run)));
+                }
+            });
+            std::thread::sleep(STAGGER_DELAY);
+        }
+    });
+    outcomes.try_iter().collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn full_name_selects_one_case() -> anyhow::Result<()> {
-        for (name, _) in CASES {
+        for name in case_names() {
             let selected = RolloutCases::select(name)?;
-            assert_eq!(selected.concurrent.len(), 1, "{name}");
+            assert_eq!(selected.names, [name]);
             assert!(!selected.operator_kills, "{name}");
         }
         Ok(())
@@ -168,7 +217,7 @@ mod tests {
     #[test]
     fn empty_filter_selects_all_and_typo_is_rejected() -> anyhow::Result<()> {
         let all = RolloutCases::select("")?;
-        assert_eq!((all.concurrent.len(), all.operator_kills), (CASES.len(), true));
+        assert_eq!((all.names.len(), all.operator_kills), (case_names().count(), true));
         assert!(RolloutCases::select("quota qouta").is_err());
         Ok(())
     }

@@ -167,17 +167,22 @@ fn crash_stateful_set(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
 }
 
 /// Kills every operator replica with SIGKILL, so that the next leader has to wait for the lease to expire.
-fn kill_operator(demo: &DemoContext<'_>) -> anyhow::Result<()> {
+pub(super) fn kill_operator(demo: &DemoContext<'_>) -> anyhow::Result<()> {
     let ids = find_pids("/confman-operator run", &format!("{}/", demo.kubernetes.name))?;
     anyhow::ensure!(!ids.is_empty(), "no operator runs");
-    let ids: Vec<_> = ids.iter().map(u32::to_string).collect();
-    demo.console.command(&format!("kill -s KILL {}", ids.join(" ")));
-    let status = Command::new("kill").args(["-s", "KILL"]).args(&ids).status();
-    anyhow::ensure!(status.context("run kill")?.success(), "the operator takes no signal");
+    kill(demo, &ids)?;
     // Replace the pods; otherwise the kubelet's restart back-off would grow with each kill.
     let pods = "app.kubernetes.io/name=confman-operator";
     let delete = ["-n", SYSTEM_NAMESPACE, "delete", "pods", "-l", pods, "--wait=false"];
     demo.kubectl.run_silently(&delete).map(drop)
+}
+
+pub(super) fn kill(demo: &DemoContext<'_>, ids: &[u32]) -> anyhow::Result<()> {
+    let ids: Vec<_> = ids.iter().map(u32::to_string).collect();
+    demo.console.command(&format!("kill -s KILL {}", ids.join(" ")));
+    let status = Command::new("kill").args(["-s", "KILL"]).args(&ids).status();
+    anyhow::ensure!(status.context("run kill")?.success(), "cannot kill {ids:?}");
+    Ok(())
 }
 
 fn await_first_crash(demo: &DemoContext<'_>) -> anyhow::Result<()> {

@@ -17,6 +17,7 @@ mod query;
 mod read;
 mod readers;
 mod relay;
+mod rollout;
 #[cfg(test)]
 mod tests;
 mod transport;

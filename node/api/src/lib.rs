@@ -54,6 +54,7 @@ pub mod projection;
 pub mod publish_request;
 pub mod readers;
 pub mod reading;
+pub mod rollout;
 pub mod routes;
 pub mod schema;
 pub mod search;

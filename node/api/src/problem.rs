@@ -145,6 +145,7 @@ impl ProblemType {
             | Rejection::ApiKeyNameTaken { .. }
             | Rejection::Frozen { .. }
             | Rejection::UndoUnavailable { .. }
+            | Rejection::RolloutRefused { .. }
             | Rejection::NotCoveredByPullRequests { .. }
             | Rejection::VersionMismatch { .. } => Self::Conflict,
             Rejection::LooseningNeedsApproval { .. } | Rejection::ApprovalRequired { .. } => Self::ApprovalRequired,

@@ -137,6 +137,12 @@ pub struct Publication {
     pub is_undone: bool,
     /// Whether one of the changed keys now has a later version.
     pub is_replaced: bool,
+    /// How many of the changed keys now have a later version. Nodes before version 0.4 omit it.
+    #[serde(default)]
+    pub replaced_keys: usize,
+    /// Whether an ancestor's rollout still keeps it out of the projection.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub waits_for_ancestor: bool,
     /// Whether the request was approved with `autoUndo`. Its undo window may have expired.
     pub auto_undo: bool,
     /// Time of publication. Nodes before version 0.3 omit it.

@@ -365,6 +365,19 @@ routes! {
         AZURE_LIST_PARAMS, protocol: Protocol::Azure;
     AzureKey: Public Get "/azure/{root}/kv/{*key}", Known, "Reads an effective value for Azure App Configuration clients",
         AZURE_KEY_PARAMS, protocol: Protocol::Azure;
+    RolloutRoot: Public Get "/api/v1/rollouts", Known, "Reads the rollout of the root namespace", NONE,
+        success: Success::Json("the rollout", &["RolloutView"]);
+    Rollout: Public Get "/api/v1/rollouts/{*path}", Known, "Reads which published changes a namespace's applications get",
+        NONE, success: Success::Json("the rollout", &["RolloutView"]);
+    DecideRolloutRoot: Public Post "/api/v1/rollouts", Known, "Promotes or aborts the rollout of the root namespace", NONE,
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["RolloutDecisionBody"]),
+        success: Success::Json("the rollout", &["RolloutView"]);
+    DecideRollout: Public Post "/api/v1/rollouts/{*path}", Known, "Promotes or aborts a rollout", NONE,
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["RolloutDecisionBody"]),
+        success: Success::Json("the rollout", &["RolloutView"]);
+    RolloutState: Internal Get "/internal/v1/rollout", Courier, "Reads a namespace's rollout to HTTP readers",
+        NAMESPACE_STATUS_PARAMS;
+    MoveRollout: Internal Post "/internal/v1/rollout", Courier, "Takes the next step of a rollout to HTTP readers", NONE;
 }
 
 #[cfg(test)]

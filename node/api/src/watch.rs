@@ -213,7 +213,7 @@ pub enum ResetReason {
     TooOld,
     /// The position is ahead of the log, so it belongs to another log, such as the one before a restore.
     AheadOfLog,
-    /// The position matches no change in this log.
+    /// The position matches no change in this log, or a rollout has switched the application to other values.
     Unknown,
     /// The position's log entry was lost, because the cluster was recovered from an earlier point in the log.
     Recovered,

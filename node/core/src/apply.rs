@@ -6,6 +6,7 @@
 //! 2. `commands` dispatches to the command's handler, which identifies and authorizes the caller.
 //! 3. The handler checks the rules: `workflow` for requests, `governance` for settings, `validation` for schemas.
 //! 4. `journal` collects the changed rows, audit events and webhook deliveries.
+//! 5. `staging` holds the changed values back from the applications that a rollout protects.
 //!
 //! Nothing here writes. The store commits the returned changes atomically.
 
@@ -18,6 +19,7 @@ mod inheritance;
 mod journal;
 mod permission;
 mod request_status;
+mod staging;
 mod steps;
 mod validation;
 mod workflow;
@@ -68,8 +70,10 @@ pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal)
     let context = Context::new(view, position, proposal)?;
     let result = match idempotency::replay_stored_outcome(&context, proposal) {
         Ok(Some(replayed)) => Ok(replayed),
-        Ok(None) => commands::dispatch(&context, &proposal.command)
-            .and_then(|update| idempotency::record_outcome(&context, proposal, update)),
+        Ok(None) => commands::dispatch(&context, &proposal.command).and_then(|mut update| {
+            staging::stage_changes(&context, &proposal.command, &mut update.changes)?;
+            idempotency::record_outcome(&context, proposal, update)
+        }),
         Err(error) => Err(error),
     };
     match result {

@@ -14,3 +14,5 @@ pub const COMPOSABLE_SETTINGS_VERSION: u16 = 4;
 /// From this cluster version on, approver rules match every spelling of a setting and apply as they are now, and a
 /// request that lacks approvals returns to review.
 pub const CURRENT_RULES_VERSION: u16 = 4;
+/// From this cluster version on, a rollout can hold changes back from HTTP readers, and `workflow.autoUndo` exists.
+pub const STAGED_READS_VERSION: u16 = 4;

@@ -187,6 +187,16 @@ impl Version {
         self.is_sensitive || self.value.as_ref().is_some_and(|value| value.protection().is_some())
     }
 
+    /// Returns whether a publisher wrote this version without a request.
+    pub fn is_direct_write(&self) -> bool {
+        self.request_id.is_none() && !self.is_undo_of_direct_write()
+    }
+
+    /// Returns whether the operator wrote this version to undo the one before it.
+    pub fn is_undo_of_direct_write(&self) -> bool {
+        self.request_id.is_none() && self.published_by == Principal::operator()
+    }
+
     pub fn head(&self) -> VersionHead {
         VersionHead {
             number: self.number,

@@ -44,6 +44,7 @@ pub mod publish_request;
 pub mod pull_request;
 pub mod review_rules;
 pub mod reviewers;
+pub mod rollout;
 pub mod safeguards;
 pub mod schema;
 pub mod schema_text;

@@ -5,15 +5,19 @@ mod fields;
 mod freeze;
 mod json;
 mod lineage;
+pub(crate) mod rollout_record;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use self::rollout_record::Rollout;
 use crate::access::Role;
 use crate::cluster_version::{
     COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, EFFECTIVE_VIEWS_VERSION, REVIEW_RULES_VERSION,
+    STAGED_READS_VERSION,
 };
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
@@ -74,6 +78,10 @@ pub struct Workflow {
     /// in its ancestors, or else the cluster's default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protect_inherited: Option<bool>,
+    /// Whether the operator may undo any change whose rollout or watch fails, even one that did not ask for it.
+    /// Default: as in the nearest ancestor that sets it, or else false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub auto_undo: Option<bool>,
     /// Which of `require_approval` and `min_approvers` a namespace leaves to its ancestors.
     #[serde(skip)]
     pub omitted: OmittedFields,
@@ -200,6 +208,9 @@ impl Workflow {
     /// The longest undo window that a namespace may allow.
     pub const MAX_UNDO_WINDOW: Period = Period::from_secs(7 * 24 * 3600);
 
+    /// The undo window that `auto_undo` gives where no default is set.
+    const AUTO_UNDO_WINDOW: Period = Period::from_secs(3600);
+
     /// The default workflow, which requires approval by one other person.
     pub const REVIEWED: Self = Self {
         require_approval: true,
@@ -212,6 +223,7 @@ impl Workflow {
         default_undo_window: None,
         max_undo_window: None,
         protect_inherited: None,
+        auto_undo: None,
         omitted: OmittedFields::None,
     };
 
@@ -221,8 +233,8 @@ impl Workflow {
         ..Self::REVIEWED
     };
 
-    /// Combines two workflows, taking the stricter value of each rule. `default_undo_window` has no stricter value, so
-    /// the one in `self` wins if it is set.
+    /// Combines two workflows, taking the stricter value of each rule. `default_undo_window` and `auto_undo` are
+    /// defaults, so the one in `self` wins if it is set.
     #[must_use]
     pub fn merge_strictest(self, other: Self) -> Self {
         Self {
@@ -246,6 +258,7 @@ impl Workflow {
             default_undo_window: self.default_undo_window.or(other.default_undo_window),
             max_undo_window: self.max_undo_window.into_iter().chain(other.max_undo_window).min(),
             protect_inherited: self.protect_inherited.max(other.protect_inherited),
+            auto_undo: self.auto_undo.or(other.auto_undo),
             omitted: OmittedFields::None,
         }
     }
@@ -253,7 +266,9 @@ impl Workflow {
     /// The minimum cluster version that supports the fields in use.
     pub const fn min_cluster_version(self) -> u16 {
         let has_undo = self.default_undo_window.is_some() || self.max_undo_window.is_some();
-        if !matches!(self.omitted, OmittedFields::None) {
+        if self.auto_undo.is_some() {
+            STAGED_READS_VERSION
+        } else if !matches!(self.omitted, OmittedFields::None) {
             COMPOSABLE_SETTINGS_VERSION
         } else if self.protect_inherited.is_some() {
             EFFECTIVE_VIEWS_VERSION
@@ -267,6 +282,13 @@ impl Workflow {
     /// `max_undo_window` with the default applied.
     pub fn effective_max_undo_window(self) -> Period {
         self.max_undo_window.unwrap_or(Self::MAX_UNDO_WINDOW)
+    }
+
+    /// How long a change that sets no terms can be undone automatically; `None` if it cannot.
+    pub fn auto_undo_window(self) -> Option<Period> {
+        let window = self.default_undo_window.unwrap_or(Self::AUTO_UNDO_WINDOW);
+        Some(window.min(self.effective_max_undo_window()))
+            .filter(|it| self.auto_undo == Some(true) && *it > Period::ZERO)
     }
 
     pub fn denies_warnings(self) -> bool {
@@ -401,12 +423,13 @@ impl NamespaceSettings {
         let has_values = self.webhooks.iter().any(|target| target.values.is_some());
         let mut events = self.webhooks.iter().flat_map(|target| &target.events);
         let has_comments = events.any(|event| *event == WebhookEvent::Commented);
-        let webhooks = [
+        let features = [
+            self.safeguards().rollout.map(|_| STAGED_READS_VERSION),
             has_values.then_some(EFFECTIVE_VIEWS_VERSION),
             has_comments.then_some(COLLABORATION_VERSION),
         ];
-        let webhooks = webhooks.into_iter().flatten();
-        webhooks.fold(self.governance.min_cluster_version(), u16::max)
+        let features = features.into_iter().flatten();
+        features.fold(self.governance.min_cluster_version(), u16::max)
     }
 
     /// These settings as they are understood before cluster version 4, where an omitted `requireApproval` is true and an
@@ -474,6 +497,9 @@ pub struct ConfigNamespace {
     /// when a request is rejected, and past the pull requests of each published request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pull_requests_merged_after: Option<Timestamp>,
+    /// The progress of the rollout to HTTP readers. It is not a setting, and released operators would reject it.
+    #[serde(skip)]
+    pub rollout: Option<Arc<Rollout>>,
 }
 
 impl ConfigNamespace {

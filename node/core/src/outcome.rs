@@ -94,4 +94,8 @@ pub enum Outcome {
         version: u16,
     },
     CommentAdded(Box<Comment>),
+    /// The rollout is at this revision after the command.
+    RolloutMoved {
+        revision: u64,
+    },
 }

@@ -8,18 +8,21 @@ use serde::{Deserialize, Serialize};
 use crate::api_key::ApiKeyRecord;
 use crate::cluster_version::{
     COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, CURRENT_RULES_VERSION, REVIEW_RULES_VERSION,
+    STAGED_READS_VERSION,
 };
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{Claim, NamespaceSettings};
 use crate::principal::Actor;
 use crate::stamp::{GovernanceStatement, Signed};
+use crate::verdict::Verdict;
 use crate::webhook::DeliveryResult;
 
 mod cluster;
 mod entry;
 mod maintenance;
 mod request;
+mod rollout;
 
 pub use crate::compat::proposal::*;
 pub use cluster::{AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKey, RetireStampKey, SetIdentity};
@@ -31,6 +34,7 @@ pub use request::{
     AddComment, AuthenticatedReview, DismissApproval, FailedRollout, OpenRequest, PublishHeld, ReportPullRequestCheck,
     Review, ReviewRequest, SubmitRequest, UndoRollout, VerifyPullRequests, WithdrawCause, WithdrawRequest,
 };
+pub use rollout::{DecideRollout, MoveRollout, RolloutDecision, RolloutStep, UndoWrite};
 
 /// A command that the leader proposes to the Raft log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -109,6 +113,9 @@ pub enum Command {
     DismissApproval(DismissApproval),
     /// Adds root admins after a delay, on behalf of whoever runs a node.
     RecoverAdmins(RecoverAdmins),
+    MoveRollout(MoveRollout),
+    DecideRollout(DecideRollout),
+    UndoWrite(UndoWrite),
     /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -179,6 +186,7 @@ impl Command {
             Self::AddComment(_) => COLLABORATION_VERSION,
             Self::DismissApproval(_) => CURRENT_RULES_VERSION,
             Self::RecoverAdmins(_) => COMPOSABLE_SETTINGS_VERSION,
+            Self::MoveRollout(_) | Self::DecideRollout(_) | Self::UndoWrite(_) => STAGED_READS_VERSION,
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => 5,
         }
@@ -221,7 +229,10 @@ impl Command {
             | Self::AddComment(_)
             | Self::DismissApproval(_)
             | Self::RecoverAdmins(_)
+            | Self::DecideRollout(_)
+            | Self::UndoWrite(_)
             | Self::RecoverCluster(_) => true,
+            Self::MoveRollout(command) => !matches!(command.step, RolloutStep::Report { .. }),
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => true,
             Self::RecordDelivery(_)
@@ -242,6 +253,7 @@ impl Command {
             Self::DeleteDraft(command) => Some(&mut command.actor),
             Self::AddComment(command) => Some(&mut command.actor),
             Self::DismissApproval(command) => Some(&mut command.actor),
+            Self::DecideRollout(command) => Some(&mut command.actor),
             Self::OpenRequest(command) => Some(&mut command.actor),
             Self::RollBackEntry(command) => Some(&mut command.actor),
             Self::PutNamespace(command) => Some(&mut command.actor),
@@ -279,7 +291,29 @@ impl Command {
             | Self::UndoRollout(_)
             | Self::VerifyPullRequests(_)
             | Self::ReportPullRequestCheck(_)
+            | Self::MoveRollout(_)
+            | Self::UndoWrite(_)
             | Self::RaiseClusterVersion(_) => None,
+        }
+    }
+
+    /// The leader's verdict on the values that this command may publish.
+    pub(crate) const fn verdict(&self) -> Option<&Verdict> {
+        match self {
+            Self::PutEntry(command) => command.verdict.as_ref(),
+            #[cfg(feature = "next-version")]
+            Self::NextPutEntry(command) => command.verdict.as_ref(),
+            Self::DeleteEntry(command) => command.verdict.as_ref(),
+            Self::RollBackEntry(command) => command.verdict.as_ref(),
+            Self::DescribeEntry(command) => command.verdict.as_ref(),
+            Self::ApproveRequest(command) | Self::PublishApproved(command) | Self::UndoRequest(command) => {
+                command.verdict.as_ref()
+            }
+            Self::PublishHeld(command) => command.verdict.as_ref(),
+            Self::VerifyPullRequests(command) => command.verdict.as_ref(),
+            Self::UndoRollout(command) => command.verdict.as_ref(),
+            Self::UndoWrite(command) => command.verdict.as_ref(),
+            _ => None,
         }
     }
 }

@@ -3,11 +3,14 @@
 //! The operator enforces them. The nodes keep a copy, so that weakening them needs a second admin like any other
 //! loosening. The copy is JSON in a label, because released clients reject unknown fields in namespace settings.
 
+mod readers;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Number;
 
+pub use self::readers::{PodCount, ReaderRules, ReaderStageRules};
 use crate::ids::Period;
 use crate::loosening::Loosening;
 
@@ -35,6 +38,9 @@ pub struct Safeguards {
     /// The health watch that runs after a publish, without restarting any pods.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub watch: Option<WatchRules>,
+    /// The staged delivery to HTTP readers. Needs cluster version 4.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rollout: Option<ReaderRules>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -130,14 +136,14 @@ impl Safeguards {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.rollouts.is_empty() && self.watch.is_none()
+        self.rollouts.is_empty() && self.watch.is_none() && self.rollout.is_none()
     }
 
     /// Returns whether a governance stamp must cover these safeguards, which is the case if they have checks or a
     /// watch. Stages alone are left out of the stamp's digest, so that stamps from before cluster version 3 stay valid.
     pub fn is_bound_by_stamp(&self) -> bool {
         let mut stages = self.rollouts.values().flat_map(|rollout| &rollout.stages);
-        self.watch.is_some() || stages.any(|stage| !stage.health.checks.is_empty())
+        self.watch.is_some() || self.rollout.is_some() || stages.any(|stage| !stage.health.checks.is_empty())
     }
 
     /// Returns whether `next` may replace these safeguards without a new stamp from an admin. It may if it is equal, or
@@ -149,7 +155,8 @@ impl Safeguards {
     /// The longest time from a publish until health checking ends, over all rollouts and the watch. Counts soak and
     /// bake times, but not the time that pods take to restart.
     pub fn longest_monitoring_period(&self) -> Period {
-        let rollouts = self.rollouts.values().map(|rollout| {
+        let for_readers = self.rollout.as_ref().map(ReaderRules::common_rules);
+        let rollouts = self.rollouts.values().chain(&for_readers).map(|rollout| {
             let soaks = rollout.stages.iter().map(|stage| stage.soak.unwrap_or(DEFAULT_SOAK));
             let periods = soaks.chain([rollout.bake.unwrap_or(DEFAULT_BAKE)]);
             Period::from_secs(periods.map(Period::as_secs).fold(0, u32::saturating_add))
@@ -178,6 +185,11 @@ impl Safeguards {
                 found.extend(before.health.find_loosenings(&after.health, "the watch"));
             }
             (Some(_), None) => found.push(Loosening::new("the watch is removed".to_owned())),
+            (None, _) => {}
+        }
+        match (&self.rollout, &next.rollout) {
+            (Some(before), Some(after)) => found.extend(before.find_loosenings(after)),
+            (Some(_), None) => found.push(Loosening::new("the rollout is removed".to_owned())),
             (None, _) => {}
         }
         found

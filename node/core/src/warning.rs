@@ -32,6 +32,8 @@ impl Warning {
     pub const OVERRIDDEN_BY_FINAL: &str = "OverriddenByFinal";
     /// The request sets `autoUndo`, but no rollout or watch would detect a failure.
     pub const AUTO_UNDO_WITHOUT_TRIGGER: &str = "AutoUndoWithoutTrigger";
+    /// The operator has just undone the same value, because its rollout or watch failed.
+    pub const FAILED_BEFORE: &str = "FailedBefore";
     /// The undo window ends before the rollout or watch does.
     pub const UNDO_WINDOW_TOO_SHORT: &str = "UndoWindowTooShort";
     /// A flattened list is shorter than the inherited one, so the effective view has items of both.

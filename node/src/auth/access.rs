@@ -60,10 +60,16 @@ pub fn strongest_role(namespaces: &Namespaces, caller: &AuthenticatedCaller, pat
     if !caller.scope.covers(path) {
         return None;
     }
-    let lineage = path
-        .self_and_ancestor_strs()
-        .filter_map(|ancestor| namespaces.get(ancestor).map(Arc::as_ref));
-    confman_core::namespace::strongest_role(lineage, &caller.person)
+    confman_core::namespace::strongest_role(iter_ancestry(namespaces, path), &caller.person)
+}
+
+/// Like [`lineage`], without allocating.
+pub(crate) fn iter_ancestry<'n>(
+    namespaces: &'n Namespaces,
+    path: &'n NamespacePath,
+) -> impl Iterator<Item = &'n ConfigNamespace> {
+    let paths = path.self_and_ancestor_strs();
+    paths.filter_map(|ancestor| namespaces.get(ancestor).map(Arc::as_ref))
 }
 
 fn is_read_only(action: Action) -> bool {

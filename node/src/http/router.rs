@@ -34,7 +34,7 @@ use super::response::reply;
 use super::routes::{
     activity, adapter, admin, audit, azure, backups, comments, config, console, consul, drafts, effective, health,
     history, identity, internal, keys, namespaces, parse, poll, projection, publications, publish_requests, readers,
-    rollback, schemas, search, spring, stamp_keys, unversioned, watch, whoami,
+    rollback, rollouts, schemas, search, spring, stamp_keys, unversioned, watch, whoami,
 };
 use super::{App, SharedApp};
 pub use crate::compat::http_router::*;
@@ -231,6 +231,10 @@ async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         RouteId::ConsulLeader | RouteId::ConsulPeers | RouteId::ConsulServices => consul::read_status(app, ctx),
         RouteId::AzureList | RouteId::AzureKey => azure::read(app, ctx).await,
         RouteId::ReadersRoot | RouteId::Readers => readers::list(app, ctx).await,
+        RouteId::RolloutRoot | RouteId::Rollout => rollouts::read(app, ctx).await,
+        RouteId::DecideRolloutRoot | RouteId::DecideRollout => rollouts::decide(app, ctx, body).await,
+        RouteId::RolloutState => rollouts::read_for_operator(app, ctx).await,
+        RouteId::MoveRollout => internal::move_rollout(app, ctx, body).await,
         RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).await,
         RouteId::SearchRoot | RouteId::Search => search::list(app, ctx).await,
         RouteId::DismissApproval => publish_requests::decide::dismiss(app, ctx, body).await,

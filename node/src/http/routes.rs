@@ -27,6 +27,7 @@ pub(super) mod publications;
 pub mod publish_requests;
 pub(super) mod readers;
 pub mod rollback;
+pub(super) mod rollouts;
 mod scan;
 pub mod schemas;
 pub(super) mod search;

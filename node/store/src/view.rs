@@ -14,7 +14,7 @@ mod search;
 #[cfg(test)]
 mod tests;
 
-use std::cell::OnceCell;
+use std::cell::{OnceCell, RefCell};
 use std::sync::Arc;
 
 use confman_core::api_key::ApiKeyRecord;
@@ -24,6 +24,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::PublishRequest;
+use confman_core::rollout::{HeldValues, Rollout};
 use confman_core::state::StateView as _;
 use rocksdb::{DB, ReadOptions, SnapshotWithThreadMode};
 use tokio::sync::watch;
@@ -32,7 +33,7 @@ pub use self::audit::{AuditPosition, AuditRange, FilterAction};
 pub use self::listing::{LiveRange, Page, PageBudget, ScanOrder};
 pub use self::requests::RequestRange;
 use self::rows::{RowSource, View, descendant_namespaces};
-use crate::codec::Record;
+use crate::codec::{AppliedRow, Record};
 use crate::generation::{Generation, ReadError, decode_row};
 use crate::keys::{self, Family};
 use crate::model::NodeId;
@@ -52,6 +53,7 @@ pub struct SnapshotRows<'r> {
     state: &'r VisibleState,
     /// Taken lazily on the first row read, because some readers need only the in-memory namespaces.
     snapshot: OnceCell<SnapshotWithThreadMode<'r, DB>>,
+    held: RefCell<Option<Arc<HeldValues>>>,
 }
 
 /// A consistent view of the whole state. Implements `StateView`, and also lists rows in pages.
@@ -119,6 +121,10 @@ impl RowSource for SnapshotRows<'_> {
         )
     }
 
+    fn held_values(&self) -> Option<Arc<HeldValues>> {
+        self.held.borrow().clone()
+    }
+
     fn raise_fault_if_corrupt<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
         self.shared.raise_fault_if_corrupt(read)
     }
@@ -143,6 +149,26 @@ impl<'r> SnapshotRows<'r> {
 impl SnapshotView<'_> {
     pub fn namespaces(&self) -> &Arc<NamespaceMap> {
         &self.0.state.namespaces
+    }
+
+    /// Runs `read` with the keys in `held` shown in their earlier state: in entries, live versions, lists of keys and
+    /// effective views.
+    pub fn with_held_values<T>(&self, held: Option<HeldValues>, read: impl FnOnce() -> T) -> T {
+        let outer = self.0.held.replace(held.map(Arc::new));
+        let result = read();
+        self.0.held.replace(outer);
+        result
+    }
+
+    /// Returns the rollout of `path` that belongs to this view's rows. Those may be newer than [`Self::namespaces`],
+    /// whose rollout would then not hold back the newest change.
+    pub fn stored_rollout(&self, path: &NamespacePath) -> Result<Option<Arc<Rollout>>, ReadError> {
+        let applied: Option<AppliedRow> = self.0.get_record(Family::State, keys::APPLIED_ROW_KEY)?;
+        if applied.is_some_and(|it| it.last_applied == self.0.state.applied.last_applied) {
+            return Ok(self.0.namespace(path).and_then(|found| found.rollout.clone()));
+        }
+        let stored: Option<ConfigNamespace> = self.0.get_record(Family::State, &keys::namespace_key(path))?;
+        Ok(stored.and_then(|found| found.rollout))
     }
 
     /// Returns the position of the last entry that this view is guaranteed to contain. It may contain later ones.
@@ -176,6 +202,7 @@ impl StateReader {
         let rows = SnapshotRows {
             shared: &self.shared,
             snapshot: OnceCell::new(),
+            held: RefCell::default(),
             state: &state,
         };
         read(&View(rows))

@@ -51,6 +51,7 @@ mod reading;
 mod recovery;
 mod released;
 mod renewal;
+mod rollouts;
 mod room;
 mod routes;
 mod s3;

@@ -42,6 +42,8 @@ fn example_path(route: &Route) -> String {
         RouteId::Audit
         | RouteId::AdminAudit
         | RouteId::Readers
+        | RouteId::Rollout
+        | RouteId::DecideRollout
         | RouteId::Activity
         | RouteId::Watch
         | RouteId::ReadNamespace
@@ -110,6 +112,7 @@ fn example_body(route: &Route) -> &'static str {
         RouteId::DescribeConfig | RouteId::WriteSchema | RouteId::WriteIdentity => "{}",
         RouteId::AddComment => r#"{"comment":"why?"}"#,
         RouteId::DismissApproval => r#"{"approver":"user:bob"}"#,
+        RouteId::DecideRollout | RouteId::DecideRolloutRoot => r#"{"action":"abort"}"#,
         _ => "1",
     }
 }
@@ -145,8 +148,9 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::WriteSchema
         | RouteId::ConsulRoot
         | RouteId::DismissApproval
+        | RouteId::DecideRollout
         | RouteId::IssueKey => 403,
-        // The viewer has no role on the root, drafts need an editor, keys need an admin, and no schema exists.
+        // The viewer has no role on the root, drafts need an editor, keys need an admin, and no schema or rollout exists.
         RouteId::ListRoot
         | RouteId::AuditRoot
         | RouteId::AdminAuditRoot
@@ -168,6 +172,9 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::TakeBackup
         | RouteId::ListBackups
         | RouteId::ReadersRoot
+        | RouteId::RolloutRoot
+        | RouteId::Rollout
+        | RouteId::DecideRolloutRoot
         | RouteId::ReadSchema => 404,
         RouteId::AddComment => 201,
         // The request is already published.
@@ -219,6 +226,8 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::CompareValues
         | RouteId::Projection
         | RouteId::Publications
+        | RouteId::RolloutState
+        | RouteId::MoveRollout
         | RouteId::Follow
         | RouteId::ReleaseNamespace
         | RouteId::SubmitRequest

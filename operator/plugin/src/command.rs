@@ -22,6 +22,7 @@ mod restore;
 mod resubmit;
 mod review;
 mod rollback;
+mod rollout;
 mod status;
 mod submit;
 mod tree;
@@ -82,6 +83,9 @@ pub(crate) enum Command {
     Withdraw(withdraw::Withdraw),
     /// Undo a published request without a new review, within its undo window.
     Undo(undo::Undo),
+    /// Show, promote or abort the staged delivery of published changes.
+    #[command(subcommand)]
+    Rollout(rollout::Rollout),
     /// List the versions of a key.
     History(history::History),
     /// Submit a rollback of a key to an earlier version.
@@ -136,6 +140,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Export(args) => Box::pin(export::run(&options, &args)).await,
         Command::Get(args) => Box::pin(get::run(&options, &args)).await,
         Command::Readers(args) => Box::pin(readers::run(&options, &args)).await,
+        Command::Rollout(command) => Box::pin(rollout::run(&options, &command)).await,
         Command::Dismiss(args) => Box::pin(dismiss::run(&options, &args)).await,
         Command::Comment(args) => Box::pin(comment::run(&options, &args)).await,
         Command::Whoami => Box::pin(whoami::run(&options)).await,

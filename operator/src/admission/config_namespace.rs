@@ -22,9 +22,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let status = old.as_ref().and_then(|old| old.status.as_ref());
     // The governance digest covers rollout stages only if there are checks or a watch. So if the safeguards changed,
     // force a new stamp, which is the only record of who changed them.
-    let safeguards = |namespace: &ConfigNamespace| {
-        translate::rollout::convert_safeguards(&namespace.spec.projections, namespace.spec.watch.as_ref())
-    };
+    let safeguards = |namespace: &ConfigNamespace| translate::reader_rollout::safeguards(&namespace.spec);
     let with_same_safeguards = old.as_ref().filter(|old| safeguards(old) == safeguards(&new));
     let cluster = request.cluster_or_placeholder(cluster)?;
     let with_defaults = translate::governance_digest_with_defaults(&new.spec)?;

@@ -1,9 +1,9 @@
 //! Derives the `Delivered` condition and `status.delivery` of requests and `ConfigSet`s from the rollout progress in
 //! their `ConfigNamespace`.
 //!
-//! Only that namespace's own rollouts and `spec.watch` count. Namespaces that inherit a change report it in their own
-//! status.
+//! A request also reports the descendants that have not finished with its change.
 
+mod below;
 mod report;
 #[cfg(test)]
 mod tests;
@@ -18,6 +18,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 
+pub(super) use self::below::{InheritedReport, is_below, monitored_descendants, unfinished_revisions};
 pub(super) use self::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report, namespace_report};
 use crate::error::Error;
 use crate::reason::Reason;
@@ -52,12 +53,17 @@ pub(super) async fn add_to_request_status(
     let namespace = get_rollout_status(&object.namespace().unwrap_or_default(), name, context).await?;
     let old = object.status.as_ref().map_or(&[][..], |old| &old.conditions);
     let stored_report = report_from_status(old, &status.delivery);
+    let was_in_progress = stored_report.as_ref().is_some_and(|it| !it.reason.is_final());
     let report = match (&request.undone, &namespace) {
         (Some(undone), _) => {
             let why = undone.comment.as_ref().map(|why| format!(": {why}"));
             let message = format!("undone by {}{}", undone.by, why.unwrap_or_default());
-            (namespace.is_some() || stored_report.is_some())
-                .then(|| DeliveryReport::new(DeliveryReason::Undone, message))
+            let is_reported = stored_report
+                .as_ref()
+                .is_some_and(|it| it.reason == DeliveryReason::Undone);
+            let status = namespace.as_ref().map(|(_, status)| status).filter(|_| !is_reported);
+            let revision = saturating_i64(undone.position.index);
+            (namespace.is_some() || stored_report.is_some()).then(|| undo_report(message, revision, status))
         }
         (None, None) => stored_report.filter(|stored_report| stored_report.reason.is_final()),
         (None, Some((_, namespace))) => {
@@ -74,11 +80,51 @@ pub(super) async fn add_to_request_status(
             request_report(change, name, namespace, stored_report)
         }
     };
+    let own = context
+        .stores()
+        .namespaces
+        .get(&ObjectRef::new(name).within(&object.namespace().unwrap_or_default()));
+    let descendants = own.map(|own| monitored_descendants(&own, context.stores()));
+    let (descendants, revision) = (descendants.unwrap_or_default(), publish_index(request));
+    let report = if let Some(undone) = &request.undone {
+        let indexes = (revision, saturating_i64(undone.position.index));
+        let started = || DeliveryReport::new(DeliveryReason::Undone, format!("undone by {}", undone.by));
+        let report = report.or_else(|| (!descendants.is_empty()).then(started));
+        report.map(|report| below::wait_for_undo(report, &descendants, indexes))
+    } else {
+        let finished = || DeliveryReport::new(DeliveryReason::Delivered, "no namespace below holds it back");
+        let report = below::add_descendants(report, &descendants, revision);
+        report.or_else(|| (was_in_progress && !descendants.is_empty()).then(finished))
+    };
     let condition = Vec::from_iter(report.as_ref().map(DeliveryReport::condition));
     let condition = conditions::merge(old, &condition, status.observed_generation, &conditions::now());
     status.conditions.extend(condition);
     status.delivery = report.map(|report| report.workloads).unwrap_or_default();
     Ok(())
+}
+
+/// Reports the undo at `revision`. It is `Undone` only once the rollouts in `status` give pods the earlier values.
+fn undo_report(message: String, revision: i64, status: Option<&ConfigNamespaceStatus>) -> DeliveryReport {
+    let report = status.and_then(|status| {
+        let mut staged = status.clone();
+        // A watch holds nothing back.
+        staged.watch_progress.take_if(|it| it.rollout.is_none());
+        let origin = ValueOrigin::Own;
+        change_report(&staged, PublishedChange { revision, origin })
+    });
+    let is_pending = |it: &DeliveryReport| {
+        it.reason.needs_attention() || (it.reason.is_in_progress() && it.reason != DeliveryReason::Baking)
+    };
+    match report.filter(is_pending) {
+        Some(report) => DeliveryReport {
+            message: format!(
+                "{message}. Not all pods have the earlier values yet: {}",
+                report.message
+            ),
+            ..report
+        },
+        None => DeliveryReport::new(DeliveryReason::Undone, message),
+    }
 }
 
 /// Adds the `Delivered` condition and `delivery` of the latest edit to `status`, the next status of `set`. They are
@@ -190,8 +236,9 @@ async fn get_rollout_status(
 ) -> Result<Option<(NamespacePath, ConfigNamespaceStatus)>, Error> {
     let cached = context.stores().namespaces.get(&ObjectRef::new(name).within(namespace));
     let has_no_rollouts = |cached: &ConfigNamespace| {
-        let is_unconfigured =
-            cached.spec.watch.is_none() && cached.spec.projections.iter().all(|it| it.rollout.is_none());
+        let is_unconfigured = cached.spec.watch.is_none()
+            && cached.spec.rollout.is_none()
+            && cached.spec.projections.iter().all(|it| it.rollout.is_none());
         is_unconfigured && !cached.status.as_ref().is_some_and(has_rollouts)
     };
     if cached.is_some_and(|cached| has_no_rollouts(&cached)) {

@@ -21,6 +21,7 @@ use confman_api::ids::RequestId;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
+use kube::runtime::reflector::ObjectRef;
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
@@ -32,6 +33,7 @@ use crate::controllers::delivery;
 use crate::error::{Error, with_causes};
 use crate::names::ClusterNames;
 use crate::reason::Cause;
+use crate::rollout_phase::has_rollouts;
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::caches::revisions::DeclarationChange;
 use crate::runtime::context::Context;
@@ -62,11 +64,28 @@ pub async fn run(
     let (revisions, synced_requests) = (context.declaration_cache().clone(), context.synced_requests().clone());
     // When a `ConfigNamespace` is declared again, reconcile its open requests. On any change to it, reconcile its
     // requests that are being rolled out.
+    let caches = context.stores().clone();
     let namespace_dependents = move |config_namespace: ConfigNamespace| {
         let change = revisions.record(&config_namespace);
         let (namespace, name) = (config_namespace.namespace(), config_namespace.name_any());
         let crash_looping = delivery::crash_looping_revisions(&config_namespace).unwrap_or_default();
+        let status = config_namespace.status.as_ref().filter(|it| has_rollouts(it));
+        let unfinished = status.map(delivery::unfinished_revisions);
+        // A request also reports the rollouts of the descendants that inherit its change.
+        let is_inherited = |summary: &RequestSummary| {
+            let Some(unfinished) = &unfinished else { return false };
+            let own = ObjectRef::new(&summary.spec.namespace_ref.name).within(&summary.namespace().unwrap_or_default());
+            (summary.status.is_delivering || summary.status.recorded.iter().any(|it| unfinished.contains(&it.index)))
+                && caches
+                    .namespaces
+                    .get(&own)
+                    .is_some_and(|own| delivery::is_below(&config_namespace, &own))
+        };
         let needs_reconcile = |summary: &RequestSummary| {
+            if is_inherited(summary) {
+                synced_requests.by_uid.forget(&summary.uid().unwrap_or_default());
+                return true;
+            }
             let mut steps = summary.status.recorded.iter();
             let is_crash_looping = steps.any(|step| crash_looping.contains(&step.index));
             if is_crash_looping {

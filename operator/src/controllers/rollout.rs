@@ -1,5 +1,6 @@
 //! The rollout controller: delivers each publish to workloads in stages, monitors them, and reverts harmful changes.
-//! For applications that read over HTTP it runs the watch (`spec.watch`), which only monitors and undoes.
+//! For applications that read over HTTP it moves `spec.rollout` on the nodes, or runs `spec.watch`, which only
+//! monitors and undoes.
 //!
 //! It uses the settings in effect, which the namespace controller copies to `status.projections` and `status.watch`
 //! once the nodes have accepted them. It owns `status.rollouts` and `status.watchProgress`, from which the other
@@ -10,15 +11,17 @@
 //! content is the newest that finished its bake. A "soak" is the time for which each stage is monitored before the next
 //! starts, and the "bake" the time for which all are monitored after the last.
 //!
-//! [`plan`] and [`watch`] are pure state machines over [`facts`]; [`observe`] and [`execute`] do the I/O.
+//! [`plan`], [`readers`] and [`watch`] are pure state machines over [`facts`]; [`observe`] and [`execute`] do the I/O.
 
 mod blame;
 mod checks;
 mod contents;
+mod deferred;
 mod diagnostics;
 mod events;
 mod execute;
 mod facts;
+mod failed;
 mod health;
 mod history;
 mod observe;
@@ -26,6 +29,7 @@ mod observed;
 mod plan;
 mod pod;
 mod progress;
+mod readers;
 mod stage;
 mod target;
 #[cfg(test)]
@@ -37,7 +41,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_api::internal::ConfigNamespace as Declared;
-use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, Watch};
+use confman_crds::{
+    ConfigNamespace, ConfigNamespaceStatus, ROLLOUT_RETRY_ANNOTATION, ReaderProgress, ReaderRollout, Watch,
+    WatchProgress,
+};
 use confman_translate as translate;
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
@@ -117,7 +124,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     let status = object.status.take().unwrap_or_default();
     let mut progress = RolloutProgress::from_status(&status);
     (object.spec.projections, object.spec.watch) = (status.projections, status.watch);
-    object.spec.deletion_policy = status.deletion_policy;
+    (object.spec.rollout, object.spec.deletion_policy) = (status.rollout, status.deletion_policy);
 
     let names = ClusterNames::referred_to_by(&object);
     let Ok(connected) = connect::to_cluster(context, &names).await? else {
@@ -143,6 +150,10 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     if let Some(settings) = &object.spec.watch {
         let initial = watch::initial_progress(&connected.cluster_id, saturating_i64(declared.revision));
         results.push(Box::pin(advance_watch(&owner, settings, initial, &mut progress)).await);
+    }
+    if let Some(spec) = &object.spec.rollout {
+        let initial = watch::initial_progress(&connected.cluster_id, 0);
+        results.push(Box::pin(advance_readers(&owner, spec, initial, &mut progress)).await);
     }
     execute::delete_unused(&owner, &rollouts_before, &progress.rollouts).await?;
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
@@ -200,7 +211,7 @@ async fn advance_rollout(
 async fn advance_watch(
     owner: &RolloutOwner<'_>,
     settings: &Watch,
-    initial: confman_crds::WatchProgress,
+    initial: WatchProgress,
     progress: &mut RolloutProgress,
 ) -> Result<Option<Duration>, Error> {
     let settings = translate::rollout::watch_settings(settings).map_err(|_| Error::Incomplete("valid watch"))?;
@@ -224,4 +235,44 @@ async fn advance_watch(
         .await?;
     execute::execute_watch(owner, &observed.stored_progress, next, actions.steps, progress).await?;
     Ok(actions.requeue)
+}
+
+/// Advances the rollout to HTTP readers, starting from `initial` unless progress is stored for this cluster ID.
+async fn advance_readers(
+    owner: &RolloutOwner<'_>,
+    spec: &ReaderRollout,
+    mut initial: WatchProgress,
+    progress: &mut RolloutProgress,
+) -> Result<Option<Duration>, Error> {
+    let rules = translate::reader_rollout::convert(spec, owner.path.as_str());
+    let rules = rules.map_err(|_| Error::Incomplete("valid rollout"))?;
+    let state = owner.node_client.get_rollout(&owner.path).await;
+    let Some(state) = state.map_err(Error::node("read a rollout"))? else {
+        return Ok(Some(STALLED_POLL_INTERVAL));
+    };
+    let retry_annotation = owner.object.annotations().get(ROLLOUT_RETRY_ANNOTATION);
+    initial.rollout = Some(ReaderProgress {
+        retry_annotation: retry_annotation.cloned(),
+        ..ReaderProgress::default()
+    });
+    let stored = progress.watch_progress.clone();
+    let observed = readers::Observed {
+        spec,
+        rules: &rules,
+        state: &state,
+        stored_progress: stored
+            .filter(|it| it.cluster_id == initial.cluster_id)
+            .unwrap_or(initial),
+        canaries: owner.observe_canaries(&state.view).await?,
+        retry_annotation,
+    };
+    let (next, actions) = owner
+        .plan_with_facts(&readers::workloads(spec), |facts| readers::plan(&observed, facts))
+        .await?;
+    let has_moved = execute::execute_watch(owner, &observed.stored_progress, next, actions.steps, progress).await?;
+    Ok(if has_moved {
+        Some(Duration::ZERO)
+    } else {
+        actions.requeue
+    })
 }

@@ -1,6 +1,11 @@
 //! Runs the queries of rollout checks against a cluster's Prometheus, with limits on time, response size and rate.
+//! Thanos, Mimir and `VictoriaMetrics` serve the same API.
+
+#[cfg(test)]
+mod real_servers;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
@@ -33,7 +38,21 @@ const QUERY_STEP: &str = "15s";
 /// Clients are rebuilt after this long, to pick up a changed token or CA from the Secret.
 const CLIENT_LIFETIME: Duration = Duration::from_mins(1);
 const MAX_ERROR_BYTES: usize = 300;
+const TENANT_HEADER: &str = "x-scope-orgid";
+/// Parameters of servers other than Prometheus, which ignores them.
+const VENDOR_PARAMETERS: [(&str, &str); 3] = [
+    // Thanos and VictoriaMetrics otherwise answer without the stores that are down.
+    ("partial_response", "false"),
+    ("deny_partial_response", "1"),
+    // VictoriaMetrics otherwise evaluates an instant query 30 seconds in the past.
+    ("nocache", "1"),
+];
+/// Part of the error with which Google's managed Prometheus refuses a parameter that it does not know.
+const UNKNOWN_PARAMETER_ERROR: &str = "Cannot bind query parameter";
+/// Marks the warnings that comment on the query. Any other warning means that data is missing from the result.
+const ANNOTATION_MARKERS: [&str; 3] = ["PromQL info: ", "PromQL warning: ", " annotations omitted"];
 
+/// An instant query if `start` equals `end`, and otherwise a range query.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Query {
     pub(crate) promql: String,
@@ -70,7 +89,7 @@ impl Clients {
             let [token, ca] = ["token", "ca.crt"].map(|entry| crate::secret::entry_text(&secret, entry));
             let is_used = settings.secret_ref.is_none() || token.is_some() || ca.is_some();
             anyhow::ensure!(is_used, "its Secret has neither token nor ca.crt");
-            Client::new(&settings.url, token, ca)
+            Client::new(&settings.url, settings.tenant.as_deref(), token, ca)
         };
         let connected = connect.await;
         let mut client =
@@ -88,38 +107,52 @@ impl Clients {
 #[derive(Clone)]
 pub(crate) struct Client {
     http: reqwest::Client,
-    url: Url,
+    instant_url: Url,
+    range_url: Url,
     permits: Arc<Semaphore>,
+    refuses_vendor_parameters: Arc<AtomicBool>,
 }
 
 #[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct Response {
-    data: Option<Matrix>,
+    /// Parsed as [`Data`] only if there is no error, beside which it can have any shape.
+    data: Option<serde_json::Value>,
     error: Option<String>,
+    warnings: Option<Vec<String>>,
+    is_partial: Option<bool>,
 }
 
 #[derive(Deserialize)]
-struct Matrix {
-    result: Vec<Series>,
+#[serde(tag = "resultType", content = "result", rename_all = "lowercase")]
+enum Data {
+    Scalar(Sample),
+    Vector(Vec<Series>),
+    Matrix(Vec<Series>),
 }
 
+/// A timestamp and a value.
+type Sample = (IgnoredAny, String);
+
+/// Has `value` in a vector, `values` in a matrix, and neither if it consists of native histograms.
 #[derive(Deserialize)]
 struct Series {
-    /// Pairs of timestamp and sample value. Absent from a series of native histograms.
+    value: Option<Sample>,
     #[serde(default)]
-    values: Vec<(IgnoredAny, String)>,
+    values: Vec<Sample>,
 }
 
 impl Client {
-    fn new(url: &str, token: Option<&str>, ca_pem: Option<&str>) -> anyhow::Result<Self> {
-        let url = Url::parse(&format!("{}/api/v1/query_range", url.trim_end_matches('/'))).context("url")?;
+    fn new(url: &str, tenant: Option<&str>, token: Option<&str>, ca_pem: Option<&str>) -> anyhow::Result<Self> {
+        let endpoint = |name: &str| Url::parse(&format!("{}/api/v1/{name}", url.trim_end_matches('/'))).context("url");
+        let (instant_url, range_url) = (endpoint("query")?, endpoint("query_range")?);
         let mut roots = RootCertStore::empty();
         if let Some(pem) = ca_pem {
             for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
                 roots.add(certificate.context("ca.crt")?).context("ca.crt")?;
             }
             anyhow::ensure!(!roots.is_empty(), "ca.crt has no certificate in PEM");
-        } else if url.scheme() == "https" {
+        } else if instant_url.scheme() == "https" {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         }
         let mut headers = HeaderMap::new();
@@ -127,6 +160,9 @@ impl Client {
             let mut value = HeaderValue::try_from(format!("Bearer {}", token.trim())).context("token")?;
             value.set_sensitive(true);
             headers.insert(AUTHORIZATION, value);
+        }
+        if let Some(tenant) = tenant {
+            headers.insert(TENANT_HEADER, HeaderValue::from_str(tenant).context("tenant")?);
         }
         let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
             .with_safe_default_protocol_versions()?
@@ -140,17 +176,37 @@ impl Client {
             .timeout(QUERY_TIMEOUT)
             .build()?;
         let permits = Arc::new(Semaphore::new(MAX_CONCURRENT_QUERIES));
-        Ok(Self { http, url, permits })
+        Ok(Self {
+            http,
+            instant_url,
+            range_url,
+            permits,
+            refuses_vendor_parameters: Arc::default(),
+        })
     }
 
     /// Returns all sample values of all series in the result, or an error message for the status.
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<f64>, String> {
+        let (start, end) = (query.start.to_string(), query.end.to_string());
+        let instant = query_url(&self.instant_url, &query.promql, &[("time", end.as_str())]);
+        if query.start == query.end {
+            return self.send_with_permit(instant).await;
+        }
+        // VictoriaMetrics replaces the last 30 seconds of a range with an earlier value, so ask for its end separately.
+        let times = [("start", start.as_str()), ("end", end.as_str()), ("step", QUERY_STEP)];
+        let range = query_url(&self.range_url, &query.promql, &times);
+        let both = futures::future::join(self.send_with_permit(range), self.send_with_permit(instant));
+        let (values, last) = Box::pin(both).await;
+        Ok([values?, last?].concat())
+    }
+
+    async fn send_with_permit(&self, url: Url) -> Result<Vec<f64>, String> {
         let permit = tokio::time::timeout(QUERY_TIMEOUT, self.permits.clone().acquire_owned()).await;
         let Ok(Ok(permit)) = permit else {
             return Err("too many queries are waiting for Prometheus".to_owned());
         };
         let free_at = tokio::time::Instant::now() + MIN_PERMIT_HOLD;
-        let result = self.send(query).await;
+        let result = self.send(url).await;
         tokio::spawn(async move {
             tokio::time::sleep_until(free_at).await;
             drop(permit);
@@ -158,14 +214,21 @@ impl Client {
         result
     }
 
-    async fn send(&self, query: &Query) -> Result<Vec<f64>, String> {
-        let mut url = self.url.clone();
-        url.query_pairs_mut()
-            .append_pair("query", &query.promql)
-            .append_pair("start", &query.start.to_string())
-            .append_pair("end", &query.end.to_string())
-            .append_pair("step", QUERY_STEP)
-            .append_pair("timeout", &format!("{}s", QUERY_TIMEOUT.as_secs()));
+    async fn send(&self, url: Url) -> Result<Vec<f64>, String> {
+        if !self.refuses_vendor_parameters.load(Ordering::Relaxed) {
+            let mut extended = url.clone();
+            extended.query_pairs_mut().extend_pairs(VENDOR_PARAMETERS);
+            let (status, body) = self.fetch(extended).await?;
+            if status.is_success() || !String::from_utf8_lossy(&body).contains(UNKNOWN_PARAMETER_ERROR) {
+                return parse_values(status, &body);
+            }
+            self.refuses_vendor_parameters.store(true, Ordering::Relaxed);
+        }
+        let (status, body) = self.fetch(url).await?;
+        parse_values(status, &body)
+    }
+
+    async fn fetch(&self, url: Url) -> Result<(http::StatusCode, Vec<u8>), String> {
         // Omit the URL from errors: it contains the query's time range, so the status would change with every attempt.
         let unreachable =
             |error: reqwest::Error| format!("Prometheus is unreachable: {}", with_causes(&error.without_url()));
@@ -180,24 +243,54 @@ impl Client {
                 ));
             }
         }
-        parse_values(response.status(), &body)
+        Ok((response.status(), body))
     }
 }
 
-/// Extracts the sample values from a query response. Errors quote only Prometheus's `error` field, so that the response
-/// body of a server other than Prometheus does not leak into a status.
+fn query_url(endpoint: &Url, promql: &str, times: &[(&str, &str)]) -> Url {
+    let mut url = endpoint.clone();
+    url.query_pairs_mut()
+        .append_pair("query", promql)
+        .extend_pairs(times)
+        .append_pair("timeout", &format!("{}s", QUERY_TIMEOUT.as_secs()));
+    url
+}
+
+/// Extracts the sample values from a query response. Errors quote only the fields `error` and `warnings`, so that the
+/// response body of a server other than Prometheus does not leak into a status.
 fn parse_values(status: http::StatusCode, body: &[u8]) -> Result<Vec<f64>, String> {
     let unexpected = || format!("Prometheus answers with status {status} and no query result");
+    let quote = |text: &str| truncate(&escape_unprintable(text), MAX_ERROR_BYTES);
     let response: Response = serde_json::from_slice(body).map_err(|_| unexpected())?;
-    if let Some(error) = response.error {
-        let error = truncate(&escape_unprintable(&error), MAX_ERROR_BYTES);
-        return Err(format!("Prometheus refuses the query: {error}"));
+    if let Some(error) = &response.error {
+        return Err(format!("Prometheus refuses the query: {}", quote(without_query(error))));
     }
-    let matrix = response.data.filter(|_| status.is_success()).ok_or_else(unexpected)?;
-    let samples = matrix.result.iter().flat_map(|series| &series.values);
+    let data = response.data.filter(|_| status.is_success()).ok_or_else(unexpected)?;
+    let samples: Vec<Sample> = match serde_json::from_value::<Data>(data).map_err(|_| unexpected())? {
+        Data::Scalar(sample) => vec![sample],
+        Data::Vector(series) | Data::Matrix(series) => {
+            let series = series.into_iter();
+            series.flat_map(|it| it.values.into_iter().chain(it.value)).collect()
+        }
+    };
+    let mut warnings = response.warnings.iter().flatten().map(String::as_str);
+    let missing = warnings.find(|warning| !ANNOTATION_MARKERS.iter().any(|marker| warning.contains(*marker)));
+    let flagged = (response.is_partial == Some(true)).then_some("some storage nodes are unavailable");
+    if let Some(cause) = missing.or(flagged) {
+        return Err(format!("Prometheus answers with partial data: {}", quote(cause)));
+    }
     samples
+        .iter()
         .map(|(_, value)| value.parse().map_err(|_| unexpected()))
         .collect()
+}
+
+/// Removes the query and its time from an error of `VictoriaMetrics`. The query could push the cause beyond the length
+/// limit, and the time would change the status with every attempt.
+fn without_query(error: &str) -> &str {
+    let rest = error.strip_prefix("error when executing query=");
+    let cause = rest.and_then(|rest| rest.split_once(", step=")?.1.split_once("): "));
+    cause.map_or(error, |(_, cause)| cause)
 }
 
 #[cfg(test)]
@@ -205,6 +298,7 @@ mod tests {
     use axum::extract::RawQuery;
     use axum::response::Redirect;
     use axum::routing::get;
+    use serde_json::json;
 
     use super::*;
 
@@ -242,20 +336,66 @@ mod tests {
         }
     }
 
-    /// Uses a mock, since Prometheus sends neither redirects nor oversized bodies; `make rollouts` queries a real one.
+    #[test]
+    fn partial_result_is_an_error_but_an_annotation_is_not() {
+        let annotations = [
+            "PromQL info: metric might not be a counter",
+            "PromQL warning: bucket label \"le\" is missing",
+            "3 more warning annotations omitted",
+        ];
+        for (field, content, cause) in [
+            ("warnings", json!(null), None),
+            ("warnings", json!(annotations), None),
+            ("infos", json!(["anything"]), None),
+            ("isPartial", json!(false), None),
+            ("warnings", json!([annotations[0], "store down"]), Some("store down")),
+            ("isPartial", json!(true), Some("some storage nodes are unavailable")),
+        ] {
+            let mut body = json!({"data": {"resultType": "vector", "result": [{"value": [1, "0"]}], "stats": {}}});
+            body[field] = content;
+            let error = cause.map(|cause| format!("Prometheus answers with partial data: {cause}"));
+            let parsed = parse_values(http::StatusCode::OK, body.to_string().as_bytes());
+            assert_eq!(parsed, error.map_or_else(|| Ok(vec![0.0]), Err), "{body}");
+        }
+    }
+
     #[tokio::test]
-    async fn client_sends_token_and_rejects_redirects_and_large_bodies() {
+    async fn server_that_refuses_vendor_parameters_is_asked_without_them() {
+        let strict = async |RawQuery(query): RawQuery| {
+            if query.unwrap_or_default().contains("partial_response") {
+                let message = "Unknown name \"partial_response\": Cannot bind query parameter.";
+                let body = json!({"error": {"code": 400, "message": message}});
+                return (http::StatusCode::BAD_REQUEST, body.to_string());
+            }
+            let body = json!({"data": {"resultType": "scalar", "result": [0, "1"]}});
+            (http::StatusCode::OK, body.to_string())
+        };
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let url = format!("http://{}", listener.local_addr().expect("an address"));
+        let routes = axum::Router::new().route("/api/v1/query", get(strict));
+        tokio::spawn(axum::serve(listener, routes).into_future());
+        let query = Query {
+            promql: "1".to_owned(),
+            start: Timestamp::UNIX_EPOCH,
+            end: Timestamp::UNIX_EPOCH,
+        };
+        let client = Client::new(&url, None, None, None).expect("a client");
+        assert_eq!(client.query(&query).await, Ok(vec![1.0]));
+        assert!(client.refuses_vendor_parameters.load(Ordering::Relaxed));
+    }
+
+    /// Uses a mock, since Prometheus sends neither redirects nor oversized bodies.
+    #[tokio::test]
+    async fn client_sends_headers_and_rejects_redirects_and_large_bodies() {
         let echo = async |headers: HeaderMap, RawQuery(query): RawQuery| {
-            let error = format!("{:?} {}", headers[AUTHORIZATION], query.unwrap_or_default());
-            serde_json::json!({"error": error}).to_string()
+            let (token, tenant) = (&headers[AUTHORIZATION], &headers[TENANT_HEADER]);
+            let error = format!("{token:?} {tenant:?} {}", query.unwrap_or_default());
+            json!({"error": error}).to_string()
         };
         let routes = axum::Router::new()
-            .route("/echo/api/v1/query_range", get(echo))
-            .route(
-                "/large/api/v1/query_range",
-                get(async || " ".repeat(MAX_RESPONSE_BYTES + 1)),
-            )
-            .fallback(async || Redirect::temporary("/echo/api/v1/query_range"));
+            .route("/echo/api/v1/query", get(echo))
+            .route("/large/api/v1/query", get(async || " ".repeat(MAX_RESPONSE_BYTES + 1)))
+            .fallback(async || Redirect::temporary("/echo/api/v1/query"));
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
         tokio::spawn(axum::serve(listener, routes).into_future());
@@ -265,14 +405,17 @@ mod tests {
             end: Timestamp::UNIX_EPOCH,
         };
         for (prefix, expected) in [
-            ("echo/", r#""Bearer t1" query=a%26b+%23&start=1970"#),
+            ("echo/", r#""Bearer t1" "a|b" query=a%26b+%23&time=1970"#),
+            ("echo", "&partial_response=false&deny_partial_response=1"),
             ("large", "over 256 KiB"),
             ("moved", "status 307"),
         ] {
-            let client = Client::new(&format!("http://{address}/{prefix}"), Some("t1\n"), None).expect("a client");
+            let url = format!("http://{address}/{prefix}");
+            let client = Client::new(&url, Some("a|b"), Some("t1\n"), None).expect("a client");
             let error = client.query(&query).await.expect_err(prefix);
             assert!(error.contains(expected), "{error}");
         }
-        assert!(Client::new("https://localhost", None, Some("no certificate")).is_err());
+        assert!(Client::new("https://localhost", None, None, Some("no certificate")).is_err());
+        assert!(Client::new("http://localhost", Some("a\nb"), None, None).is_err());
     }
 }

@@ -280,3 +280,22 @@ async fn denied_config_map_blocks_rollout_until_allowed() {
     quotas.must_delete("full").await;
     world.wait_reason("first", "RollingOut").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stage_of_readers_passes_only_once_they_have_fetched() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let stages = json!([{"name": "canary", "readers": ["key:reader"], "soak": "1s"}]);
+    world
+        .declare_payments(json!({"rollout": {"stages": stages, "bake": "1s"}}))
+        .await;
+    world.publish("first", "v1").await;
+    let is_waiting = |object: &ConfigNamespace| {
+        json!(object)["status"]["watchProgress"]["rollout"]["message"] == "waiting for key:reader to fetch the change"
+    };
+    world.api().wait_until("payments", "it waits", is_waiting).await;
+    world.wait_reason("first", "RollingOut").await;
+    let key = json!(world.request("first").await)["spec"]["key"].take();
+    let value = world.read(key.as_str().expect("a key")).await;
+    assert_eq!(value.expect("the canary has it")["value"], "v1");
+    world.wait_reason("first", "Delivered").await;
+}

@@ -14,6 +14,7 @@ mod port_forward;
 mod proxies;
 mod review_rules;
 mod reviews;
+mod rollouts;
 mod screens;
 mod terminal;
 mod tutorial;

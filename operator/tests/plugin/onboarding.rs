@@ -3,7 +3,7 @@
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::kubernetes;
 use confman_operator_testing::world::World;
-use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;
 
@@ -25,9 +25,12 @@ async fn create_application(team: &World) {
     let labels = json!({"app": "web"});
     let pod = json!({"containers": [{"name": "app", "image": "web", "envFrom": [{"configMapRef": {"name": "env"}}]}],
         "volumes": [{"name": "etc", "configMap": {"name": "files"}}]});
-    let deployment = json!({"metadata": {"name": "web"}, "spec": {"replicas": 0, "selector": {"matchLabels": labels},
+    let deployment = json!({"metadata": {"name": "web"}, "spec": {"replicas": 1, "selector": {"matchLabels": labels},
         "template": {"metadata": {"labels": labels}, "spec": pod}}});
+    let stateful_set = json!({"metadata": {"name": "db"}, "spec": {"replicas": 0, "serviceName": "db",
+        "selector": {"matchLabels": {"app": "db"}}, "template": {"metadata": {"labels": {"app": "db"}}, "spec": pod}}});
     team.api::<Deployment>("admin").await.must_create(deployment).await;
+    team.api::<StatefulSet>("admin").await.must_create(stateful_set).await;
 }
 
 /// Runs the command that `screen` suggests as bob, and confirms up to two prompts.
@@ -62,6 +65,9 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let accepted = ["configset.confman.io/shop created", "demo patched", "web patched"];
     assert_shows(&printed, 0, &accepted);
 
+    let refused = run(&format!("{onboard} /teams/shop --editors devs --deployment db"));
+    assert!(refused.0.contains("db is a StatefulSet"), "{refused:?}");
+
     let applied = run(&format!("{onboard} {SHOP} --apply"));
     assert_shows(&applied, 0, &["cluster/demo, by another root admin (user:bob)"]);
     assert_eq!(run(uses).0, "env files");
@@ -72,8 +78,8 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let approved = run_suggestion_as_bob(&terminal, &applied.0);
     assert_shows(&approved, 0, &["published 5 keys", "/teams/shop is onboarded"]);
     assert_eq!(run(uses).0, "shop-live shop-live");
-    let terms = "kubectl --context admin get configset shop -o jsonpath='{.spec.autoUndo} {.spec.edit.autoUndo}'";
-    assert_eq!(run(terms).0.trim(), "true", "the move itself is never undone");
+    let terms = "kubectl --context admin get confignamespace shop -o jsonpath='{.spec.workflow}'";
+    assert_eq!(run(terms).0.trim(), r#"{"autoUndo":true,"defaultUndoWindow":"1h"}"#);
     let projected = json!(team.api::<ConfigMap>("admin").await.must_get("shop-live").await);
     let data = json!({"LEVEL": "info", "ZIP": "01234", "EMPTY": "", "app.yaml": "a: no\n"});
     assert_eq!(

@@ -17,6 +17,7 @@ mod namespace;
 pub mod pending;
 pub mod projection;
 pub mod pull_requests;
+pub mod reader_rollout;
 mod request;
 mod review_rules;
 pub mod rollout;

@@ -141,6 +141,7 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
         default_undo_window,
         max_undo_window,
         protect_inherited,
+        auto_undo,
         approvers: _,
         pull_requests: _,
         omits_require_approval: _,
@@ -186,6 +187,7 @@ pub fn convert_workflow(field: &str, given: &WorkflowSpec) -> Result<Workflow, F
             http: channels.contains(&Channel::Http),
         }),
         protect_inherited: *protect_inherited,
+        auto_undo: *auto_undo,
     })
 }
 

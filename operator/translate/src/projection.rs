@@ -9,7 +9,7 @@ use confman_api::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL};
 use confman_crds::{ConfigNamespaceSpec, DotenvDialect, Projection, ProjectionFormat as Format};
 
 use super::FieldError;
-use super::rollout::{convert_safeguards, longest_soak};
+use super::rollout::longest_soak;
 pub use crate::compat::projection::*;
 
 pub fn projection_format(projection: &Projection) -> ProjectionFormat {
@@ -38,7 +38,7 @@ pub(crate) fn build_labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String
     let labels = formats.into_iter();
     let labels = labels.map(|(label, names)| (label.to_owned(), Vec::from_iter(names).join(",")));
     let soak = longest_soak(projections)?.map(|soak| (SOAK_LABEL.to_owned(), soak.to_string()));
-    let safeguards = Some(convert_safeguards(projections, spec.watch.as_ref())?).filter(|it| !it.is_empty());
+    let safeguards = Some(super::reader_rollout::safeguards(spec)?).filter(|it| !it.is_empty());
     let safeguards = safeguards.map(|it| (SAFEGUARDS_LABEL.to_owned(), canonical_json(&it)));
     if let Some((_, text)) = &safeguards
         && text.len() > MAX_SAFEGUARDS_BYTES

@@ -46,7 +46,7 @@ pub struct WatchSettings {
     pub deadline: Period,
 }
 
-fn parse_deadline(parent_field: &str, text: Option<&str>) -> Result<Period, FieldError> {
+pub(crate) fn parse_deadline(parent_field: &str, text: Option<&str>) -> Result<Period, FieldError> {
     let field = format!("{parent_field}.deadline");
     match parse_period(&field, text)? {
         Some(Period::ZERO) => Err(FieldError::new(
@@ -57,7 +57,7 @@ fn parse_deadline(parent_field: &str, text: Option<&str>) -> Result<Period, Fiel
     }
 }
 
-fn convert_checks(parent_field: &str, given: &[Check]) -> Result<BTreeMap<String, CheckRule>, FieldError> {
+pub(crate) fn convert_checks(parent_field: &str, given: &[Check]) -> Result<BTreeMap<String, CheckRule>, FieldError> {
     let mut checks = BTreeMap::new();
     for (index, check) in given.iter().enumerate() {
         let field = format!("{parent_field}.checks[{index}]");

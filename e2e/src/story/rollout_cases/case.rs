@@ -175,10 +175,11 @@ impl<'a> Case<'a> {
             object["status"]["observedGeneration"] == generation && is_decided
         })?;
         if is_condition_true(&object, "GovernancePending") {
-            // A first projection makes the operator a viewer. Adding a rollout, a watch or a check needs no approval.
+            // A first projection makes the operator a viewer, and a workflow can allow an undo. Adding a rollout, a
+            // watch or a check needs no approval.
             let loosens = text_at(&object, "/status/governance/loosens");
             anyhow::ensure!(
-                loosens.ends_with("confman-courier becomes viewer"),
+                loosens.ends_with("confman-courier becomes viewer") || spec.get("workflow").is_some(),
                 "unexpected loosening: {loosens}"
             );
             self.approve_governance(&object)?;
@@ -206,7 +207,10 @@ impl<'a> Case<'a> {
 
     /// Sets `mode` in the `ConfigSet` as the editor, and returns the request once it awaits review.
     pub(super) fn submit(&self, mode: &str, auto_undo: bool) -> anyhow::Result<Arc<Value>> {
-        let manifest = manifests::config_set(self.name, mode, auto_undo);
+        self.submit_manifest(manifests::config_set(self.name, mode, auto_undo))
+    }
+
+    fn submit_manifest(&self, manifest: Value) -> anyhow::Result<Arc<Value>> {
         apply(self.demo, Some(EDITOR), &[manifest])?;
         let generation = self.generation("configset")?;
         let set = self.wait_until("a pending request", "configset", self.name, |set| {
@@ -220,13 +224,23 @@ impl<'a> Case<'a> {
     /// Submits `mode`, and has the publisher approve it.
     pub(super) fn publish(&self, mode: &str, auto_undo: bool) -> anyhow::Result<Change> {
         let request = self.submit(mode, auto_undo)?;
+        self.approve(&request, mode)
+    }
+
+    /// Like `publish`, but the request sets neither `autoUndo` nor `undoWindow`.
+    pub(super) fn publish_with_defaults(&self, mode: &str) -> anyhow::Result<Change> {
+        let request = self.submit_manifest(manifests::config_set_with_defaults(self.name, mode))?;
+        self.approve(&request, mode)
+    }
+
+    fn approve(&self, request: &Value, mode: &str) -> anyhow::Result<Change> {
         let warnings = &request["status"]["warnings"];
         anyhow::ensure!(
             warnings.as_array().is_none_or(Vec::is_empty),
             "unexpected warnings: {warnings}"
         );
-        let name = text_at(&request, "/metadata/name");
-        let review = publish::review_patch(PUBLISHER, text_at(&request, "/status/digest"), "Looks fine");
+        let name = text_at(request, "/metadata/name");
+        let review = publish::review_patch(PUBLISHER, text_at(request, "/status/digest"), "Looks fine");
         let approved = Timestamp::now();
         self.kubectl_as(PUBLISHER, &publish::approval_arguments(name, &review))?;
         self.log(&format!("approved {mode:?}"));

@@ -12,18 +12,31 @@ use crate::harness::console::{PollResult, format_duration};
 
 /// The highest share of failed requests that the check accepts. The mode `errors` fails half of them.
 const MAX_ERROR_RATIO: f64 = 0.05;
-/// The longest acceptable time from the first breach to the undo.
-const MAX_UNDO_TIME: Duration = Duration::from_mins(1);
+/// The longest acceptable time from the first breach or crash to the undo.
+pub(super) const MAX_UNDO_TIME: Duration = Duration::from_mins(1);
 /// How long a block must last; longer than the three evaluations that fail a stage.
 const BLOCK_DURATION: Duration = Duration::from_secs(40);
 
 fn error_ratio_query(workload: &str) -> String {
-    let rate = |metric| format!("sum(rate({metric}{{workload=\"{workload}\"}}[15s]))");
+    error_ratio_of(&format!("workload=\"{workload}\""))
+}
+
+fn error_ratio_of(selector: &str) -> String {
+    let rate = |metric| format!("sum(rate({metric}{{{selector}}}[15s]))");
     format!("{} / {}", rate("app_errors_total"), rate("app_requests_total"))
 }
 
 pub(super) fn error_check(workload: &str) -> Value {
     json!([{"name": "errors", "query": error_ratio_query(workload), "max": MAX_ERROR_RATIO}])
+}
+
+pub(super) fn error_check_of_selected_pods() -> Value {
+    json!([{"name": "errors", "query": error_ratio_of("pod=~\"$pods\""), "max": MAX_ERROR_RATIO}])
+}
+
+pub(super) fn breach_query_of_pod(pod: &str) -> String {
+    let ratio = error_ratio_of(&format!("pod=\"{pod}\""));
+    format!("{ratio} > {MAX_ERROR_RATIO}")
 }
 
 fn application(case: &Case<'_>, soak: &str) -> Application {

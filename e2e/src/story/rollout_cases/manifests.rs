@@ -10,6 +10,7 @@ pub(super) const CASE_LABEL: &str = "case";
 pub(super) const WORKLOAD_LABEL: &str = "workload";
 pub(super) const POD_SPEC: &str = "/spec/template/spec";
 pub(super) const CONTAINER: &str = "/spec/template/spec/containers/0";
+pub(super) const CONSUL_IMAGE: &str = "localhost/consul-application:dev";
 
 pub(super) struct Application {
     pub(super) spec: Value,
@@ -83,7 +84,7 @@ fn set_fields(document: &mut Value, pointer: &str, fields: Value) {
     }
 }
 
-fn workload_reference(workload: &str) -> Value {
+pub(super) fn workload_reference(workload: &str) -> Value {
     json!({"kind": "Deployment", "name": workload})
 }
 
@@ -117,6 +118,25 @@ fn deployment(case: &str, name: &str) -> Value {
     })
 }
 
+/// A Deployment of `e2e/clients/application` whose pods read the config namespace at `path` with one API key.
+pub(super) fn consul_deployment(case: &str, name: &str, path: &str, replicas: u32) -> Value {
+    let mut object = deployment(case, name);
+    object["spec"]["replicas"] = json!(replicas);
+    // Longer than the application drains.
+    set_fields(&mut object, POD_SPEC, json!({"terminationGracePeriodSeconds": 20}));
+    let folder = format!("{}/", path.trim_start_matches('/'));
+    let container = json!({
+        "image": CONSUL_IMAGE,
+        "args": ["-workload", name, "-folder", folder],
+        "env": [
+            {"name": "CONSUL_HTTP_ADDR", "value": format!("{CLUSTER}:8080")},
+            {"name": "CONSUL_HTTP_TOKEN", "valueFrom": {"secretKeyRef": {"name": READER_KEY_SECRET, "key": "api-key"}}},
+        ],
+    });
+    set_fields(&mut object, CONTAINER, container);
+    object
+}
+
 /// The namespace inherits its roles from `/teams`.
 pub(super) fn config_namespace(name: &str, spec: &Value) -> Value {
     let mut object = json!({
@@ -142,6 +162,13 @@ pub(super) fn config_set(name: &str, mode: &str, auto_undo: bool) -> Value {
             "values": {KEY: mode},
         },
     })
+}
+
+/// Leaves the undo to the namespace's `workflow`.
+pub(super) fn config_set_with_defaults(name: &str, mode: &str) -> Value {
+    let mut object = config_set(name, mode, false);
+    set_fields(&mut object, "/spec", json!({"undoWindow": null, "autoUndo": null}));
+    object
 }
 
 pub(super) fn role_binding(name: &str, cluster_role: &str, subject: &Value) -> Value {

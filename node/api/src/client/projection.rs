@@ -23,13 +23,26 @@ impl OperatorClient {
     /// Fails with 403 if the namespace is not projected, and with 413 if the values do not fit in a `ConfigMap`. Nodes
     /// of version 0.1 respond with 406 if the format cannot render a key.
     pub async fn get_projection(&self, query: &ProjectionQuery) -> Result<Projection, ClientError> {
+        self.get_projection_without(query, &[]).await
+    }
+
+    /// Like [`Self::get_projection`], leaving out the changes at the log `indexes`. Fails with 406 if the result would
+    /// violate a schema. Any index needs cluster version 4.
+    pub async fn get_projection_without(
+        &self,
+        query: &ProjectionQuery,
+        indexes: &[u64],
+    ) -> Result<Projection, ClientError> {
+        let without: Vec<_> = indexes.iter().map(u64::to_string).collect();
+        let without = (!without.is_empty()).then(|| format!("&without={}", without.join(",")));
+        let without = without.unwrap_or_default();
         let ProjectionQuery {
             namespace,
             format,
             effective,
         } = query;
         self.get(format!(
-            "/internal/v1/projection?namespace={namespace}&format={format}&effective={effective}"
+            "/internal/v1/projection?namespace={namespace}&format={format}&effective={effective}{without}"
         ))
         .await
     }
@@ -37,6 +50,19 @@ impl OperatorClient {
     /// Lists the log entries in `after < index <= up_to` that changed the projected content of `namespace`, oldest
     /// first. Linearizable. Fails with 403 unless the namespace is projected or watched.
     pub async fn list_publications(
+        &self,
+        namespace: &NamespacePath,
+        effective: bool,
+        after: u64,
+        up_to: u64,
+    ) -> Result<Vec<Publication>, ClientError> {
+        let mut found = self.list_all_publications(namespace, effective, after, up_to).await?;
+        found.retain(|it| !it.waits_for_ancestor);
+        Ok(found)
+    }
+
+    /// Like [`Self::list_publications`], with those that wait for an ancestor's rollout.
+    pub async fn list_all_publications(
         &self,
         namespace: &NamespacePath,
         effective: bool,

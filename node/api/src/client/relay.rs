@@ -10,8 +10,9 @@ use crate::limits;
 use crate::problem::{Problem, ProblemType};
 
 /// The request headers that are forwarded. Credentials and cookies are not.
-const FORWARDED_HEADERS: [&str; 5] = [
+const FORWARDED_HEADERS: [&str; 6] = [
     "accept",
+    "confman-view",
     "idempotency-key",
     "if-match",
     "if-none-match",

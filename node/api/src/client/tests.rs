@@ -170,6 +170,10 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::ListComments => drop(client.list_comments(&request, &first_page).await),
         RouteId::ReadersRoot => drop(client.readers(&root, ReaderScope::Namespace).await),
         RouteId::Readers => drop(client.readers(&namespace, ReaderScope::Namespace).await),
+        RouteId::RolloutRoot => drop(client.rollout(&root).await),
+        RouteId::Rollout => drop(client.rollout(&namespace).await),
+        RouteId::DecideRolloutRoot => drop(client.decide_rollout(&root, &abort_body()).await),
+        RouteId::DecideRollout => drop(client.decide_rollout(&namespace, &abort_body()).await),
         RouteId::ActivityRoot => drop(client.list_activity(&root, None, None, &first_page).await),
         RouteId::Activity => drop(client.list_activity(&namespace, None, None, &first_page).await),
         RouteId::SearchRoot => drop(client.search(&root, "x", &first_page).await),
@@ -206,6 +210,10 @@ fn text_value() -> NewValue {
 
 fn json(text: &str) -> Box<RawValue> {
     RawValue::from_string(text.to_owned()).expect("JSON")
+}
+
+fn abort_body() -> crate::rollout::RolloutDecisionBody {
+    serde_json::from_value(serde_json::json!({"action": "abort"})).expect("a body")
 }
 
 fn rollback_body() -> RollbackBody {

@@ -119,6 +119,7 @@ pub(super) struct Transport {
     /// Index of the endpoint that last responded, which is tried first.
     preferred: Arc<AtomicUsize>,
     timeout: Duration,
+    pub(super) wants_live_values: bool,
 }
 
 impl Transport {
@@ -153,6 +154,7 @@ impl Transport {
             endpoints: parsed.into(),
             preferred: Arc::new(AtomicUsize::new(0)),
             timeout,
+            wants_live_values: false,
         })
     }
 
@@ -216,6 +218,9 @@ impl Transport {
         }
         for (name, value) in &request.headers {
             builder = builder.header(*name, value);
+        }
+        if self.wants_live_values {
+            builder = builder.header(crate::rollout::VIEW_HEADER, "live");
         }
         if let Some(body) = &request.body {
             builder = builder

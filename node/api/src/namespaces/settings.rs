@@ -123,6 +123,9 @@ pub struct WorkflowSchema {
     /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. Default: inherited,
     /// else true in a cluster created at cluster version 3 or later, and false in an upgraded one.
     protect_inherited: Option<bool>,
+    /// Whether the operator may undo any change but a secret's if its rollout or watch fails, within `defaultUndoWindow` or
+    /// else an hour. Turning it off needs approval. Default: inherited, else false.
+    auto_undo: Option<bool>,
     /// Approver rules: at most 32. Every rule that matches a changed key applies, as do those of the ancestors.
     #[schema(required = false)]
     approvers: Vec<ApproverRuleSchema>,

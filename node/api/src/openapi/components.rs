@@ -46,6 +46,10 @@ use crate::publish_request::{
     WarningSchema,
 };
 use crate::readers::{Protocol, ReaderView, ReadersView};
+use crate::rollout::{
+    AttemptView, RolloutAction, RolloutChangeState, RolloutChangeView, RolloutDecisionBody, RolloutPodView,
+    RolloutReaderView, RolloutView,
+};
 use crate::schema::{BrokenRequestView, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::search::SearchMatch;
 use crate::spring::{SpringEnvironment, SpringPropertySource};
@@ -175,6 +179,14 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<ReviewView>()
         .schema_from::<PublishRequestItem>()
         .schema_from::<ReadersView>()
+        .schema_from::<RolloutView>()
+        .schema_from::<RolloutChangeView>()
+        .schema_from::<RolloutChangeState>()
+        .schema_from::<AttemptView>()
+        .schema_from::<RolloutPodView>()
+        .schema_from::<RolloutReaderView>()
+        .schema_from::<RolloutDecisionBody>()
+        .schema_from::<RolloutAction>()
         .schema_from::<ReaderView>()
         .schema_from::<Protocol>()
         .schema_from::<DismissalBody>()

@@ -33,7 +33,18 @@ pub(super) fn response_headers(route: &Route) -> impl Iterator<Item = (&'static 
         || is_one_of(&[Id::ReadNamespace, Id::WriteNamespace, Id::CreateNamespace])
         || is_one_of(&[Id::ReadSchema, Id::WriteSchema]);
     let has_location = is_one_of(&[Id::OpenPublishRequest, Id::CreateNamespace, Id::IssueKey]);
+    let is_staged = is_one_of(&[Id::ListRoot, Id::ReadConfig, Id::EffectiveRoot, Id::Effective]);
     let headers = [
+        (
+            is_staged,
+            "Confman-View",
+            "with a rollout: live, canary or held. Send it as live to get the published values",
+        ),
+        (
+            is_staged,
+            "Confman-Held-Changes",
+            "with a rollout: how many published changes some applications do not get yet",
+        ),
         (
             is_read,
             "Confman-Index",

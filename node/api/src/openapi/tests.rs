@@ -46,6 +46,7 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
                 default_undo_window: Some(Period::from_secs(3600)),
                 max_undo_window: Some(Period::from_secs(86_400)),
                 protect_inherited: Some(true),
+                auto_undo: Some(true),
                 omitted: confman_core::namespace::OmittedFields::None,
             }),
             schema: Some(schema),

@@ -225,6 +225,7 @@ pub(super) const PROJECTION_PARAMS: &[Parameter] = &[
         "keys, json, yaml, dotenv, dotenv-docker, dotenv-node or properties",
     ),
     parameter("effective", "true to include inherited values"),
+    parameter("without", "log indexes of failed changes to leave out, comma-separated"),
 ];
 pub(super) const PUBLICATIONS_PARAMS: &[Parameter] = &[
     NAMESPACE,

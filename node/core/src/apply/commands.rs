@@ -5,6 +5,7 @@ mod cluster;
 mod entry;
 mod namespace;
 mod request;
+mod rollout;
 
 use crate::proposal::Command;
 use crate::state::StateView;
@@ -35,6 +36,9 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::VerifyPullRequests(command) => request::verify_pull_requests::apply(context, command),
         Command::DismissApproval(command) => request::dismiss_approval::apply(context, command),
         Command::RecoverAdmins(command) => cluster::recover_admins::apply(context, command),
+        Command::MoveRollout(command) => rollout::move_rollout::apply(context, command),
+        Command::DecideRollout(command) => rollout::decide_rollout::apply(context, command),
+        Command::UndoWrite(command) => rollout::undo_write::apply(context, command),
         Command::AddComment(command) => request::add_comment::apply(context, command),
         Command::ReportPullRequestCheck(command) => request::verify_pull_requests::report(context, command),
         Command::RollBackEntry(command) => entry::roll_back_entry::apply(context, command),

@@ -32,6 +32,7 @@ pub enum SettingsField {
     DefaultUndoWindow,
     MaxUndoWindow,
     ProtectInherited,
+    AutoUndo,
     /// Whether the namespace has this rule.
     ApproverRule(ApproverRule),
     PullRequests,
@@ -42,7 +43,7 @@ pub enum SettingsField {
 }
 
 impl SettingsField {
-    const SINGLE: [Self; 20] = [
+    const SINGLE: [Self; 21] = [
         Self::DisplayName,
         Self::Description,
         Self::Labels,
@@ -58,6 +59,7 @@ impl SettingsField {
         Self::DefaultUndoWindow,
         Self::MaxUndoWindow,
         Self::ProtectInherited,
+        Self::AutoUndo,
         Self::PullRequests,
         Self::HistoryRetention,
         Self::GoesWithObject,
@@ -91,6 +93,7 @@ impl SettingsField {
             Self::DefaultUndoWindow => workflow.default_undo_window = given.default_undo_window,
             Self::MaxUndoWindow => workflow.max_undo_window = given.max_undo_window,
             Self::ProtectInherited => workflow.protect_inherited = given.protect_inherited,
+            Self::AutoUndo => workflow.auto_undo = given.auto_undo,
             Self::ApproverRule(rule) => {
                 let rules = &mut to.review_rules.approvers;
                 rules.retain(|other| other != rule);

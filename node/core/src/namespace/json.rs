@@ -35,6 +35,8 @@ pub struct WorkflowSettings {
     max_undo_window: Option<Period>,
     #[serde(skip_serializing_if = "Option::is_none")]
     protect_inherited: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    auto_undo: Option<bool>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     approvers: Vec<ApproverRule>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -60,6 +62,7 @@ impl WorkflowSettings {
             default_undo_window: workflow.default_undo_window,
             max_undo_window: workflow.max_undo_window,
             protect_inherited: workflow.protect_inherited,
+            auto_undo: workflow.auto_undo,
             approvers: rules.approvers,
             pull_requests: rules.pull_requests,
         }
@@ -86,6 +89,7 @@ impl WorkflowSettings {
             default_undo_window: settings.default_undo_window,
             max_undo_window: settings.max_undo_window,
             protect_inherited: settings.protect_inherited,
+            auto_undo: settings.auto_undo,
         };
         let rules = ReviewRules {
             approvers: settings.approvers,

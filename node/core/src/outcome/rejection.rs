@@ -256,6 +256,9 @@ pub enum Rejection {
     /// Merged pull requests do not account for the request's change, so it needs ordinary review.
     #[error("{detail}")]
     NotCoveredByPullRequests { detail: String },
+    /// The state of a rollout does not allow the step or decision.
+    #[error("{detail}")]
+    RolloutRefused { detail: String },
 }
 
 const ADMIN_NEEDED_SUFFIX: &str = ", including one from an admin of the namespace and of its parent";

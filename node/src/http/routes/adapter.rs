@@ -15,6 +15,7 @@ use crate::auth::access::{Namespaces, is_allowed};
 use crate::http::App;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::view_cache::RenderedView;
+use crate::http::served::Served;
 use crate::readers::ReadScope;
 
 /// The size limit of a response that has no pages.
@@ -42,9 +43,9 @@ pub(in crate::http) fn unrouted_problem(method: &Method, path: &str) -> Option<P
 }
 
 /// Records a read of the effective view of `namespace`. Clients also try namespaces that do not exist.
-pub(super) fn record_read(app: &App, ctx: &RequestContext, namespace: &NamespacePath, revision: u64) {
+pub(super) fn record_read(app: &App, ctx: &RequestContext, namespace: &NamespacePath, served: &Served, revision: u64) {
     if app.reader.state().namespace(namespace).is_some() {
-        app.record_read(ctx, namespace, ReadScope::Effective, revision);
+        app.record_read(ctx, namespace, ReadScope::Effective, served, revision);
     }
 }
 

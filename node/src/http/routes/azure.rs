@@ -28,6 +28,7 @@ use crate::auth::access::Namespaces;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found};
 use crate::http::response::view_cache::RenderedView;
 use crate::http::response::{negotiate, reply};
+use crate::http::served::Served;
 use crate::http::{App, decrypt_version, run_blocking};
 use crate::secrets::Secrets;
 use crate::validate::Gate;
@@ -73,15 +74,17 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let labels = resolve_labels(ctx, &app.reader.state().namespaces(), &root, &labels)?;
     let query = ctx.head().uri.query().unwrap_or("");
     let (mut inputs, mut changed) = (query.to_owned(), 0);
-    for namespace in labels.values() {
-        let index = current_index(app, namespace).await?;
+    let views: Vec<_> = labels.values().map(|it| Served::find(app, ctx, it)).collect();
+    for (namespace, served) in labels.values().zip(&views) {
+        let index = served.adjust(current_index(app, namespace).await?);
         changed = changed.max(index.changed);
         // Writing to a string does not fail.
-        let _ = write!(inputs, " {namespace} {}", index.revision);
+        let _ = write!(inputs, " {namespace} {} {}", index.revision, served.cache_key_part());
     }
     let first_page_change = after.as_ref().map(|start| start.changed);
     let render = async {
-        let (labels, secrets) = (labels.clone(), app.validator().secrets().clone());
+        let labels = labels.clone().into_iter().zip(views.clone()).collect();
+        let secrets = app.validator().secrets().clone();
         let page = app
             .read_values(move |gate| read_page(gate, labels, &keys, after.as_ref()))
             .await?;
@@ -91,14 +94,22 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let rendered = adapter::cached(app, ctx, &inputs, render).await?;
     // A conditional request only asks whether to reload.
     if let Some(expected) = first_page_change.filter(|_| !ctx.headers().contains_key(IF_NONE_MATCH)) {
-        check_unchanged(app, &labels, expected, rendered.revision).await?;
+        check_unchanged(app, ctx, &labels, expected, rendered.revision).await?;
     }
     let mut response = conditional_response(ctx, &rendered, if key.is_some() { ITEM_TYPE } else { LIST_TYPE })?;
     // Providers poll for feature flags too, which says nothing about the values that they have.
     let has_values =
         rendered.status.is_success() && !query.contains(".appconfig.featureflag") && ctx.head().method == Method::GET;
-    for namespace in labels.values() {
-        adapter::record_read(app, ctx, namespace, if has_values { rendered.revision } else { 0 });
+    for (namespace, served) in labels.values().zip(&views) {
+        let (served, index) = if has_values {
+            (served, rendered.revision)
+        } else {
+            (&Served::default(), 0)
+        };
+        adapter::record_read(app, ctx, namespace, served, index);
+    }
+    if let Some(served) = Served::most_held(&views) {
+        served.set_headers(&mut response);
     }
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
@@ -176,9 +187,17 @@ fn next_link(query: &str, changed: u64, (label, key): &(String, ConfigKey)) -> S
 }
 
 /// Rejects a later page if the values have changed since the first, so that no client loads part of a change set.
-async fn check_unchanged(app: &App, labels: &Labels, expected: u64, read_at: u64) -> Result<(), Problem> {
-    for namespace in labels.values().filter(|_| read_at > expected) {
-        if current_index(app, namespace).await?.changed > expected {
+async fn check_unchanged(
+    app: &App,
+    ctx: &RequestContext,
+    labels: &Labels,
+    expected: u64,
+    read_at: u64,
+) -> Result<(), Problem> {
+    for namespace in labels.values() {
+        if Served::find(app, ctx, namespace).switched_at > expected
+            || (read_at > expected && current_index(app, namespace).await?.changed > expected)
+        {
             let detail = "the values have changed since the first page; load them again";
             // A 503, because clients start again from the first page only after a transient error.
             return Err(Problem::new(ProblemType::TooStale, detail).field("after"));
@@ -197,21 +216,29 @@ struct Page {
 
 fn read_page(
     gate: &Gate<'_, '_>,
-    labels: Labels,
+    labels: Vec<((String, NamespacePath), Served)>,
     keys: &[NamePattern],
     after: Option<&PageStart>,
 ) -> Result<Page, ReadError> {
     let (mut page, mut budget) = (Page::default(), PageBudget::for_items(limits::PAGE_SIZE.value));
-    for (label, namespace) in labels {
-        page.revision = page.revision.max(view_revision(gate.view, &namespace)?);
+    for ((label, namespace), served) in labels {
+        page.revision = page
+            .revision
+            .max(view_revision(gate.view, &namespace)?)
+            .max(served.switched_at);
         if !page.has_more && after.is_none_or(|start| start.label <= label) {
             let after = after
                 .filter(|start| start.label == label)
                 .map(|start| start.key.clone());
-            let selection = adapter::select_values(gate.view, &namespace, keys, after, &mut budget)?;
+            let (rivals, selection) = served.read(gate.view, || {
+                let selection = adapter::select_values(gate.view, &namespace, keys, after, &mut budget)?;
+                Ok((
+                    Rivals::load(gate.view, &namespace, &selection.versions, keys)?,
+                    selection,
+                ))
+            })?;
             page.has_more = selection.has_more;
             page.has_secrets |= gate.has_secrets(&selection.versions);
-            let rivals = Rivals::load(gate.view, &namespace, &selection.versions, keys)?;
             page.selections.push((label, selection, rivals));
         }
     }

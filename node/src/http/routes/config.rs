@@ -16,6 +16,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::proposal::{Command, PutEntry};
 use confman_core::value::ConfigValue;
+use confman_store::{ReadError, StateReader};
 use http::{HeaderValue, Response, StatusCode};
 
 use super::write;
@@ -27,6 +28,7 @@ use crate::http::extract::context::{
 };
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
 use crate::http::response::{negotiate, reply};
+use crate::http::served::Served;
 use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 
@@ -70,10 +72,12 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let namespaces = app.reader.state().namespaces();
     match target.resolve(&namespaces, actor, Action::ReadPublished) {
         Some(ResolvedTarget::Namespace(namespace)) => {
-            let response = list::list(app, ctx, namespace, read_point).await?;
+            let served = Served::find(app, ctx, namespace);
+            let mut response = list::list(app, ctx, namespace, read_point).await?;
             if ctx.bool_parameter("values")? {
-                app.record_read(ctx, namespace, ReadScope::Own, read_point.index);
+                app.record_read(ctx, namespace, ReadScope::Own, &served, read_point.index);
             }
+            served.set_headers(&mut response);
             Ok(response)
         }
         Some(ResolvedTarget::Key(key)) if wants_meta => meta::read(app, key),
@@ -94,7 +98,9 @@ async fn read_value(
     let number = version_parameter(ctx)?;
     let representation = negotiate::select_representation(ctx.headers())?;
     let state = app.reader.state();
+    let served = number.map_or_else(|| Served::find(app, ctx, &target.namespace), |_| Served::default());
     let found = match number {
+        None if served.is_staged() => served_version(state, &served, target),
         None => state.get_live_version(&target.namespace, &target.key),
         Some(number) => {
             let version = state.get_version(&target.namespace, &target.key, number);
@@ -102,12 +108,16 @@ async fn read_value(
         }
     };
     let found = found.map_err(|error| storage_problem(&error))?;
-    let Some((digest, version)) = found.and_then(|version| Some((version.digest?, version))) else {
-        return Ok(missing_key_response(ctx, read_point));
-    };
-    if number.is_none() {
-        app.record_read(ctx, &target.namespace, ReadScope::Own, read_point.index);
+    let found = found.and_then(|version| Some((version.digest?, version)));
+    // A canary that finds its key deleted has fetched the change too.
+    if number.is_none() && (found.is_some() || served.attempt > 0) {
+        app.record_read(ctx, &target.namespace, ReadScope::Own, &served, read_point.index);
     }
+    let Some((digest, version)) = found else {
+        let mut response = missing_key_response(ctx, read_point);
+        served.set_headers(&mut response);
+        return Ok(response);
+    };
     let is_secret = app.validator().marked_keys(&target.namespace).await.is_secret(&version);
     let version = app.decrypt(version)?;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
@@ -127,8 +137,19 @@ async fn read_value(
     if is_secret {
         reply::set_no_store(&mut response);
     }
+    served.set_headers(&mut response);
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
+}
+
+/// Returns the version of a key that a rollout serves. A key without a pending change comes from the cache.
+fn served_version(state: &StateReader, served: &Served, target: &KeyTarget) -> Result<Option<Arc<Version>>, ReadError> {
+    let KeyTarget { namespace, key } = target;
+    let live = state.get_live_version(namespace, key)?;
+    state.read(|view| match live.filter(|live| served.is_delivered(view, live)) {
+        Some(live) => Ok(Some(live)),
+        None => served.read(view, || Ok(view.get_live_version(namespace, key)?.map(Arc::new))),
+    })
 }
 
 fn version_parameter(ctx: &RequestContext) -> Result<Option<u64>, Problem> {

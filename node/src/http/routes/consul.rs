@@ -27,6 +27,7 @@ use super::watch::acquire_permit;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
+use crate::http::served::Served;
 use crate::http::{App, decrypt_version, run_blocking};
 use crate::tasks::watch::Listener;
 
@@ -50,6 +51,7 @@ struct KvQuery {
     folder: String,
     pattern: NamePattern,
     shape: Shape,
+    served: Served,
 }
 
 impl KvQuery {
@@ -81,6 +83,7 @@ impl KvQuery {
             is_prefix,
         };
         Ok(Self {
+            served: Served::find(app, ctx, &namespace),
             namespace,
             folder,
             pattern,
@@ -96,10 +99,13 @@ impl KvQuery {
 
     /// Returns the `X-Consul-Index`, given the change index of the view. It is never 0, on which clients would spin.
     async fn consul_index(&self, app: &App, changed: u64) -> Result<u64, Problem> {
-        Ok(changed.max(1).max(match self.possible_child() {
-            Some(child) => current_index(app, &child).await?.changed,
-            None => 0,
-        }))
+        Ok(changed
+            .max(self.served.switched_at)
+            .max(1)
+            .max(match self.possible_child() {
+                Some(child) => current_index(app, &child).await?.changed,
+                None => 0,
+            }))
     }
 }
 
@@ -131,12 +137,15 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         None => app.wait_for_consistency(ctx, |_| true).await?,
     };
     let query = KvQuery::resolve(app, ctx)?;
-    let view = current_index(app, &query.namespace).await?;
+    let view = query.served.adjust(current_index(app, &query.namespace).await?);
     let index = query.consul_index(app, view.changed).await?;
     let separator = ctx.parameter("separator").unwrap_or("");
     let inputs = format!(
-        "{} {index} {} {} {separator}",
-        view.revision, query.namespace, query.shape as u8
+        "{} {index} {} {} {}/{separator}",
+        view.revision,
+        query.namespace,
+        query.shape as u8,
+        query.served.cache_key_part()
     );
     let rendered = adapter::cached(app, ctx, &inputs, load_and_render(app, &query, separator, index)).await?;
     let mut response = if query.shape == Shape::Raw {
@@ -150,7 +159,20 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         rendered.to_response(reply::JSON_CONTENT_TYPE)
     };
     let has_values = rendered.status.is_success() && query.shape != Shape::Keys;
-    adapter::record_read(app, ctx, &query.namespace, if has_values { view.revision } else { 0 });
+    // Listing the keys does not fetch a change.
+    let served = Some(&query.served).filter(|_| query.shape != Shape::Keys);
+    adapter::record_read(
+        app,
+        ctx,
+        &query.namespace,
+        served.unwrap_or(&Served::default()),
+        if has_values || served.is_some_and(Served::is_staged) {
+            view.revision
+        } else {
+            0
+        },
+    );
+    query.served.set_headers(&mut response);
     reply::set_freshness_headers(&mut response, read_point);
     set_query_headers(app, &mut response, index);
     Ok(response)
@@ -170,13 +192,16 @@ struct KvPair {
 
 async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64) -> Result<RenderedView, Problem> {
     let (namespace, patterns, mut budget) = (query.namespace.clone(), [query.pattern.clone()], WHOLE_VIEW);
-    let is_profile = query.folder.contains(',');
+    let (is_profile, served) = (query.folder.contains(','), query.served.clone());
     let selection = app.read_values(move |gate| {
         let view = gate.view;
-        let mut selection = adapter::select_values(view, &namespace, &patterns, None, &mut budget)?;
-        if is_profile {
-            retain_profile_keys(view, &namespace, &mut selection.versions)?;
-        }
+        let selection = served.read(view, || {
+            let mut selection = adapter::select_values(view, &namespace, &patterns, None, &mut budget)?;
+            if is_profile {
+                retain_profile_keys(view, &namespace, &mut selection.versions)?;
+            }
+            Ok(selection)
+        })?;
         Ok((gate.has_secrets(&selection.versions), selection))
     });
     let (has_secrets, selection) = selection.await?;

@@ -36,6 +36,7 @@ use crate::http::response::listing::page_to_yaml;
 use crate::http::response::negotiate;
 use crate::http::response::reply;
 use crate::http::response::view_cache::{RenderedView, ViewKey};
+use crate::http::served::Served;
 use crate::http::{App, decrypt_version, run_blocking};
 use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
@@ -51,11 +52,19 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .wait_for_consistency(ctx, |namespaces| resolve(namespaces).is_some())
         .await?;
     let resolved = resolve(&app.reader.state().namespaces()).ok_or_else(not_found)?;
-    let response = match resolved {
-        ResolvedTarget::Namespace(namespace) => read_view(app, ctx, namespace, read_point).await?,
-        ResolvedTarget::Key(key) => read_value(app, ctx, key, read_point).await?,
+    let served = Served::find(app, ctx, resolved.namespace());
+    let mut response = match resolved {
+        ResolvedTarget::Namespace(namespace) => read_view(app, ctx, namespace, &served, read_point).await?,
+        ResolvedTarget::Key(key) => read_value(app, ctx, key, &served, read_point).await?,
     };
-    app.record_read(ctx, resolved.namespace(), ReadScope::Effective, read_point.index);
+    app.record_read(
+        ctx,
+        resolved.namespace(),
+        ReadScope::Effective,
+        &served,
+        read_point.index,
+    );
+    served.set_headers(&mut response);
     Ok(response)
 }
 
@@ -85,6 +94,7 @@ async fn read_value(
     app: &App,
     ctx: &RequestContext,
     key: &KeyTarget,
+    served: &Served,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     reject_namespace_parameters(ctx, &["limit", "cursor", "dialect", "partial"])?;
@@ -93,14 +103,19 @@ async fn read_value(
         ctx,
         matches!(representation, Representation::Json | Representation::Yaml),
     )?;
-    let target = key.clone();
+    let (target, caller_view) = (key.clone(), served.clone());
     let found = app.read_values(move |gate| {
-        let version = gate
-            .view
-            .effective_version(&view_layers(gate.view, &target.namespace), &target.key)?;
+        let layers = view_layers(gate.view, &target.namespace);
+        let version = caller_view.read(gate.view, || gate.view.effective_version(&layers, &target.key))?;
         Ok(version.map(|version| gate.mask(version)))
     });
-    let version = found.await?.ok_or_else(not_found)?;
+    let Some(version) = found.await? else {
+        // A canary that finds its key deleted has fetched the change too.
+        if served.attempt > 0 {
+            app.record_read(ctx, &key.namespace, ReadScope::Effective, served, read_point.index);
+        }
+        return Err(not_found());
+    };
     let is_secret = version.is_secret();
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;
@@ -189,6 +204,7 @@ async fn read_view(
     app: &App,
     ctx: &RequestContext,
     namespace: &NamespacePath,
+    served: &Served,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     let representation = negotiate::select_view_representation(ctx.headers())?;
@@ -203,6 +219,7 @@ async fn read_view(
     let (after, first_page_index) = parse_cursor(ctx)?;
     let query = ViewQuery {
         namespace: namespace.clone(),
+        served: served.clone(),
         format: ViewFormat::from_query(ctx, representation)?,
         after,
         budget: PageBudget { items: limit, bytes },
@@ -228,7 +245,7 @@ async fn read_view(
         .cached_view(ctx, &key, load_and_render(app, ctx, query, key.accepts_gzip))
         .await?;
     if let Some(first) = first_page_index
-        && has_changed_since(app, namespace, first).await?
+        && has_changed_since(app, ctx, namespace, first).await?
     {
         let detail = "the view has changed since its first page; start again without a cursor";
         return Err(Problem::new(ProblemType::Conflict, detail).field("cursor"));
@@ -244,15 +261,22 @@ async fn read_view(
 
 /// Returns whether the view is another one than at log `index`: it has changed since, this node has not got that far, or
 /// a restore lost that entry.
-async fn has_changed_since(app: &App, namespace: &NamespacePath, index: u64) -> Result<bool, Problem> {
+async fn has_changed_since(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: &NamespacePath,
+    index: u64,
+) -> Result<bool, Problem> {
     let is_lost = app.reader.state().cluster().is_some_and(|it| it.has_lost_entry(index));
     let is_ahead = index > app.validator().applied_position().index;
-    Ok(is_lost || is_ahead || current_index(app, namespace).await?.changed > index)
+    let current = Served::find(app, ctx, namespace).adjust(current_index(app, namespace).await?);
+    Ok(is_lost || is_ahead || current.changed > index)
 }
 
 /// Identifies a page of a view, or the whole view.
 struct ViewQuery {
     namespace: NamespacePath,
+    served: Served,
     format: ViewFormat,
     after: Option<ConfigKey>,
     budget: PageBudget,
@@ -269,11 +293,11 @@ async fn load_and_render(
     let schemas = app.deprecation_schemas(&query.namespace).await;
     // Only a paged view needs its change index, but that must be read before the values.
     let changed = match view_format.representation {
-        ViewRepresentation::Json => current_index(app, &query.namespace).await?.changed,
+        ViewRepresentation::Json => query.served.adjust(current_index(app, &query.namespace).await?).changed,
         ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => 0,
     };
     let loaded = app.read_values(move |gate| {
-        let (versions, next) = read_versions(gate.view, &query)?;
+        let (versions, next) = query.served.read(gate.view, || read_versions(gate.view, &query))?;
         let versions: Vec<_> = versions.into_iter().map(|version| gate.mask(version)).collect();
         Ok((versions, next, view_revision(gate.view, &query.namespace)?))
     });
@@ -347,7 +371,8 @@ fn view_inputs(app: &App, query: &ViewQuery) -> Result<Digest, Problem> {
     let (namespace, limit) = (&query.namespace, query.budget.items);
     let (revision, format) = (current_revision(app, namespace)?, query.format.cache_key_part());
     let after = query.after.as_ref().map_or("", ConfigKey::as_str);
-    let text = format!("{revision} {namespace} {format} {limit} {after}");
+    let served = query.served.cache_key_part();
+    let text = format!("{revision} {namespace} {format} {limit} {served}/{after}");
     Ok(Digest::of(text.as_bytes()))
 }
 

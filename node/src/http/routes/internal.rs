@@ -16,10 +16,11 @@ use confman_core::namespace::{Claim, ConfigNamespace};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
 use confman_core::proposal::{
-    Command, DeclareNamespace, GovernCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, Review,
-    ReviewRequest, SubmitRequest, UndoRollout, WithdrawCause, WithdrawRequest,
+    Command, DeclareNamespace, FailedRollout, GovernCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey,
+    Review, ReviewRequest, SubmitRequest, UndoRollout, UndoWrite, WithdrawCause, WithdrawRequest,
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestState, Subject};
+use confman_core::rollout::direct_write_index;
 use confman_replication::write::{ProposeError, WriteResult};
 use http::{Response, StatusCode};
 use serde::Serialize;
@@ -227,18 +228,46 @@ pub async fn act_on_request(app: &App, ctx: &RequestContext, body: Body) -> Resu
             propose(app, Command::WithdrawRequest(withdrawal), origin).await
         }
         "undo" => {
-            let undo = UndoRollout {
-                request_id: id,
-                rollout: body::read_json(ctx, body).await?,
-                verdict: None,
-            };
-            propose(app, Command::UndoRollout(undo), origin).await
+            let command = undo_command(app, id, body::read_json(ctx, body).await?).await?;
+            propose(app, command, origin).await
         }
         _ => {
             let problem = Problem::new(ProblemType::NotFound, "the action must be :review, :withdraw or :undo");
             Err(problem.field("action"))
         }
     }
+}
+
+/// Builds the undo of a request, or of the direct write that `id` stands for.
+async fn undo_command(app: &App, id: RequestId, rollout: FailedRollout) -> Result<Command, Problem> {
+    let Some(index) = direct_write_index(&id) else {
+        return Ok(Command::UndoRollout(UndoRollout {
+            request_id: id,
+            rollout,
+            verdict: None,
+        }));
+    };
+    app.read_barrier().await?;
+    let namespace = rollout.namespace.clone();
+    let written = app.read_blocking(move |view| projection::without_failed::written_at(view, &namespace, index));
+    let unknown = || Problem::from_rejection(Rejection::RequestNotFound { request_id: id });
+    let (key, version) = written.await?.pop().ok_or_else(unknown)?;
+    Ok(Command::UndoWrite(UndoWrite {
+        namespace: rollout.namespace,
+        key,
+        version,
+        cause: rollout.cause,
+        verdict: None,
+    }))
+}
+
+pub(in crate::http) async fn move_rollout(
+    app: &App,
+    ctx: &RequestContext,
+    body: Body,
+) -> Result<Response<Body>, Problem> {
+    let origin = ctx.write_origin()?;
+    propose(app, Command::MoveRollout(body::read_json(ctx, body).await?), origin).await
 }
 
 /// Builds the command for the decision in the signed stamp, so that the user, not the operator, determines the command.

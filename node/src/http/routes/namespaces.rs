@@ -1,6 +1,7 @@
 //! Reads and writes config namespaces. Viewers read and admins write; a change that loosens governance becomes a
 //! publish request.
 
+mod released_clients;
 mod subresource;
 pub(super) mod warnings;
 
@@ -64,12 +65,13 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let items: Vec<_> = page
         .into_iter()
         .filter_map(|path| namespaces.get(path))
-        .map(|namespace| namespace_view(&namespaces, namespace, cluster.as_deref()))
+        .map(|namespace| namespace_view(ctx, &namespaces, namespace, cluster.as_deref()))
         .collect();
     listing::respond(ctx.headers(), read_point, Page::new(items, limit, next)).await
 }
 
 fn namespace_view(
+    ctx: &RequestContext,
     namespaces: &Namespaces,
     namespace: &ConfigNamespace,
     cluster: Option<&ClusterRecord>,
@@ -78,6 +80,10 @@ fn namespace_view(
     let mut view = NamespaceView::with_effective_settings(namespace, &lineage, now()).with_cluster_defaults(cluster);
     if let Some((effective, cluster)) = view.effective.as_mut().zip(cluster) {
         effective.warnings = warnings::unmeetable_rules(&lineage, cluster);
+    }
+    if released_clients::is_released_client(ctx) {
+        released_clients::hide_new_fields(view.settings.governance.workflow.as_mut());
+        released_clients::hide_new_fields(view.effective.as_mut().map(|it| &mut it.workflow));
     }
     view
 }
@@ -92,7 +98,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let namespaces = app.reader.state().namespaces();
     check(&namespaces)?;
     let namespace = namespaces.get(&path).ok_or_else(not_found)?;
-    let mut response = subresource::read(app, subresource, namespace)?;
+    let mut response = subresource::read(app, ctx, subresource, namespace)?;
     schemas::set_revision_etag(&mut response, namespace.revision);
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
@@ -118,7 +124,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let dry_run = ctx.bool_parameter("dryRun")?;
     let incoming = write::begin(app, ctx, body, Action::Govern, &path).await?;
     body::expect_json(ctx.headers())?;
-    let (settings, expected) = match subresource {
+    let (mut settings, expected) = match subresource {
         Subresource::Whole => (body::parse_json(&incoming.bytes)?, expected),
         Subresource::Roles
         | Subresource::Schema
@@ -133,6 +139,10 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             (settings, Some(expected.unwrap_or(current.revision)))
         }
     };
+    if released_clients::is_released_client(ctx) {
+        app.read_barrier().await?;
+        released_clients::keep_new_fields(&mut settings, app.reader.state().namespace(&path).as_deref());
+    }
     if dry_run {
         if subresource != Subresource::Schema {
             let detail = "only a schema supports a dry run: PUT …:schema?dryRun=true";

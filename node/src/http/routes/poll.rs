@@ -21,12 +21,14 @@ use super::config::{self, PollTarget};
 use super::consul::BlockingQuery;
 use super::effective;
 use super::view_index::current_index;
+use super::watch::staged::StagedWatch;
 use super::watch::{acquire_permit, resolve_start};
 use crate::auth::access::{is_allowed, lineage};
 pub use crate::compat::http_routes_poll::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, read_problem, reject_parameters};
 use crate::http::response::reply;
+use crate::http::served::{Application, Served};
 use crate::raft::read::ReadPoint;
 use crate::readers::ReadScope;
 use crate::tasks::watch::{
@@ -113,17 +115,19 @@ async fn wait_after_index(
         return Ok(None);
     };
     let (scope, filter) = watch_selection(ctx, target, recursive);
-    let mut watcher = app.feed.watch(permit, scope, filter, position);
-    match timeout_at(deadline, wait_for_change(app, ctx, &mut watcher)).await {
+    let served = Served::find(app, ctx, &scope.namespace);
+    let mut staged = StagedWatch::new(Application::of_request(app, ctx), filter, position.index);
+    let mut watcher = app.feed.watch(permit, scope, staged.feed_filter(), position);
+    match timeout_at(deadline, wait_for_change(app, ctx, &mut watcher, &mut staged)).await {
         Ok(WaitOutcome::Changed) => Ok(None),
         Ok(WaitOutcome::Closed) | Err(_) => {
-            app.record_read(
-                ctx,
-                &watcher.scope().namespace,
-                ReadScope::Own,
-                watcher.caught_up_index(),
-            );
-            let mut response = unchanged_response(app, watcher.caught_up_index()).await?;
+            let (scope, index) = (watcher.scope(), watcher.caught_up_index());
+            // The client resumes from `index`, so it must not pass a switch that has woken nobody yet.
+            if staged.take_switch(&app.reader.state().namespaces(), scope).is_some() {
+                return Ok(None);
+            }
+            app.record_read(ctx, &scope.namespace, ReadScope::Own, &served, index);
+            let mut response = unchanged_response(app, index).await?;
             reply::set_vary_accept(&mut response);
             Ok(Some(response))
         }
@@ -156,14 +160,15 @@ async fn wait_for_view_change(
     loop {
         // Read the applied index first, so that a 304 never claims entries that the change index does not cover.
         let applied = app.reader.state().applied_position().map_or(0, |applied| applied.index);
-        if current_index(app, &namespace).await?.changed > position.index
+        let served = Served::find(app, ctx, &namespace);
+        if served.adjust(current_index(app, &namespace).await?).changed > position.index
             || effective::target_namespace(app, ctx)?.as_ref() != Some(&namespace)
             || !schemas(&first_lineage).eq(schemas(&lineage(&app.reader.state().namespaces(), &namespace)))
         {
             return Ok(None);
         }
         if timeout_at(deadline, listener.changed()).await != Ok(true) {
-            app.record_read(ctx, &namespace, ReadScope::Effective, applied);
+            app.record_read(ctx, &namespace, ReadScope::Effective, &served, applied);
             return unchanged_response(app, applied.max(position.index)).await.map(Some);
         }
     }
@@ -207,15 +212,26 @@ enum WaitOutcome {
     Closed,
 }
 
-async fn wait_for_change(app: &App, ctx: &RequestContext, watcher: &mut Watcher) -> WaitOutcome {
+async fn wait_for_change(
+    app: &App,
+    ctx: &RequestContext,
+    watcher: &mut Watcher,
+    staged: &mut StagedWatch,
+) -> WaitOutcome {
     let may_read = |path: &NamespacePath| {
         let namespaces = app.reader.state().namespaces();
         ctx.authenticated()
             .is_ok_and(|actor| is_allowed(&namespaces, actor, Action::ReadPublished, path))
     };
+    let namespaces = || app.reader.state().namespaces();
     loop {
+        if staged.take_switch(&namespaces(), watcher.scope()).is_some() {
+            return WaitOutcome::Changed;
+        }
         match watcher.next().await {
-            WatcherEvent::Change(change) if may_read(&change.namespace) => return WaitOutcome::Changed,
+            WatcherEvent::Change(change) if may_read(&change.namespace) && staged.shows(&namespaces(), &change) => {
+                return WaitOutcome::Changed;
+            }
             WatcherEvent::Change(_) => {}
             WatcherEvent::Woken if may_read(&watcher.scope().namespace) => {}
             WatcherEvent::Woken => return WaitOutcome::Changed,

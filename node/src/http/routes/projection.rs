@@ -1,6 +1,8 @@
 //! Serves the operator a namespace's status, and its published values rendered as the files of a `ConfigMap`.
 
-use std::collections::BTreeMap;
+pub(super) mod without_failed;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::body::Body;
 use base64::Engine as _;
@@ -30,6 +32,7 @@ pub use crate::compat::http_routes_projection::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::response::reply;
+use crate::http::served::Served;
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
 use crate::validate::{ValidationError, is_withheld_from_projection, projection_layout};
@@ -43,6 +46,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         bad_parameter("format", "must name a format").limit(format!("one of: {allowed}"))
     })?;
     let is_effective = ctx.bool_parameter("effective")?;
+    let without = ctx.parameter("without").into_iter().flat_map(|list| list.split(','));
+    let without: Result<BTreeSet<u64>, _> = without.map(str::parse).collect();
+    let without = without.map_err(|_| bad_parameter("without", "must be a list of log indexes"))?;
     let read_point = app.read_barrier().await?;
     check_operator_may_read(app.reader.state(), &namespace)?;
     let schemas = app.load_schemas(&namespace).await?;
@@ -50,22 +56,33 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         items: limits::VIEW_KEYS.value,
         bytes: limits::VIEW_BYTES.value,
     };
-    let (versions, has_more) = app
-        .read_blocking(move |view| {
-            let layers = if is_effective {
-                view_layers(view, &namespace)
-            } else {
-                vec![namespace]
-            };
+    let validator = app.validator().clone();
+    let read = app.read_blocking(move |view| {
+        let layers = if is_effective {
+            view_layers(view, &namespace)
+        } else {
+            vec![namespace.clone()]
+        };
+        let served = Served::for_projection(view.namespaces(), &namespace).held_values(view)?;
+        let held = if without.is_empty() {
+            served
+        } else {
+            match without_failed::leave_out(view, &validator, (&namespace, &layers), served, &without)? {
+                Ok(held) => Some(held),
+                Err(problem) => return Ok(Err(problem)),
+            }
+        };
+        view.with_held_values(held, || {
             let (mut versions, mut budget) = (Vec::new(), budget);
             let has_more =
                 view.visit_effective_versions(&layers, None, &mut budget, |version| versions.push(version))?;
             if let Some(layout) = projection_layout(format) {
                 sort_oldest_first(view, &layers, layout, &mut versions)?;
             }
-            Ok((versions, has_more.is_some()))
+            Ok(Ok((versions, has_more.is_some())))
         })
-        .await?;
+    });
+    let (versions, has_more) = read.await??;
     if has_more {
         return Err(projection_too_large());
     }

@@ -11,9 +11,12 @@ use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_api::projection::Publication;
 use confman_api::publish_request::ObjectView;
+use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::namespace::effective_workflow;
 use confman_core::publish_request::PublishRequest;
+use confman_core::rollout::{direct_write_id, waits_for_ancestor};
 use confman_core::state::StateView as _;
 use confman_schema::SchemaSet;
 use confman_store::{ReadError, SnapshotView};
@@ -21,6 +24,7 @@ use http::Response;
 
 use super::effective::view_layers;
 use super::projection::{check_operator_may_read, namespace_parameter};
+use crate::auth::access::iter_ancestry;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
@@ -41,10 +45,8 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
     let keys_of = keys_of.map_err(|_| bad_parameter("keysOf", "must be the ID of a publish request"))?;
     app.read_barrier().await?;
     let state = app.reader.state();
-    let safeguard_watch = state
-        .namespace(&namespace)
-        .and_then(|found| found.settings.safeguards().watch);
-    if safeguard_watch.is_none() {
+    let safeguards = state.namespace(&namespace).map(|found| found.settings.safeguards());
+    if safeguards.is_none_or(|it| it.watch.is_none() && it.rollout.is_none()) {
         check_operator_may_read(state, &namespace)?;
     }
     let schemas = app.load_schemas(&namespace).await?;
@@ -52,10 +54,16 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
         let layers = if is_effective {
             view_layers(view, &namespace)
         } else {
-            vec![namespace]
+            vec![namespace.clone()]
         };
         let request = keys_of.map(|id| view.request(&id)).transpose()?.flatten();
-        find_publications(view, &layers, &range, request.as_ref(), &schemas)
+        let mut found = find_publications(view, &layers, &range, request.as_ref(), &schemas)?;
+        // A change that an ancestor's rollout holds back is not in the projection either.
+        for it in &mut found {
+            let lineage = iter_ancestry(view.namespaces(), &namespace);
+            it.waits_for_ancestor = waits_for_ancestor(lineage, &it.namespace, (it.index, it.index)).is_some();
+        }
+        Ok(found)
     });
     reply::json(&Items { items: items.await? })
 }
@@ -99,6 +107,7 @@ fn find_publications(
                         Entry::Vacant(vacant) => vacant.insert(build_publication(view, version)?),
                     };
                     publication.is_replaced |= age > 0;
+                    publication.replaced_keys += usize::from(age > 0);
                     publication.withheld_keys += usize::from(is_withheld);
                     publication.projected_keys += usize::from(!is_withheld);
                 }
@@ -132,7 +141,8 @@ fn build_publication(view: &SnapshotView<'_>, version: Version) -> Result<Public
     let undone = request.as_ref().and_then(|request| request.undone.as_ref());
     let undone_at = undone.map(|undone| undone.position.index);
     let is_undo = undone_at == Some(index);
-    Ok(Publication {
+    let direct = DirectWrite::find(view, &version)?;
+    let publication = Publication {
         index,
         namespace: version.namespace,
         request_id: version.request_id,
@@ -140,6 +150,8 @@ fn build_publication(view: &SnapshotView<'_>, version: Version) -> Result<Public
         is_undo,
         is_undone: undone_at > Some(index),
         is_replaced: false,
+        replaced_keys: 0,
+        waits_for_ancestor: false,
         time: Some(version.published_at),
         projected_keys: 0,
         withheld_keys: 0,
@@ -148,5 +160,41 @@ fn build_publication(view: &SnapshotView<'_>, version: Version) -> Result<Public
             kubernetes_namespace: object.kubernetes_namespace,
             name: object.name,
         }),
+    };
+    let Some(direct) = direct else { return Ok(publication) };
+    let is_undo = direct.index < index;
+    Ok(Publication {
+        request_id: direct_write_id(direct.index),
+        digest: Some(Digest::ZERO),
+        is_undo,
+        is_undone: direct.is_undone && !is_undo,
+        auto_undo: !is_undo,
+        ..publication
     })
+}
+
+/// A direct write that the operator may undo, or has undone.
+struct DirectWrite {
+    index: u64,
+    is_undone: bool,
+}
+
+impl DirectWrite {
+    /// Finds the write that created `version`, or that it undoes.
+    fn find(view: &SnapshotView<'_>, version: &Version) -> Result<Option<Self>, ReadError> {
+        let neighbour = |number| view.version(&version.namespace, &version.key, number);
+        if version.is_undo_of_direct_write() {
+            return Ok(neighbour(version.number - 1)?.map(|undone| Self {
+                index: undone.position.index,
+                is_undone: true,
+            }));
+        }
+        if !version.is_direct_write() {
+            return Ok(None);
+        }
+        let is_undone = neighbour(version.number + 1)?.is_some_and(|it| it.is_undo_of_direct_write());
+        let workflow = effective_workflow(iter_ancestry(view.namespaces(), &version.namespace));
+        let index = version.position.index;
+        Ok((is_undone || workflow.auto_undo_window().is_some()).then_some(Self { index, is_undone }))
+    }
 }

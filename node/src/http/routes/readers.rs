@@ -9,6 +9,8 @@ use confman_api::readers::{ReaderView, ReadersView};
 use confman_api::{limits, target};
 use confman_core::access::Action;
 use confman_core::ids::{NamespacePath, RequestId};
+use confman_core::namespace::iter_lineage;
+use confman_core::rollout::governing_rollout;
 use confman_core::state::StateView as _;
 use http::Response;
 
@@ -74,6 +76,7 @@ fn merge(mut records: Vec<ReaderRecord>) -> Vec<ReaderRecord> {
         let is_same = duplicate.id == merged.id;
         if is_same {
             merged.last_read = merged.last_read.max(duplicate.last_read);
+            merged.attempt = merged.attempt.max(duplicate.attempt);
             // Reading own keys does not bring the inherited ones up to date.
             (merged.scope, merged.index) = (merged.scope, merged.index).max((duplicate.scope, duplicate.index));
         }
@@ -115,12 +118,17 @@ async fn to_view(app: &App, record: ReaderRecord) -> Result<ReaderView, Problem>
             revision.map_err(|error| storage_problem(&error))?
         }
     };
+    let lineage = lineage(&app.reader.state().namespaces(), &id.namespace);
+    let lacks_change = governing_rollout(iter_lineage(&lineage)).is_some_and(|(_, rollout)| {
+        let has_running = rollout.attempt.as_ref().is_some_and(|it| it.id == record.attempt);
+        record.index < rollout.switched_at || rollout.changes.iter().any(|it| !(has_running && it.is_running()))
+    });
     Ok(ReaderView {
         namespace: id.namespace,
         principal: id.principal,
         pod: id.pod,
         protocol: id.protocol,
         last_read: record.last_read,
-        current: record.index >= changed,
+        current: record.index >= changed && !lacks_change,
     })
 }

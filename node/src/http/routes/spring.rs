@@ -12,7 +12,7 @@ use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
 use confman_formats::spring::{Layer, LayerKey, SpringError, build_property_sources, render_file};
-use confman_store::{ReadError, SnapshotView};
+use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::{HeaderValue, Response};
 
 use super::adapter;
@@ -23,6 +23,7 @@ use crate::budget::large_work;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found};
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
+use crate::http::served::Served;
 use crate::http::{App, decrypt_version, run_blocking};
 use crate::secrets::Secrets;
 use crate::validate::Gate;
@@ -35,6 +36,7 @@ struct SourceNamespace {
     is_readable: bool,
     /// Whether the namespace has `inherit: false`.
     is_isolated: bool,
+    served: Served,
 }
 
 /// A live key of a source namespace. A secret value is still encrypted.
@@ -60,18 +62,21 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let actor = ctx.authenticated()?;
     let may_read = |namespaces: &Namespaces| source_namespaces(namespaces, actor, &target).is_ok();
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
-    let sources = source_namespaces(&app.reader.state().namespaces(), actor, &target)?;
+    let mut sources = source_namespaces(&app.reader.state().namespaces(), actor, &target)?;
+    let leaves = assign_views(app, ctx, &mut sources);
     let mut inputs = Vec::new();
     for SourceNamespace {
         namespace,
         is_readable,
         is_isolated,
+        served,
         ..
     } in &sources
     {
         inputs.push(format!(
-            "{namespace} {} {is_readable} {is_isolated}",
-            current_revision(app, namespace)?
+            "{namespace} {} {is_readable} {is_isolated} {}",
+            current_revision(app, namespace)?.max(served.switched_at),
+            served.cache_key_part()
         ));
     }
     let render = async {
@@ -83,10 +88,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         run_blocking(move || large_work::run(bytes, || render(target, format, contents, &secrets))).await?
     };
     let rendered = adapter::cached(app, ctx, &inputs.join(" "), render).await?;
-    for SourceNamespace { namespace, .. } in &sources {
-        if !sources.iter().any(|other| other.namespace.is_below(namespace)) {
-            adapter::record_read(app, ctx, namespace, rendered.revision);
-        }
+    for (namespace, served) in &leaves {
+        adapter::record_read(app, ctx, namespace, served, rendered.revision);
     }
     let mut response = rendered.to_response(match format {
         None | Some(SpringFileFormat::Json) => reply::JSON_CONTENT_TYPE,
@@ -94,8 +97,32 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             HeaderValue::from_static("text/plain; charset=utf-8")
         }
     });
+    if let Some(served) = Served::most_held(leaves.iter().map(|(_, served)| served)) {
+        served.set_headers(&mut response);
+    }
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
+}
+
+/// Returns the caller's view of each source that has no other below it, and serves every source as those below it see it.
+fn assign_views(app: &App, ctx: &RequestContext, sources: &mut [SourceNamespace]) -> Vec<(NamespacePath, Served)> {
+    let paths = sources.iter().map(|source| &source.namespace);
+    let leaves = paths
+        .clone()
+        .filter(|path| !paths.clone().any(|other| other.is_below(path)));
+    let leaves: Vec<_> = leaves
+        .map(|path| (path.clone(), Served::find(app, ctx, path)))
+        .collect();
+    let namespaces = app.reader.state().namespaces();
+    for source in sources {
+        let below = leaves
+            .iter()
+            .filter(|(leaf, _)| *leaf == source.namespace || leaf.is_below(&source.namespace));
+        let rank = |served: &&Served| (served.is_staged(), served.count_held(&namespaces, &source.namespace));
+        let most_held = below.map(|(_, served)| served).max_by_key(rank);
+        source.served = most_held.cloned().unwrap_or_default();
+    }
+    leaves
 }
 
 fn parse_request(ctx: &RequestContext) -> Result<(SpringTarget, Option<SpringFileFormat>), Problem> {
@@ -165,6 +192,7 @@ fn source_namespaces(
             .is_some_and(|own| !own.settings.governance.inherit),
         namespace,
         profile,
+        served: Served::default(),
     };
     Ok(all.map(source).collect())
 }
@@ -192,27 +220,48 @@ fn read_sources(gate: &Gate<'_, '_>, sources: Vec<SourceNamespace>) -> Result<Op
         has_secrets: false,
     };
     for source in sources {
-        let (mut versions, own) = (Vec::new(), std::slice::from_ref(&source.namespace));
-        let has_no_room = budget.is_used_up() && !view.live_keys(&source.namespace, "", 1)?.is_empty();
-        let next_key = view.visit_effective_versions(own, None, &mut budget, |version| versions.push(version))?;
-        if has_no_room || next_key.is_some() {
+        let read = || read_source_keys(view, &source, &views, &mut budget);
+        let Some(keys) = source.served.read(view, read)? else {
             return Ok(None);
-        }
-        contents.has_secrets |= gate.has_secrets(&versions);
-        let keys = versions.into_iter().map(|version| {
-            let entry = view.entry(&source.namespace, &version.key)?;
-            Ok(SourceKey {
-                is_final: entry.is_some_and(|entry| entry.meta.is_final),
-                is_visible: source.is_readable || is_effective_in_any(view, &views, &version)?,
-                version,
-            })
-        });
-        let keys = keys.collect::<Result<_, ReadError>>()?;
-        contents.revision = contents.revision.max(view_revision(view, &source.namespace)?);
-        contents.changed = contents.changed.max(view.content_revision(&source.namespace)?);
+        };
+        let switched_at = source.served.switched_at;
+        contents.has_secrets |= gate.has_secrets(keys.iter().map(|key| &key.version));
+        contents.revision = contents
+            .revision
+            .max(view_revision(view, &source.namespace)?)
+            .max(switched_at);
+        contents.changed = contents
+            .changed
+            .max(view.content_revision(&source.namespace)?)
+            .max(switched_at);
         contents.sources.push((source, keys));
     }
     Ok(Some(contents))
+}
+
+/// Reads the keys of one source, or returns `None` if they exceed `budget`. If the caller may not read the source, only
+/// the values that are effective in one of `views` are visible.
+fn read_source_keys(
+    view: &SnapshotView<'_>,
+    source: &SourceNamespace,
+    views: &[Vec<NamespacePath>],
+    budget: &mut PageBudget,
+) -> Result<Option<Vec<SourceKey>>, ReadError> {
+    let (mut versions, own) = (Vec::new(), std::slice::from_ref(&source.namespace));
+    let has_no_room = budget.is_used_up() && !view.live_keys(&source.namespace, "", 1)?.is_empty();
+    let next_key = view.visit_effective_versions(own, None, budget, |version| versions.push(version))?;
+    if has_no_room || next_key.is_some() {
+        return Ok(None);
+    }
+    let keys = versions.into_iter().map(|version| {
+        let entry = view.entry(&source.namespace, &version.key)?;
+        Ok(SourceKey {
+            is_final: entry.is_some_and(|entry| entry.meta.is_final),
+            is_visible: source.is_readable || is_effective_in_any(view, views, &version)?,
+            version,
+        })
+    });
+    keys.collect::<Result<_, _>>().map(Some)
 }
 
 /// Returns `true` if `version` is the effective value of its key in one of `views`, each given as its list of layers.

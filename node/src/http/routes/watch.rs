@@ -1,5 +1,6 @@
 //! The watch endpoints, which stream changes from the node's `Feed` as server-sent events.
 
+pub(super) mod staged;
 mod stream;
 
 use axum::body::Body;
@@ -14,12 +15,14 @@ use http::header::{CACHE_CONTROL, CONNECTION, CONTENT_TYPE};
 use http::{HeaderName, HeaderValue, Response};
 use http_body_util::BodyExt as _;
 
+use self::staged::StagedWatch;
 use self::stream::{EventStream, StreamRecipient};
 use crate::auth::access::is_allowed;
 pub use crate::compat::http_routes_watch::*;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::response::negotiate;
+use crate::http::served::Application;
 use crate::net::serve::takeover::LongLived;
 use crate::readers::ReadScope;
 use crate::tasks::watch::{
@@ -54,9 +57,16 @@ pub async fn open(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let reader = is_reader
         .then(|| app.reader_entry(ctx, &scope.namespace, ReadScope::Own))
         .flatten();
-    let watcher = app.feed.watch(permit, scope, filter, start.position());
+    let staged = StagedWatch::new(Application::of_request(app, ctx), filter, start.position().index);
+    let watcher = app.feed.watch(permit, scope, staged.feed_filter(), start.position());
     let validator = values.then(|| Box::new(app.validator().clone()));
-    let stream = EventStream::new(watcher, StreamRecipient::for_request(app, ctx)?, validator, start);
+    let stream = EventStream::new(
+        watcher,
+        staged,
+        StreamRecipient::for_request(app, ctx)?,
+        validator,
+        start,
+    );
     let response = stream_response(ctx, stream);
     let Some(reader) = reader else {
         return Ok(response);
@@ -84,8 +94,9 @@ pub async fn open_for_operator(app: &App, ctx: &RequestContext) -> Result<Respon
     };
     let permit = acquire_permit(app, &Principal::operator())?;
     let start = resolve_start(app, resume_position(ctx)?).await?;
-    let watcher = app.feed.watch(permit, scope, filter, start.position());
-    let stream = EventStream::new(watcher, StreamRecipient::Operator, None, start);
+    let staged = StagedWatch::new(None, filter, start.position().index);
+    let watcher = app.feed.watch(permit, scope, staged.feed_filter(), start.position());
+    let stream = EventStream::new(watcher, staged, StreamRecipient::Operator, None, start);
     Ok(stream_response(ctx, stream))
 }
 

@@ -5,6 +5,7 @@ use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriting_descendants, is_protected};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::SOAK_LABEL;
+use confman_core::principal::Principal;
 use confman_core::publish_request::PublishRequest;
 use confman_core::setting_name::Naming;
 use confman_core::state::StateView as _;
@@ -77,6 +78,7 @@ impl Validator {
     ) -> Result<Vec<Warning>, ValidationError> {
         let mut warnings = self.final_key_warnings(state, edit, effect)?;
         warnings.extend(self.client_warnings(state, edit, effect, may_read)?);
+        warnings.extend(failed_before_warnings(state, request)?);
         let has_undo = request.terms.undo_window.is_some();
         if !has_undo && (effect.descendants().is_empty() || !request.has_masked_values()) {
             return Ok(warnings);
@@ -203,6 +205,27 @@ impl Validator {
     }
 }
 
+/// Warns about each value that the operator has just undone, as when a manifest in Git still has it.
+fn failed_before_warnings(state: &SnapshotView<'_>, request: &PublishRequest) -> Result<Vec<Warning>, ValidationError> {
+    let (namespace, mut warnings) = (&request.namespace, Vec::new());
+    for change in request
+        .effective_changes()
+        .filter(|it| it.base_version > 1 && !it.is_masked())
+    {
+        let version = |number| state.version(namespace, change.key, number);
+        let undo = version(change.base_version)?.filter(|it| it.published_by == Principal::operator());
+        let Some(undo) = undo else { continue };
+        let failed = version(undo.number - 1)?.filter(|it| !it.is_secret());
+        if failed.is_some_and(|it| it.digest == change.value.map(ConfigValue::digest)) {
+            let (number, at) = (undo.number - 1, undo.published_at);
+            let message =
+                format!("this value failed in pods as version {number}, and was undone automatically at {at}");
+            warnings.push(Warning::new(Warning::FAILED_BEFORE, change.key, message));
+        }
+    }
+    Ok(warnings)
+}
+
 /// Warns if no rollout or watch can trigger `autoUndo`, or if the undo window expires while the change is still
 /// watched. Rollouts cannot trigger an undo of secrets, which are not projected.
 fn auto_undo_warning(request: &PublishRequest, effect: &Effect, is_projected: bool) -> Option<Warning> {
@@ -215,7 +238,7 @@ fn auto_undo_warning(request: &PublishRequest, effect: &Effect, is_projected: bo
     // The operator runs rollouts and watches only for namespaces managed by a `ConfigNamespace` object.
     let is_managed = namespace.claim.is_some();
     let has_rollout = is_managed && namespace.settings.labels.contains_key(SOAK_LABEL);
-    let has_watch = is_managed && safeguards.watch.is_some();
+    let has_watch = is_managed && (safeguards.watch.is_some() || safeguards.rollout.is_some());
     let (code, message) = if has_watch || (has_rollout && is_projected) {
         let watched = Some(safeguards.longest_monitoring_period()).filter(|watched| window <= *watched)?;
         let message = format!(
@@ -224,12 +247,15 @@ fn auto_undo_warning(request: &PublishRequest, effect: &Effect, is_projected: bo
         );
         (Warning::UNDO_WINDOW_TOO_SHORT, message)
     } else {
+        // `workflow.autoUndo` also reaches namespaces that nothing monitors.
+        request.spec().filter(|spec| spec.terms.auto_undo)?;
         let why = if has_rollout {
             "rollouts do not project secrets".to_owned()
         } else {
             format!("{path} has no rollout or watch")
         };
-        let message = format!("nothing can trigger autoUndo, since {why}; set spec.watch in its ConfigNamespace");
+        let message =
+            format!("nothing can trigger autoUndo, since {why}; set spec.rollout or spec.watch in its ConfigNamespace");
         (Warning::AUTO_UNDO_WITHOUT_TRIGGER, message)
     };
     Some(Warning::new(code, key, message))

@@ -6,12 +6,12 @@ use confman_core::namespace::HistoryRetention;
 use confman_core::namespace::OmittedFields;
 use confman_core::principal::Principal;
 use confman_core::proposal::{
-    AddComment, AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DeclareNamespace, DeleteDraft,
-    DeleteEntry, DeleteNamespace, DismissApproval, FailedRollout, GovernCluster, IssueApiKey, MarkRotationDue,
-    OpenRequest, Precondition, PublishHeld, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery,
-    RecoverAdmins, RecoverCluster, RegisterStampKey, ReleaseNamespace, RetireStampKey, Review, ReviewRequest,
-    RevokeApiKey, RollBackEntry, SetIdentity, SubmitRequest, UndoRollout, UpdateEntryMetadata, WithdrawCause,
-    WithdrawRequest,
+    AddComment, AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DecideRollout,
+    DeclareNamespace, DeleteDraft, DeleteEntry, DeleteNamespace, DismissApproval, FailedRollout, GovernCluster,
+    IssueApiKey, MarkRotationDue, MoveRollout, OpenRequest, Precondition, PublishHeld, PutDraft, PutNamespace,
+    PutSchema, RaiseClusterVersion, RecordDelivery, RecoverAdmins, RecoverCluster, RegisterStampKey, ReleaseNamespace,
+    RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision, RolloutStep, SetIdentity,
+    SubmitRequest, UndoRollout, UndoWrite, UpdateEntryMetadata, WithdrawCause, WithdrawRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, RequesterStatement, StampKeyStatement};
@@ -85,6 +85,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(undo_and_schedule_commands());
     commands.extend(super::pull_requests::commands());
     commands.extend(version_4_commands());
+    commands.extend(rollout_commands());
     commands
 }
 
@@ -107,6 +108,49 @@ fn version_4_commands() -> Vec<(&'static str, Command)> {
         ("dismiss-approval", Command::DismissApproval(dismiss)),
         ("recover-admins", Command::RecoverAdmins(recover)),
         ("declare-inheriting-approvals", Command::DeclareNamespace(inheriting)),
+    ]
+}
+
+fn rollout_commands() -> Vec<(&'static str, Command)> {
+    let namespace = path("/teams/payments");
+    let select = MoveRollout {
+        namespace: namespace.clone(),
+        revision: 7,
+        step: RolloutStep::Select {
+            pods: vec![super::selected_pod()],
+        },
+        batch: None,
+    };
+    let promote = DecideRollout {
+        actor: actor(),
+        namespace: namespace.clone(),
+        decision: RolloutDecision::Promote {
+            is_full: true,
+            is_retry: false,
+        },
+        revision: Some(7),
+        comment: Some("the fix is urgent".to_owned()),
+        batch: Some(confman_core::rollout::Batch {
+            revision: 7,
+            changes: [8, 9].into(),
+        }),
+    };
+    let undo = UndoWrite {
+        namespace,
+        key: key("limit"),
+        version: 3,
+        cause: "stage canary failed".to_owned(),
+        verdict: None,
+    };
+    let mut undoing = declare_namespace();
+    if let Some(workflow) = &mut undoing.settings.governance.workflow {
+        workflow.auto_undo = Some(true);
+    }
+    vec![
+        ("move-rollout", Command::MoveRollout(select)),
+        ("decide-rollout", Command::DecideRollout(promote)),
+        ("undo-write", Command::UndoWrite(undo)),
+        ("declare-auto-undo", Command::DeclareNamespace(undoing)),
     ]
 }
 

@@ -137,6 +137,7 @@ fn settings() -> NamespaceSettings {
                 default_undo_window: None,
                 max_undo_window: None,
                 protect_inherited: None,
+                auto_undo: None,
                 omitted: OmittedFields::None,
             }),
             review_rules: ReviewRules::default(),
@@ -170,6 +171,7 @@ pub fn namespace(namespace_path: &str) -> ConfigNamespace {
         revision: 12,
         governance_request: Some(request_id("pr-11")),
         pull_requests_merged_after: None,
+        rollout: None,
     }
 }
 
@@ -630,4 +632,58 @@ pub fn version_4_request() -> PublishRequest {
         required.reviewers.insert(Principal::user("kim"));
     }
     request
+}
+
+fn selected_pod() -> confman_core::rollout::SelectedPod {
+    confman_core::rollout::SelectedPod {
+        name: "api-0".to_owned(),
+        uid: "uid-1".to_owned(),
+        addresses: vec![[10, 0, 0, 7].into()],
+    }
+}
+
+/// A namespace whose rollout has a failed change and a running one.
+pub fn namespace_with_rollout() -> ConfigNamespace {
+    use confman_core::rollout::{Attempt, HeldChange, HeldState, Promotion, Rollout};
+    let change = |index, state| HeldChange {
+        index,
+        first_index: index,
+        namespace: path("/teams"),
+        request_id: Some(request_id("request-1")),
+        versions: [(key("limit"), 2)].into(),
+        finals: [(key("region"), false)].into(),
+        is_undo: false,
+        state,
+    };
+    let rollout = Rollout {
+        enabled_at: Some(3),
+        revision: 10,
+        switched_at: 8,
+        changes: vec![
+            change(7, HeldState::Failed("aborted".to_owned())),
+            change(9, HeldState::Running),
+        ],
+        attempt: Some(Attempt {
+            id: 10,
+            stage: Some("canary".to_owned()),
+            since: time(4),
+            ends_at: Some(time(5)),
+            selected_at: 11,
+            readers: [Principal::api_key("canary")].into(),
+            namespaces: [path("/teams/payments/eu")].into(),
+            pods: vec![selected_pod()],
+            ..Attempt::default()
+        }),
+        blocked: Some("pod api-0 has not fetched".to_owned()),
+        promotion: Some(Promotion {
+            by: Principal::user("bob"),
+            is_full: true,
+            changes: [9].into(),
+        }),
+        replaced_unproven: [5].into(),
+    };
+    ConfigNamespace {
+        rollout: Some(rollout.into()),
+        ..namespace("/teams/payments")
+    }
 }

@@ -47,6 +47,7 @@ impl From<Workflow> for WorkflowBody {
             default_undo_window,
             max_undo_window,
             protect_inherited,
+            auto_undo,
             omitted,
         } = workflow;
         Self {
@@ -60,6 +61,7 @@ impl From<Workflow> for WorkflowBody {
             default_undo_window: default_undo_window.map(Period::as_secs),
             max_undo_window: max_undo_window.map(Period::as_secs),
             protect_inherited,
+            auto_undo,
             omits_require_approval: omitted == OmittedFields::Both,
             omits_min_approvers: omitted != OmittedFields::None,
         }
@@ -82,6 +84,7 @@ impl TryFrom<WorkflowBody> for Workflow {
             default_undo_window: body.default_undo_window.map(Period::from_secs),
             max_undo_window: body.max_undo_window.map(Period::from_secs),
             protect_inherited: body.protect_inherited,
+            auto_undo: body.auto_undo,
             omitted: OmittedFields::new(!body.omits_require_approval, !body.omits_min_approvers),
         })
     }
@@ -214,6 +217,7 @@ impl Record for ConfigNamespace {
             revision,
             governance_request,
             pull_requests_merged_after,
+            rollout,
         } = self;
         ConfigNamespaceBody {
             path: path.to_string(),
@@ -227,6 +231,7 @@ impl Record for ConfigNamespace {
             revision: *revision,
             governance_request: governance_request.as_ref().map(ToString::to_string),
             pull_requests_merged_after: pull_requests_merged_after.map(Timestamp::as_millis),
+            rollout: rollout.as_deref().map(DocumentBody::from_value),
         }
     }
 
@@ -243,6 +248,7 @@ impl Record for ConfigNamespace {
             revision: body.revision,
             governance_request: parse_optional_id(body.governance_request.as_deref(), "namespace.governanceRequest")?,
             pull_requests_merged_after: body.pull_requests_merged_after.map(decode_time),
+            rollout: decode_optional_json(body.rollout.as_ref(), "namespace.rollout")?.map(std::sync::Arc::new),
         })
     }
 }

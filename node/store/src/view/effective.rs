@@ -6,7 +6,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use rocksdb::{DB, DBRawIteratorWithThreadMode};
 
-use super::listing::PageBudget;
+use super::listing::{LiveRange, PageBudget};
 use super::{SnapshotRows, SnapshotView};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
@@ -17,24 +17,46 @@ struct OwnKeys<'v, 'r> {
     view: &'v SnapshotView<'r>,
     namespace: &'v NamespacePath,
     rows: DBRawIteratorWithThreadMode<'v, DB>,
+    /// The remaining keys that are shown in an earlier state, last first. They may have no live row.
+    held: Vec<ConfigKey>,
+}
+
+impl OwnKeys<'_, '_> {
+    fn next_own_key(&mut self) -> Result<Option<OwnKey>, ReadError> {
+        loop {
+            let stored = match self.rows.key() {
+                Some(row_key) => config_key_from_row(self.namespace, row_key).map(Some),
+                None => self.rows.status().map(|()| None).map_err(ReadError::from),
+            };
+            let stored = self.view.0.raise_fault_if_corrupt(stored)?;
+            let held = self
+                .held
+                .pop_if(|held| stored.as_ref().is_none_or(|stored| *held <= *stored));
+            if stored.is_some() && (held.is_none() || held == stored) {
+                self.rows.next();
+            }
+            match (held, stored) {
+                (Some(key), _) => {
+                    if let Some(own) = self.view.get_own_key(self.namespace, key)? {
+                        return Ok(Some(own));
+                    }
+                }
+                (None, Some(key)) => {
+                    // A key with a live row must have a live entry.
+                    let own = self.view.get_own_key(self.namespace, key)?;
+                    return self.view.require_row(own, keys::ENTRIES_PREFIX).map(Some);
+                }
+                (None, None) => return Ok(None),
+            }
+        }
+    }
 }
 
 impl Iterator for OwnKeys<'_, '_> {
     type Item = Result<OwnKey, ReadError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let Some(row_key) = self.rows.key() else {
-            let status = self.rows.status().map_err(ReadError::from);
-            return self.view.0.raise_fault_if_corrupt(status).err().map(Err);
-        };
-        let key = self
-            .view
-            .0
-            .raise_fault_if_corrupt(config_key_from_row(self.namespace, row_key));
-        let own = key.and_then(|key| self.view.get_own_key(self.namespace, key));
-        self.rows.next();
-        // A key with a live row must have a live entry.
-        Some(own.and_then(|own| self.view.require_row(own, keys::ENTRIES_PREFIX)))
+        self.next_own_key().transpose()
     }
 }
 
@@ -62,6 +84,30 @@ impl<'r> View<SnapshotRows<'r>> {
         }
         let more = keys.next().transpose()?.is_some();
         Ok(last.or_else(|| after.cloned()).filter(|_| more))
+    }
+
+    /// [`Self::visit_live_versions`] for a namespace with keys that are shown in an earlier state.
+    pub(super) fn visit_held_versions(
+        &self,
+        range: LiveRange<'_>,
+        budget: &mut PageBudget,
+        mut visit: impl FnMut(Version),
+    ) -> Result<Option<ConfigKey>, ReadError> {
+        let mut last = range.after.cloned();
+        for own in self.iter_own_keys(range.namespace, range.after) {
+            let key = own?.key;
+            if !key.as_str().starts_with(range.prefix) {
+                continue;
+            }
+            if budget.is_used_up() {
+                return Ok(last);
+            }
+            let version = self.require_row(self.get_live_version(range.namespace, &key)?, keys::LIVE_VALUES_PREFIX)?;
+            budget.consume(version.value.as_ref().map_or(0, |value| value.canonical_bytes().len()) + 256);
+            visit(version);
+            last = Some(key);
+        }
+        Ok(None)
     }
 
     pub fn effective_version(&self, layers: &[NamespacePath], key: &ConfigKey) -> Result<Option<Version>, ReadError> {
@@ -102,10 +148,15 @@ impl<'r> View<SnapshotRows<'r>> {
         let family = generation.column_family(Family::State);
         let mut rows = generation.database().raw_iterator_cf_opt(family, options);
         rows.seek_to_first();
+        let values = self.0.held_values();
+        let held = values.iter().flat_map(|values| values.keys(namespace));
+        let mut held: Vec<_> = held.filter(|key| Some(*key) > after).cloned().collect();
+        held.reverse();
         OwnKeys {
             view: self,
             namespace,
             rows,
+            held,
         }
     }
 }

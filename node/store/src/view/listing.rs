@@ -1,9 +1,12 @@
 //! Lists rows in key order, in pages bounded by item count and by bytes.
 
+use std::collections::BTreeSet;
+
 use confman_core::api_key::ApiKeyRecord;
 use confman_core::cluster::StampKey;
 use confman_core::entry::{ConfigEntry, Draft, Version};
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::state::StateView as _;
 use confman_core::webhook::Delivery;
 
 use super::SnapshotView;
@@ -164,9 +167,20 @@ impl SnapshotView<'_> {
 
     /// Returns the live keys in `namespace` that are marked final.
     pub fn final_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
-        self.filter_entry_keys(namespace, usize::MAX, |entry| {
-            entry.live.is_some() && entry.meta.is_final
-        })
+        let is_final = |entry: &ConfigEntry| entry.live.is_some() && entry.meta.is_final;
+        let Some(held) = self.0.held_values() else {
+            return self.filter_entry_keys(namespace, usize::MAX, is_final);
+        };
+        let stored = self.filter_entry_keys(namespace, usize::MAX, |entry| entry.meta.is_final)?;
+        let mut found = Vec::new();
+        for key in stored
+            .iter()
+            .chain(held.flipped_keys(namespace))
+            .collect::<BTreeSet<_>>()
+        {
+            found.extend(self.entry(namespace, key)?.filter(is_final).map(|entry| entry.key));
+        }
+        Ok(found)
     }
 
     /// Returns false only if reading fewer than `limit` rows shows that [`Self::final_keys`] is empty.
@@ -199,6 +213,10 @@ impl SnapshotView<'_> {
         budget: &mut PageBudget,
         mut visit: impl FnMut(Version),
     ) -> Result<Option<ConfigKey>, ReadError> {
+        let held = self.0.held_values();
+        if held.is_some_and(|held| held.keys(range.namespace).next().is_some()) {
+            return self.visit_held_versions(range, budget, visit);
+        }
         let LiveRange {
             namespace,
             prefix,

@@ -14,6 +14,7 @@ use confman_core::idempotency::IdempotencyRecord;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{ConfigNamespace, SchemaReference};
 use confman_core::publish_request::PublishRequest;
+use confman_core::rollout::HeldValues;
 use confman_core::state::{Occupant, StateView, StoredSchema};
 use confman_core::webhook::{Delivery, TargetHealth};
 
@@ -29,6 +30,10 @@ pub trait RowSource {
     /// Namespaces strictly below `path`, in path order.
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>>;
     fn cluster(&self) -> Option<Arc<ClusterRecord>>;
+    /// The keys to show in an earlier state; see [`super::SnapshotView::with_held_values`].
+    fn held_values(&self) -> Option<Arc<HeldValues>> {
+        None
+    }
     /// Returns the head of the audit chain, or `None` before the first event.
     fn audit_head(&self) -> Result<Option<AuditHead>, ReadError> {
         self.get_record(Family::State, keys::AUDIT_HEAD_KEY)
@@ -69,6 +74,11 @@ impl<R: RowSource> View<R> {
     /// Returns a key's live version, or `None` if the key is deleted or never existed. Costs one lookup, or two for a
     /// large value.
     pub fn get_live_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Version>, ReadError> {
+        match self.0.held_values().and_then(|held| held.version(namespace, key)) {
+            Some(0) => return Ok(None),
+            Some(number) => return self.resolve_live_row(namespace, key, LiveRow::Stored(number)).map(Some),
+            None => {}
+        }
         let row: Option<LiveRow> = self
             .0
             .get_record(Family::State, &keys::live_value_key(namespace, key))?;
@@ -104,6 +114,37 @@ impl<R: RowSource> View<R> {
             LiveRow::Inline(version) => Ok(*version),
             LiveRow::Stored(number) => self.require_row(self.version(namespace, key, number)?, keys::VERSIONS_PREFIX),
         }
+    }
+
+    /// Returns the key's entry as `held` shows it, given the `stored` row.
+    fn held_entry(
+        &self,
+        held: &HeldValues,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        stored: Option<ConfigEntry>,
+    ) -> Result<Option<ConfigEntry>, ReadError> {
+        let (number, is_final) = (held.version(namespace, key), held.is_final(namespace, key));
+        if number.is_none() && is_final.is_none() {
+            return Ok(stored);
+        }
+        let entry = match stored {
+            Some(stored) => Some(stored),
+            None => self.plain_entry(namespace, key)?,
+        };
+        Ok(entry.map(|mut entry| {
+            entry.live = number.map_or(entry.live, |number| (number > 0).then_some(number));
+            entry.meta.is_final = is_final.unwrap_or(entry.meta.is_final);
+            entry
+        }))
+    }
+
+    /// Returns the entry of a key that has no `ConfigEntry` row.
+    fn plain_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, ReadError> {
+        let live: Option<LiveRowHead> = self
+            .0
+            .get_record(Family::State, &keys::live_value_key(namespace, key))?;
+        Ok(live.map(|live| ConfigEntry::plain(namespace, key, live.version_number())))
     }
 
     /// Returns the API key whose token has the digest `hash`, even if it is expired or revoked.
@@ -248,17 +289,21 @@ impl<R: RowSource> StateView for View<R> {
         if stored_entry.is_some() {
             return Ok(stored_entry);
         }
-        let live: Option<LiveRowHead> = self
-            .0
-            .get_record(Family::State, &keys::live_value_key(namespace, key))?;
-        Ok(live.map(|live| ConfigEntry::plain(namespace, key, live.version_number())))
+        self.plain_entry(namespace, key)
     }
 
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, ReadError> {
-        self.0.get_record(Family::State, &keys::entry_key(namespace, key))
+        let stored: Option<ConfigEntry> = self.0.get_record(Family::State, &keys::entry_key(namespace, key))?;
+        match self.0.held_values() {
+            Some(held) => self.held_entry(&held, namespace, key, stored),
+            None => Ok(stored),
+        }
     }
 
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, ReadError> {
+        if self.0.held_values().is_some() {
+            return Ok(self.get_live_version(namespace, key)?.map(|version| version.head()));
+        }
         match self
             .0
             .get_record(Family::State, &keys::live_value_key(namespace, key))?
@@ -275,7 +320,15 @@ impl<R: RowSource> StateView for View<R> {
     }
 
     fn list_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, ReadError> {
-        self.live_keys(namespace, "", limit)
+        let mut keys = self.live_keys(namespace, "", limit)?;
+        if let Some(held) = self.0.held_values() {
+            keys.extend(held.keys(namespace).cloned());
+            keys.retain(|key| held.version(namespace, key) != Some(0));
+            keys.sort_unstable();
+            keys.dedup();
+            keys.truncate(limit);
+        }
+        Ok(keys)
     }
 
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, ReadError> {

@@ -368,6 +368,7 @@ fn check_other_rows(golden: &mut Golden) {
 fn check_pull_requests(golden: &mut Golden) {
     golden.check("forge", &pull_requests::cluster_record());
     golden.check("review-rules", &pull_requests::namespace());
+    golden.check("rollout", &confman_store_samples::namespace_with_rollout());
     golden.check("verified", &pull_requests::request());
     golden.check("pull-request", &pull_requests::audit_event());
 }

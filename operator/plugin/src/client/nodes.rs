@@ -244,7 +244,9 @@ fn build_client(options: &Options, endpoints: Vec<String>) -> Result<Client, Fai
         let server = url.parse().ok().filter(|_| url.starts_with("https:"))?;
         Some(proxy::parse(proxies.for_server(&server)?).ok()?.to_string())
     });
-    client.map_err(|error| FailureKind::Usage.with_message(format!("cannot query the nodes: {}", with_causes(&error))))
+    client
+        .map(Client::with_live_values)
+        .map_err(|error| FailureKind::Usage.with_message(format!("cannot query the nodes: {}", with_causes(&error))))
 }
 
 /// Parses a value from the JSON text and type in a node's response.

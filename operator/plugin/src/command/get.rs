@@ -15,9 +15,9 @@ use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
-use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::table::{Cell, DIM, Table};
-use crate::output::{write, write_raw};
+use crate::output::{print_notice, write, write_raw};
 use crate::text::{excerpt, sanitize};
 use crate::{backend, candidates};
 
@@ -46,7 +46,9 @@ async fn print_location(options: &Options, nodes: &NodeConnection, location: &Co
         // The path is a namespace without a `ConfigNamespace` here, so the response was a page of its effective view.
         return print_namespace(options, nodes, &namespace).await;
     }
-    let Some(value) = value.map_err(|error| nodes.to_failure(&what, &error))? else {
+    let value = value.map_err(|error| nodes.to_failure(&what, &error))?;
+    print_held_changes(nodes, &location.namespace).await;
+    let Some(value) = value else {
         return Err(FailureKind::NotFound.with_message(format!(
             "{} has no value, or you may not read it.\n`{KUBECTL_CONFMAN} tree {}` shows what there is",
             location.path(),
@@ -63,12 +65,26 @@ async fn print_location(options: &Options, nodes: &NodeConnection, location: &Co
 async fn print_namespace(options: &Options, nodes: &NodeConnection, namespace: &NamespacePath) -> Result<(), Failure> {
     let values = collect_pages(async |paging| nodes.client.list_effective_values(namespace, &paging).await).await;
     let values = values.map_err(|error| nodes.to_failure(&format!("read {namespace}"), &error))?;
+    print_held_changes(nodes, namespace).await;
     options
         .output
         .print(&json!({"items": values}), || match values.as_slice() {
             [] => format!("{namespace} has no values.\n"),
             values => format_table(values),
         })
+}
+
+/// Says so if a rollout keeps published changes from applications, which then have other values than people see.
+async fn print_held_changes(nodes: &NodeConnection, namespace: &NamespacePath) {
+    let changes = match nodes.client.held_changes(namespace).await {
+        0 => return,
+        1 => "1 published change".to_owned(),
+        count => format!("{count} published changes"),
+    };
+    print_notice(&format!(
+        "note: a rollout holds back {changes} from some or all applications: see `{KUBECTL_CONFMAN} rollout status {}`",
+        shell_quote(namespace.as_str())
+    ));
 }
 
 fn write_value(value: &EffectiveValueView) -> Result<(), Failure> {

@@ -7,8 +7,8 @@
 //! ```text
 //! setup                 approvals                   switch
 //! RoleBindings          1. the delegation           1. the Deployment uses the projected ConfigMap
-//! delegation       ──▶  2. the roles, rarely   ──▶  2. the ConfigSet gets automatic undo
-//! ConfigNamespace       3. the values, which        3. the projection gets its rollout
+//! delegation       ──▶  2. the roles, rarely   ──▶  2. the ConfigSet is left to the team
+//! ConfigNamespace       3. the values, which        3. the rollout and automatic undo begin
 //! ConfigSet                are then projected
 //! ```
 //!
@@ -29,6 +29,7 @@ mod progress;
 mod sources;
 #[cfg(test)]
 mod tests;
+mod undo;
 mod write;
 
 pub(crate) use self::input::{Onboard, projection_name};

@@ -16,12 +16,13 @@ use crate::request::outcome::{self, WaitStep, was_already_live};
 pub(crate) async fn require_rollout_or_watch(connection: &Connection, request: &PublishRequest) -> Result<(), Failure> {
     let name = &request.spec.namespace_ref.name;
     let spec = connection.get_config_namespace(name).await?.spec;
-    if spec.watch.is_some() || spec.projections.iter().any(|projection| projection.rollout.is_some()) {
+    let has_projection_rollout = spec.projections.iter().any(|projection| projection.rollout.is_some());
+    if spec.rollout.is_some() || spec.watch.is_some() || has_projection_rollout {
         return Ok(());
     }
     Err(FailureKind::Usage.with_message(format!(
-        "--wait=delivered: ConfigNamespace {name} has no spec.projections[].rollout or spec.watch, so no workload reports a delivery; nothing \
-         was submitted.\nUse --wait to wait until it is published"
+        "--wait=delivered: ConfigNamespace {name} has no spec.projections[].rollout, spec.rollout or spec.watch, so \
+         no workload reports a delivery; nothing was submitted.\nUse --wait to wait until it is published"
     )))
 }
 

@@ -31,6 +31,16 @@ pub(in crate::controllers) async fn fetch_files(
     projection: &Spec,
     client: &OperatorClient,
 ) -> Result<Result<Projection, Cause>, Error> {
+    fetch_files_without(object, projection, &[], client).await
+}
+
+/// Like `fetch_files`, leaving out the changes at the log `indexes`.
+pub(in crate::controllers) async fn fetch_files_without(
+    object: &ConfigNamespace,
+    projection: &Spec,
+    indexes: &[u64],
+    client: &OperatorClient,
+) -> Result<Result<Projection, Cause>, Error> {
     let Ok(namespace) = translate::namespace_path(&object.spec) else {
         return Err(Error::Incomplete("valid path"));
     };
@@ -39,7 +49,7 @@ pub(in crate::controllers) async fn fetch_files(
         format: translate::projection::projection_format(projection),
         effective: projection.effective.unwrap_or(false),
     };
-    match client.get_projection(&query).await {
+    match client.get_projection_without(&query, indexes).await {
         Ok(mut files) => {
             if let Some(name) = &projection.file_name
                 && query.format != ProjectionFormat::Keys

@@ -1,13 +1,16 @@
 //! Summarises the progress of a namespace's rollouts and watch, for one change or for the newest content.
 
+use std::collections::BTreeSet;
+
 use confman_crds::{
-    ConfigNamespaceStatus, DELIVERED, Delivery, DeliveryState as State, RolloutStatus, StageStatus, WatchProgress,
-    WorkloadStatus,
+    ConfigNamespaceStatus, DELIVERED, Delivery, DeliveryState as State, PendingChange, ReaderProgress, RolloutStatus,
+    StageStatus, WatchProgress, WorkloadStatus,
 };
 
 use crate::reason::Reason;
 use crate::rollout_phase::{
-    describe_workload, is_baking, last_good_revision, rollout_blockers, rollout_failures, watch_blockers,
+    describe_workload, held_failures, is_baking, last_good_revision, rollout_blockers, rollout_failures,
+    watch_blockers, watch_name,
 };
 use crate::runtime::conditions::{ConditionSpec, DeliveryReason};
 
@@ -15,6 +18,8 @@ const NO_PROJECTED_CHANGE_MESSAGE: &str = "no projected value changed, so nothin
 const ONLY_SECRETS_MESSAGE: &str = "its keys are secrets, which no ConfigMap holds, so no pod was given them";
 const SOME_SECRETS_MESSAGE: &str = "some of its keys are secrets, which no ConfigMap holds";
 const REPLACED_MESSAGE: &str = "a later publish replaced it before its rollout had finished";
+const DEFERRED_MESSAGE: &str = "waiting for an ancestor's rollout, or for a change that goes first";
+const HELD_MESSAGE: &str = "It is held back from pods";
 const RESTORED_MESSAGE: &str = "it has returned to the last good values";
 
 /// The delivery state of a change: the `Delivered` condition's reason and message, and the state of each workload.
@@ -88,7 +93,10 @@ fn build_report(status: &ConfigNamespaceStatus, change: Option<PublishedChange>)
         builder.add_rollout(rollout, change);
     }
     if let Some(watch) = &status.watch_progress {
-        builder.add_watch(watch, change);
+        match &watch.rollout {
+            Some(rollout) => builder.add_readers(watch, rollout, change),
+            None => builder.add_watch(watch, change),
+        }
     }
     let reason = builder.entries.iter().map(|(reason, _)| *reason).max()?;
     let is_reported = |found: DeliveryReason| {
@@ -128,7 +136,19 @@ impl ReportBuilder {
 
     fn add_rollout(&mut self, rollout: &RolloutStatus, change: Option<PublishedChange>) {
         let lists_change = |indexes: &[i64]| change.is_some_and(|change| indexes.contains(&change.revision));
-        let is_finished = change.is_some_and(|change| change.revision <= last_good_revision(rollout));
+        let is_about = |revision| change.is_none_or(|change| change.revision == revision);
+        let held: Vec<_> = held_failures(rollout).filter(|it| is_about(it.revision)).collect();
+        let messages = held.iter().map(|it| format!("{}. {HELD_MESSAGE}", it.message));
+        self.add(DeliveryReason::RolloutFailed, "", messages.collect::<BTreeSet<_>>());
+        if change.is_some() && !held.is_empty() {
+            return;
+        }
+        if lists_change(&rollout.deferred) {
+            return self.add_message(DeliveryReason::Queued, DEFERRED_MESSAGE);
+        }
+        let is_retrying = rollout.failed.iter().any(|it| it.retrying && is_about(it.revision));
+        let is_finished = change.is_some_and(|change| change.revision <= last_good_revision(rollout)) && !is_retrying;
+        let is_finished = is_finished || lists_change(&rollout.delivered_early);
         if lists_change(&rollout.withheld) {
             return self.add_message(DeliveryReason::NotProjected, ONLY_SECRETS_MESSAGE);
         }
@@ -163,7 +183,7 @@ impl ReportBuilder {
             let untested = rollout.stages.iter().filter(|stage| stage.untested);
             let untested = untested.map(|stage| format!("stage {} ran no pod", stage.name));
             self.add(DeliveryReason::Untested, "", untested);
-            self.add_crash_loops(rollout.stages.iter().flat_map(|stage| &stage.workloads));
+            self.add_crash_loops(rollout.stages.iter().flat_map(|stage| &stage.workloads), false);
         }
         let monitoring_reason = if is_baking(rollout) {
             DeliveryReason::Baking
@@ -195,7 +215,7 @@ impl ReportBuilder {
             self.add(DeliveryReason::RolloutBlocked, "", watch_blockers(watch));
         }
         if change.is_none() || revision == watch.delivered_revision {
-            self.add_crash_loops(&watch.workloads);
+            self.add_crash_loops(&watch.workloads, watch.undone);
         }
         if !watch.workloads.is_empty() && watch.workloads.iter().all(|workload| workload.desired == 0) {
             self.add_message(DeliveryReason::Untested, "no watched workload has a pod");
@@ -210,12 +230,61 @@ impl ReportBuilder {
         }
     }
 
-    fn add_crash_loops<'a>(&mut self, workloads: impl IntoIterator<Item = &'a WorkloadStatus>) {
+    fn add_readers(&mut self, watch: &WatchProgress, rollout: &ReaderProgress, change: Option<PublishedChange>) {
+        let is_about = |it: &&PendingChange| {
+            change.is_none_or(|change| (it.first_revision..=it.revision).contains(&change.revision))
+        };
+        let pending: Vec<_> = rollout.changes.iter().filter(is_about).collect();
+        let predates = |it: PublishedChange| it.revision <= watch.first_revision && it.origin == ValueOrigin::Own;
+        if pending.is_empty() && change.is_some_and(predates) {
+            return;
+        }
+        if pending.is_empty() && change.is_some_and(|change| watch.replaced.contains(&change.revision)) {
+            let message = "it has failed; since then it was replaced, or two publishers have overridden the hold";
+            return self.add_message(DeliveryReason::Replaced, message);
+        }
+        let is_unseen = change.is_some_and(|change| change.revision > watch.revision);
+        let is_running = pending.iter().any(|it| it.running);
+        let workloads = watch
+            .workloads
+            .iter()
+            .map(|workload| match (is_running, pending.is_empty() && !is_unseen) {
+                (true, _) => workload.clone(),
+                (false, true) => as_delivered(workload),
+                (false, false) => as_waiting(workload),
+            });
+        let stage = rollout.stage.as_deref().filter(|_| is_running).unwrap_or("rollout");
+        self.workloads.extend(workloads.map(|it| to_delivery(stage, it)));
+        for change in &pending {
+            self.entries.push(describe_pending(watch, rollout, change));
+        }
+        if change.is_none() || pending.iter().any(|it| !it.failed) {
+            self.add(DeliveryReason::RolloutBlocked, "", watch_blockers(watch));
+        }
+        if is_unseen {
+            self.add_message(DeliveryReason::Queued, "waiting for the operator to start its rollout");
+        } else if pending.is_empty() && !watch.workloads.is_empty() && watch.workloads.iter().all(|it| it.desired == 0)
+        {
+            self.add_message(DeliveryReason::Untested, "no workload of the rollout has a pod");
+        } else if pending.is_empty() {
+            self.add_message(DeliveryReason::Delivered, "every reader is served the published values");
+        }
+        if change.is_none() {
+            self.add_crash_loops(&watch.workloads, rollout.failed_at.is_some());
+        }
+    }
+
+    /// `follows_return` tells that the pods have returned to earlier values, and may only need time to recover.
+    fn add_crash_loops<'a>(&mut self, workloads: impl IntoIterator<Item = &'a WorkloadStatus>, follows_return: bool) {
         let crashes = workloads.into_iter().filter_map(|it| {
             let crash = it.crash_loop.as_ref()?;
             Some(format!("{:?} {}: {crash}", it.kind, it.name))
         });
-        let prefix = "no change is being rolled out, so nothing is undone: ";
+        let prefix = if follows_return {
+            "the earlier values are back, and pods have not recovered yet: "
+        } else {
+            "no change is being rolled out, so nothing is undone: "
+        };
         self.add(DeliveryReason::CrashLooping, prefix, crashes);
     }
 
@@ -240,17 +309,61 @@ impl ReportBuilder {
                 "waiting for an earlier stage, or for the bake of an earlier change",
             );
         }
-        self.workloads
-            .extend(workloads.into_iter().map(|(stage, workload)| Delivery {
-                stage: stage.to_owned(),
-                kind: workload.kind,
-                name: workload.name,
-                state: workload.state,
-                updated: workload.updated,
-                desired: workload.desired,
-                message: workload.message,
-            }));
+        let deliveries = workloads
+            .into_iter()
+            .map(|(stage, workload)| to_delivery(stage, workload));
+        self.workloads.extend(deliveries);
     }
+}
+
+fn to_delivery(stage: &str, workload: WorkloadStatus) -> Delivery {
+    Delivery {
+        stage: stage.to_owned(),
+        kind: workload.kind,
+        name: workload.name,
+        state: workload.state,
+        updated: workload.updated,
+        desired: workload.desired,
+        message: workload.message,
+    }
+}
+
+/// Returns the state of a change that a rollout to HTTP readers has not finished with.
+fn describe_pending(
+    watch: &WatchProgress,
+    rollout: &ReaderProgress,
+    change: &PendingChange,
+) -> (DeliveryReason, String) {
+    let source = &change.source;
+    let own_failure = watch
+        .failure
+        .as_ref()
+        .filter(|_| watch.failed.contains(&change.revision));
+    if change.failed || own_failure.is_some() {
+        let cause = own_failure.or(change.message.as_ref()).map_or("", String::as_str);
+        return (DeliveryReason::RolloutFailed, format!("{source} is held back: {cause}"));
+    }
+    if !change.running {
+        let earlier = format!("it waits for the {} of an earlier change", watch_name(watch));
+        let why = change
+            .message
+            .as_ref()
+            .or((rollout.attempt > 0).then_some(&earlier))
+            .or(rollout.message.as_ref());
+        let why = why.map_or("its rollout is about to begin", String::as_str);
+        return (DeliveryReason::Queued, format!("{source}: {why}"));
+    }
+    let reason = match (&rollout.stage, &watch.healthy_since) {
+        (None, _) => DeliveryReason::Baking,
+        (Some(_), Some(_)) => DeliveryReason::Soaking,
+        (Some(_), None) => DeliveryReason::RollingOut,
+    };
+    let pods = watch.workloads.iter().map(describe_workload);
+    let parts: Vec<_> = rollout.message.iter().cloned().chain(pods).collect();
+    (
+        reason,
+        format!("{source} is in {}: {}", watch_name(watch), parts.join("; ")),
+    )
 }
 
 fn with_state(workload: &WorkloadStatus, state: State, updated: i32, message: Option<String>) -> WorkloadStatus {

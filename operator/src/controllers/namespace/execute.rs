@@ -73,6 +73,8 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     let has_approvers = workflow_has(|it| !it.approvers.is_empty());
     let has_pull_requests = workflow_has(|it| it.pull_requests.is_some());
     let newest_first = [
+        (4, "spec.rollout", spec.rollout.is_some()),
+        (4, "spec.workflow.autoUndo", workflow_has(|it| it.auto_undo.is_some())),
         (3, "spec.workflow.approvers", has_approvers),
         (3, "spec.workflow.pullRequests", has_pull_requests),
         (3, "spec.watch", spec.watch.is_some()),

@@ -120,6 +120,7 @@ fn apply_sync_result(
     if synced.is_spec_in_effect {
         status.projections.clone_from(&object.spec.projections);
         status.watch.clone_from(&object.spec.watch);
+        status.rollout.clone_from(&object.spec.rollout);
     }
 }
 

@@ -161,7 +161,7 @@ fn has_accepted_safeguards(observed: &Observed) -> bool {
     let accepted = accepted
         .map(|declared| declared.settings.safeguards())
         .unwrap_or_default();
-    let Ok(desired) = translate::rollout::convert_safeguards(&spec.projections, spec.watch.as_ref()) else {
+    let Ok(desired) = translate::reader_rollout::safeguards(spec) else {
         return false;
     };
     // Stages from before cluster version 3 are not recorded by the nodes. They count as accepted if they are already in

@@ -2,7 +2,7 @@
 
 use confman_crds::{RolloutStatus, StageStatus, WatchProgress};
 
-use crate::rollout_phase::{RolloutPhase, phase, rollout_blockers, watch_blockers};
+use crate::rollout_phase::{RolloutPhase, phase, rollout_blockers, watch_blockers, watch_name};
 use crate::runtime::context::EventSpec;
 
 fn new_event(reason: &str, action: String, note: String) -> EventSpec {
@@ -54,12 +54,26 @@ pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Ev
     events
 }
 
-pub(super) fn watch_event(old: &WatchProgress, new: &WatchProgress) -> Option<EventSpec> {
-    let action = format!("Watch revision {}", new.revision);
-    if let (Some(failure), None) = (&new.failure, &old.failure) {
-        return Some(new_event("RolloutFailed", action, failure.clone()));
+pub(super) fn watch_events(old: &WatchProgress, new: &WatchProgress) -> Vec<EventSpec> {
+    let event = |reason, note| new_event(reason, format!("Watch revision {}", new.revision), note);
+    let mut events = Vec::new();
+    let [before, after] = [old, new].map(|it| it.rollout.as_ref().map(|it| (it.attempt, &it.stage, it.failed_attempt)));
+    if let Some(rollout) = new.rollout.as_ref().filter(|it| it.attempt > 0)
+        && before.is_none_or(|(attempt, stage, _)| (attempt, stage) != (rollout.attempt, &rollout.stage))
+    {
+        let running = rollout.changes.iter().filter(|it| it.running);
+        let sources: Vec<_> = running.map(|it| it.source.as_str()).collect();
+        events.push(event(
+            "StageStarted",
+            format!("{} of {}", watch_name(new), sources.join(", ")),
+        ));
     }
+    let is_new_failure = old.failure.is_none() || before.map(|it| it.2) != after.map(|it| it.2);
     let blockers = watch_blockers(new);
-    (!blockers.is_empty() && watch_blockers(old).is_empty())
-        .then(|| new_event("RolloutBlocked", action, blockers.join("; ")))
+    if let Some(failure) = new.failure.as_ref().filter(|_| is_new_failure) {
+        events.push(event("RolloutFailed", failure.clone()));
+    } else if !blockers.is_empty() && watch_blockers(old).is_empty() {
+        events.push(event("RolloutBlocked", blockers.join("; ")));
+    }
+    events
 }

@@ -5,7 +5,11 @@ use std::collections::BTreeSet;
 use confman_api::digest::Digest;
 use confman_api::ids::RequestId;
 use confman_api::projection::FailedRollout;
-use confman_crds::{ROLLOUT_RESTART_ANNOTATION, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef};
+use confman_api::rollout::{MoveRollout, RolloutStep};
+use confman_crds::{
+    ROLLOUT_RESTART_ANNOTATION, ROLLOUT_RETRY_ANNOTATION, ReaderProgress, RolloutStatus, WatchProgress, WorkloadKind,
+    WorkloadRef,
+};
 use confman_translate::rollout::resolve_stages;
 use confman_translate::text::truncate;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
@@ -53,7 +57,9 @@ pub(super) async fn execute_rollout(
         match step {
             // After a denied `ConfigMap` write, skip further writes and restarts: pods would restart with the wrong
             // content. Undos still proceed.
-            Step::Write(_) | Step::Restart { .. } | Step::DeletePod { .. } if is_denied => {}
+            Step::Write(_) | Step::Restart { .. } | Step::DeletePod { .. } if is_denied => continue,
+            // A projection's rollout moves no readers.
+            Step::Move(_) => {}
             Step::Write(write) => {
                 if let Err(error) = config_map::write(owner.object, write, context).await {
                     record_blocked(&mut status, config_map::classify_denial(error, owner.object, context)?);
@@ -112,27 +118,63 @@ pub(super) async fn delete_unused(
     config_map::delete_unused(owner.object, is_unused, owner.context).await
 }
 
-/// Stores `next` and performs the `steps` of a watch, which are only undos.
+/// Stores `next` and performs the `steps` of a watch or a rollout to HTTP readers. Returns whether the rollout has
+/// moved.
 pub(super) async fn execute_watch(
     owner: &RolloutOwner<'_>,
     old: &WatchProgress,
     mut next: WatchProgress,
     steps: Vec<Step>,
     progress: &mut RolloutProgress,
-) -> Result<(), Error> {
+) -> Result<bool, Error> {
     progress.store_watch(&next, owner).await?;
-    if let Some(event) = events::watch_event(old, &next) {
+    for event in events::watch_events(old, &next) {
         owner.context.publish_event(owner.object, event).await;
     }
+    let mut has_moved = false;
     for step in steps {
         if let Step::Undo { id, digest, cause } = step {
             let rejection = undo_request(owner, &id, digest, &cause).await?;
             let rejection = rejection.as_deref();
             blame::record_undo(&mut next.pending_undos, &mut next.failure, id.as_str(), rejection);
-            progress.store_watch(&next, owner).await?;
+        } else if let (Step::Move(step), Some(own), false) = (step, &mut next.rollout, has_moved) {
+            // After one move, the others were planned for an earlier state.
+            has_moved = move_rollout(owner, step, own).await?;
+        }
+        progress.store_watch(&next, owner).await?;
+    }
+    Ok(has_moved)
+}
+
+/// Asks the nodes to take `step`, and records the result in `own`. Returns whether to plan again at once.
+async fn move_rollout(owner: &RolloutOwner<'_>, step: RolloutStep, own: &mut ReaderProgress) -> Result<bool, Error> {
+    let command = MoveRollout {
+        namespace: owner.path.clone(),
+        revision: own.revision.unsigned_abs(),
+        step,
+        batch: None,
+    };
+    let response = owner.node_client.move_rollout(&command).await;
+    match (classify_response(response, "move a rollout")?, command.step) {
+        (CommandResult::Accepted(_), RolloutStep::Report { .. }) => Ok(false),
+        (CommandResult::Accepted(_), RolloutStep::Retry) => {
+            own.retry_annotation = owner.object.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned();
+            Ok(true)
+        }
+        (CommandResult::Accepted(_), _) => Ok(true),
+        (CommandResult::Refused(_, why), step) => {
+            let current = owner.node_client.get_rollout(&owner.path).await;
+            let current = current.map_err(Error::node("read a rollout"))?;
+            let is_starting = step == RolloutStep::Start;
+            let is_outdated =
+                current.is_none_or(|it| it.view.revision != command.revision || (is_starting && !it.can_start));
+            if !is_outdated {
+                tracing::warn!(namespace = %owner.path, why, "the nodes refuse a step of a rollout");
+                own.refusal = Some(why);
+            }
+            Ok(is_outdated)
         }
     }
-    Ok(())
 }
 
 /// Returns a message if the API server denied restarting `target`. A denial is not returned as an error, so that other

@@ -4,10 +4,12 @@
 //! reads them and plans again, until nothing is missing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use confman_api::digest::Digest;
 use confman_api::ids::{Period, RequestId};
+use confman_api::rollout::RolloutStep;
 use confman_crds::WorkloadRef;
 use jiff::{SignedDuration, Timestamp};
 
@@ -71,6 +73,8 @@ impl Workload {
 pub(super) struct Pod {
     pub(super) name: String,
     pub(super) uid: String,
+    /// The addresses that only this pod has; none on the host's network.
+    pub(super) addresses: Vec<IpAddr>,
     /// The restart annotation, which identifies the content that the pod was created for.
     pub(super) restart_annotation: Option<String>,
     pub(super) state: PodState,
@@ -159,6 +163,8 @@ pub(super) enum Step {
         name: String,
         uid: String,
     },
+    /// Ask the nodes to move the rollout to HTTP readers.
+    Move(RolloutStep),
     /// Ask the nodes to undo the request `id`, whose change has `digest`.
     Undo {
         id: RequestId,

@@ -114,6 +114,7 @@ pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
         desired: 0,
         message: None,
         was_healthy: false,
+        was_updating: false,
         was_down: false,
         interruptions: 0,
         interrupted_at: None,
@@ -153,7 +154,9 @@ pub(super) fn is_down(workload: &Workload) -> bool {
 
 /// Returns an explanation other than the change for a failure of `workload`, if there is one.
 pub(super) fn find_other_cause(status: &WorkloadStatus, workload: &Workload) -> Option<&'static str> {
-    if !status.was_healthy {
+    if !status.was_healthy && status.was_updating {
+        Some("the workload was still replacing its pods, as for a new image")
+    } else if !status.was_healthy {
         Some("the workload was unhealthy before")
     } else if status.template.as_ref() != Some(&workload.template_digest) {
         Some("its pod template was changed during the rollout")
@@ -179,7 +182,7 @@ pub(super) fn set_idle_status(status: &mut WorkloadStatus, workload: Result<&Wor
         Err(why) => (State::Waiting, 0, Some(why.clone())),
     };
     (status.updated, status.was_healthy, status.was_down) = (status.desired, false, false);
-    (status.template, status.denial) = (None, None);
+    (status.template, status.denial, status.was_updating) = (None, None, false);
 }
 
 /// Updates `status` from the pods of `workload`, and returns the signal for the soak timer. If `workload` is an error,

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use confman_api::client::OperatorClient;
+use confman_api::client::{ClientError, OperatorClient};
+use confman_api::cluster_version::STAGED_READS_VERSION;
 use confman_api::ids::{NamespacePath, Period};
-use confman_api::projection::Projection as Files;
+use confman_api::projection::{Projection as Files, Publication};
+use confman_api::rollout::RolloutView;
 use confman_crds::{ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WorkloadKind, WorkloadRef};
 use confman_translate::rollout::Stage;
 use futures::future::join_all;
@@ -15,18 +17,22 @@ use kube::api::ListParams;
 
 use super::contents::required_snapshots;
 use super::facts::{Actions, Facts, MissingFacts, PodState, Workload};
+use super::failed::LeftOut;
 use super::observed::Observed;
-use super::{diagnostics, pod, workload};
+use super::readers::{Canary, is_running};
+use super::{diagnostics, failed, pod, workload};
 use crate::controllers::config_map::plan::{content_digest, to_projection};
 use crate::controllers::config_map::{self, snapshot_name, source};
+use crate::controllers::delivery;
 use crate::error::{Error, is_forbidden};
+use crate::names::cluster_version;
 use crate::reason::Cause;
-use crate::rollout_phase::last_good_revision;
+use crate::rollout_phase::saturating_i64;
 use crate::runtime::context::{Context, ROLLOUT_ROLE, role_binding_command};
 
 /// The `ConfigNamespace` whose rollouts and watch are being reconciled, with the clients that the I/O steps need.
 pub(super) struct RolloutOwner<'a> {
-    /// The object. Its spec's `projections`, `watch` and `deletionPolicy` are replaced with the accepted ones from its
+    /// The object. Its spec's `projections`, `watch`, `rollout` and `deletionPolicy` are replaced with the accepted ones from its
     /// status.
     pub(super) object: &'a ConfigNamespace,
     pub(super) path: NamespacePath,
@@ -47,10 +53,19 @@ impl<'a> RolloutOwner<'a> {
         projection: &'a Projection,
         stages: &'a [Stage],
         bake: Period,
-        stored_status: Option<RolloutStatus>,
+        mut stored_status: Option<RolloutStatus>,
     ) -> Result<Result<Observed<'a>, Cause>, Error> {
         let name = &projection.config_map_name;
-        let fetched = source::fetch_files(self.object, projection, self.node_client).await?;
+        let can_leave_out = cluster_version(self.cluster) >= STAGED_READS_VERSION;
+        let mut left_out = LeftOut::default();
+        if let Some(stored) = stored_status.as_ref().filter(|_| can_leave_out) {
+            match self.list_publications(projection, stored).await {
+                Ok(found) => left_out = LeftOut::choose(self.object, stored, &found),
+                Err(error) => return source::classify_error(name, error).map(Err),
+            }
+        }
+        let fetched =
+            source::fetch_files_without(self.object, projection, &left_out.indexes(), self.node_client).await?;
         let (live_content, render_failure) = match (fetched, &stored_status) {
             (Ok(live_content), _) => (live_content, None),
             // Keep monitoring the previous change even though the newest cannot be rendered.
@@ -63,19 +78,18 @@ impl<'a> RolloutOwner<'a> {
             }
             (Err(failure), None) => return Ok(Err(failure)),
         };
-        let mut publications = Vec::new();
-        if let Some(after) = stored_status
-            .as_ref()
-            .map(|stored_status| last_good_revision(stored_status).unsigned_abs())
-        {
-            let effective = projection.effective.unwrap_or(false);
-            let listed = self
-                .node_client
-                .list_publications(&self.path, effective, after, u64::MAX);
-            match listed.await {
-                Ok(found) => publications = found,
+        let (mut held, mut publications) = (Vec::new(), Vec::new());
+        if let Some(stored) = &mut stored_status {
+            let all = match self.list_publications(projection, stored).await {
+                Ok(found) => found,
                 Err(error) => return source::classify_error(name, error).map(Err),
+            };
+            if can_leave_out && LeftOut::choose(self.object, stored, &all) != left_out {
+                return Err(Error::Incomplete(
+                    "content without the held changes, since a publish came between",
+                ));
             }
+            (held, publications) = left_out.split(stored, all);
         }
         let mut config_maps = BTreeMap::new();
         for stage in stages {
@@ -101,8 +115,60 @@ impl<'a> RolloutOwner<'a> {
             render_failure,
             stored_status,
             publications,
+            held,
             config_maps,
         }))
+    }
+
+    async fn list_publications(
+        &self,
+        projection: &Projection,
+        status: &RolloutStatus,
+    ) -> Result<Vec<Publication>, ClientError> {
+        let (effective, after) = (
+            projection.effective.unwrap_or(false),
+            failed::publications_start(status),
+        );
+        let listed = self
+            .node_client
+            .list_all_publications(&self.path, effective, after.unsigned_abs(), u64::MAX);
+        listed.await
+    }
+
+    /// Reads how far the descendants that the running stages select have got with the running changes.
+    pub(super) async fn observe_canaries(&self, rollout: &RolloutView) -> Result<Vec<Canary>, Error> {
+        let Some(attempt) = rollout.attempt.as_ref().filter(|it| !it.namespaces.is_empty()) else {
+            return Ok(Vec::new());
+        };
+        let running = rollout.changes.iter().filter(|it| is_running(it));
+        let (first, last) = (
+            running.clone().map(|it| it.first_index.unwrap_or(it.index)).min(),
+            running.clone().map(|it| it.index).max(),
+        );
+        let descendants = delivery::monitored_descendants(self.object, self.context.stores());
+        let mut canaries = Vec::new();
+        for selected in &attempt.namespaces {
+            let is_selected = |path: &NamespacePath| path == selected || path.is_below(selected);
+            let found: Vec<_> = descendants.iter().filter(|it| is_selected(&it.path)).collect();
+            canaries.extend(found.is_empty().then(|| Canary::Unmonitored(selected.clone())));
+            for descendant in found {
+                let after = first.unwrap_or(1).saturating_sub(1);
+                let listed = self
+                    .node_client
+                    .list_publications(&descendant.path, true, after, last.unwrap_or(0));
+                let listed = listed.await.map_err(Error::node("list what a descendant inherits"))?;
+                // A descendant that overrides the keys has nothing to test.
+                let covers = |index| {
+                    running
+                        .clone()
+                        .any(|it| (it.first_index.unwrap_or(it.index)..=it.index).contains(&index))
+                };
+                let inherited = listed.iter().filter(|it| covers(it.index));
+                let reports = inherited.filter_map(|it| descendant.report(saturating_i64(it.index)));
+                canaries.extend(reports.map(Canary::Reported));
+            }
+        }
+        Ok(canaries)
     }
 
     /// Reads the workloads `names`, then runs `plan` repeatedly, reading the facts that it lacks, until it lacks none.

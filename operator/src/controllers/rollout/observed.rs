@@ -25,6 +25,8 @@ pub(super) struct Observed<'a> {
     pub(super) stored_status: Option<RolloutStatus>,
     /// The publications after the last good content. They are read after `live_content`, so some may be newer than it.
     pub(super) publications: Vec<Publication>,
+    /// The failed changes that `live_content` and `publications` leave out.
+    pub(super) held: Vec<Publication>,
     /// The stages' `ConfigMap`s and the snapshots, by name.
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
 }

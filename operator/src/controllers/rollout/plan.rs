@@ -8,13 +8,13 @@ use confman_api::ids::Period;
 use confman_api::projection::Projection as Files;
 use confman_crds::{DeliveryState, GoodContent, ProjectionProblem, RolloutStatus, StageStatus, WorkloadRef};
 
-use super::contents;
 use super::facts::{Actions, Facts};
 use super::health::HealthSignal;
 use super::history::History;
 use super::observed::Observed;
 use super::stage::{self, StageTarget};
 use super::target::{self, last_good_content};
+use super::{contents, failed};
 use crate::controllers::config_map::DENIAL_REASONS;
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase};
@@ -29,6 +29,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     let mut status = target::starting_status(observed, &contents);
     let mut actions = Actions::default();
     let signal = plan_stages(observed, facts, &mut status, &mut actions);
+    failed::record_failed(&mut status);
     if revert_failed_stages(observed, facts, &contents, &mut status)
         || try_finish_rollout(observed, facts, signal, &mut status, &mut actions)
     {
@@ -37,6 +38,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
         // Reconcile again at once, since a queued publish may be able to start now.
         actions.requeue_within(Duration::ZERO);
     }
+    failed::forget_resolved(observed, &mut status);
     let (writes, mut failures) = contents::plan_writes(observed, &status, &contents);
     failures.splice(..0, observed.render_failure.clone());
     // A denied write is retried, and the denial stays in the status until it succeeds.

@@ -1,6 +1,8 @@
 //! Converts a Kubernetes pod to the planners' `Pod`, classifying it by whether it has run with its configuration, and
 //! with what result.
 
+use std::net::IpAddr;
+
 use confman_crds::{ROLLOUT_RESTART_ANNOTATION, WorkloadKind, WorkloadRef};
 use confman_translate::text::truncate;
 use jiff::{SignedDuration, Timestamp};
@@ -17,6 +19,10 @@ const BACKOFF_RESET_UPTIME: SignedDuration = SignedDuration::from_mins(10);
 const MIN_RECOVERY_UPTIME: SignedDuration = SignedDuration::from_mins(1);
 /// Exit reasons for which the container is not at fault, such as a reboot of its node.
 const NODE_FAULT_REASONS: [&str; 2] = ["Unknown", "ContainerStatusUnknown"];
+/// The exit codes of a container that obeys `SIGTERM`.
+const GRACEFUL_EXIT_CODES: [i32; 2] = [0, 143];
+/// How long a pod may take to become ready after an in-place resize has restarted one of its containers.
+const RESIZE_RECOVERY_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 /// Limit on a message from the kubelet, the scheduler or a controller that is quoted in the status.
 const MAX_DETAIL_BYTES: usize = 400;
 
@@ -32,7 +38,8 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
         WorkloadKind::DaemonSet => ("DaemonSet", workload.name.clone()),
     };
     let mut owners = pod.owner_references().iter();
-    let status = with_sidecars_as_containers(pod);
+    let mut status = with_sidecars_as_containers(pod);
+    let resized_at = remove_resize_exits(pod, &mut status);
     let deleted = deleted_at(pod);
     let is_storage_limit_eviction =
         |message: &&str| status.reason.as_deref() == Some("Evicted") && message.contains(" limit");
@@ -50,15 +57,20 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
     let starts = containers(&status).filter_map(running_since);
     let change_times = starts
         .chain(ready_changed_at)
+        .filter(|at| !(is_true(ready) && follows_resize(*at, resized_at)))
         .chain(exit.and_then(|(_, exit)| run_finished_at(exit)));
     let (state, message) = match deleted {
         _ if eviction.is_some() => (PodState::Evicted, with_detail("it was evicted", eviction)),
         Some(_) => (PodState::Terminating, terminating_message(pod)),
-        None => classify_pod(&status, ready_changed_at, now),
+        None => {
+            let classified = classify_pod(&status, ready_changed_at, now);
+            excuse_disruption(classified, &status, follows_resize(now, resized_at))
+        }
     };
     Some(Pod {
         name: pod.name_any(),
         uid: pod.uid().unwrap_or_default(),
+        addresses: own_addresses(pod, &status),
         restart_annotation: pod.annotations().get(ROLLOUT_RESTART_ANNOTATION).cloned(),
         state,
         message,
@@ -73,6 +85,12 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
             message: format!("container {} exited ({})", container.name, describe_exit(exit)),
         }),
     })
+}
+
+fn own_addresses(pod: &KubernetesPod, status: &PodStatus) -> Vec<IpAddr> {
+    let has_own_network = pod.spec.as_ref().is_none_or(|spec| spec.host_network != Some(true));
+    let addresses = status.pod_ips.iter().flatten().filter(|_| has_own_network);
+    addresses.filter_map(|it| it.ip.parse().ok()).collect()
 }
 
 /// Formats `summary`, followed by the truncated `detail` from Kubernetes in parentheses.
@@ -98,6 +116,60 @@ fn with_sidecars_as_containers(pod: &KubernetesPod) -> PodStatus {
     status
 }
 
+/// Removes the exits that in-place resizes caused, and returns the time of the last one. Kubernetes records no cause in
+/// the pod, so these are the graceful exits of a container that restarts on a resize, provided that it has not exited
+/// more often than the pod's spec has changed.
+fn remove_resize_exits(pod: &KubernetesPod, status: &mut PodStatus) -> Option<Timestamp> {
+    let (spec, generation) = (pod.spec.as_ref()?, pod.metadata.generation?);
+    let mut resized_at = None;
+    for container in status.container_statuses.iter_mut().flatten() {
+        let declared = spec.containers.iter().chain(spec.init_containers.iter().flatten());
+        let own = declared.filter(|it| it.name == container.name);
+        let mut policies = own.flat_map(|it| it.resize_policy.iter().flatten());
+        let restarts_on_resize = policies.any(|it| it.restart_policy == "RestartContainer");
+        let current = container.state.as_ref().and_then(|state| state.terminated.as_ref());
+        let exit_count = i64::from(container.restart_count) + i64::from(current.is_some());
+        let exit = current.or_else(|| container.last_state.as_ref()?.terminated.as_ref());
+        let exit = exit.filter(|exit| GRACEFUL_EXIT_CODES.contains(&exit.exit_code));
+        let finished_at = exit.and_then(run_finished_at);
+        if restarts_on_resize && exit_count < generation && finished_at.is_some() {
+            resized_at = resized_at.max(finished_at);
+            container.state.take_if(|state| state.terminated.is_some());
+            container.last_state = None;
+        }
+    }
+    resized_at
+}
+
+fn follows_resize(at: Timestamp, resized_at: Option<Timestamp>) -> bool {
+    resized_at.is_some_and(|resized_at| at >= resized_at && at.duration_since(resized_at) <= RESIZE_RECOVERY_PERIOD)
+}
+
+/// Reclassifies an unready pod that Kubernetes is stopping or resizing, so that it does not count against a change.
+fn excuse_disruption(classified: (PodState, String), status: &PodStatus, is_resizing: bool) -> (PodState, String) {
+    match (classified.0, disruption(status)) {
+        (PodState::Ready, _) => classified,
+        (_, Some(cause)) => {
+            let message = with_detail("Kubernetes is stopping it", cause.reason.as_deref());
+            (PodState::Terminating, message)
+        }
+        (PodState::Starting | PodState::LostReadiness, None) if is_resizing => {
+            (PodState::Waiting, "it is restarting after a resize".to_owned())
+        }
+        _ => classified,
+    }
+}
+
+/// Returns the condition that announces a preemption, an eviction or the shutdown of the node. It can outlast the
+/// disruption, so it no longer applies once a container has started after it.
+fn disruption(status: &PodStatus) -> Option<&PodCondition> {
+    let target = condition(status, "DisruptionTarget").filter(|it| it.status == "True")?;
+    let earlier_runs = containers(status).filter_map(|container| run_started_at(last_exit(container, status)?));
+    let last_start = containers(status).filter_map(running_since).chain(earlier_runs).max();
+    let announced_at = target.last_transition_time.as_ref();
+    announced_at.is_none_or(|at| last_start <= Some(at.0)).then_some(target)
+}
+
 fn classify_pod(status: &PodStatus, ready_changed_at: Option<Timestamp>, now: Timestamp) -> (PodState, String) {
     if let Some(crash) = containers(status).find_map(|container| crash_message(container, status, now)) {
         return (PodState::Crashing, crash);
@@ -107,6 +179,11 @@ fn classify_pod(status: &PodStatus, ready_changed_at: Option<Timestamp>, now: Ti
     }
     if let Some(blocker) = external_blocker(status) {
         return (PodState::Waiting, blocker);
+    }
+    let mut init = status.init_container_statuses.iter().flatten();
+    if let Some(running) = init.find(|container| running_since(container).is_some()) {
+        let message = format!("it is waiting for init container {}", running.name);
+        return (PodState::Starting, message);
     }
     let main_containers = || status.container_statuses.iter().flatten();
     let earlier_runs = main_containers().filter_map(|container| run_started_at(last_exit(container, status)?));
@@ -335,6 +412,59 @@ mod tests {
                 "containerStatuses": [container("app", 0, app, &none)]});
             let pod = pod(&status);
             assert_eq!((pod.state, pod.last_exit.is_some()), (expected, false), "{status}");
+        }
+    }
+
+    #[test]
+    fn hanging_init_container_is_named() {
+        let none = json!({});
+        let init = [
+            container("fetch", 0, &terminated(60, 55, "Completed"), &none),
+            container("migrate", 0, &running(50), &none),
+        ];
+        let app = container("app", 0, &waiting("PodInitializing", ""), &none);
+        let pod = pod(&json!({"initContainerStatuses": init, "containerStatuses": [app]}));
+        assert_eq!(pod.message, "it is waiting for init container migrate");
+    }
+
+    #[test]
+    fn disruption_excuses_a_pod_until_it_starts_again() {
+        let (killed, earlier) = (terminated(100, 5, "Error"), terminated(110, 105, "Error"));
+        for (is_target, is_ready, restarts, state, expected) in [
+            ("True", "False", 0, &running(100), Terminating),
+            ("True", "False", 1, &killed, Terminating),
+            ("True", "True", 0, &running(100), Ready),
+            ("False", "False", 0, &running(100), LostReadiness),
+            ("True", "False", 2, &terminated(9, 8, "Error"), Crashing),
+        ] {
+            let target = json!({"type": "DisruptionTarget", "status": is_target, "reason": "TerminationByKubelet",
+                "lastTransitionTime": ago(20)});
+            let status = json!({"conditions": [ready(is_ready, 10), target],
+                "containerStatuses": [container("app", restarts, state, &earlier)]});
+            assert_eq!(pod(&status).state, expected, "{status}");
+        }
+    }
+
+    #[test]
+    fn restart_for_a_resize_is_no_interruption() {
+        let (restart, stopped) = ("RestartContainer", "Completed");
+        for (policy, restarts, reason, exited, readiness, expected) in [
+            (restart, 1, stopped, 30, ready("False", 30), (Waiting, 29, false)),
+            (restart, 2, stopped, 30, ready("True", 20), (Ready, 9000, false)),
+            (restart, 1, stopped, 200, ready("False", 200), (Starting, 199, false)),
+            (restart, 1, stopped, 200, ready("True", 10), (Ready, 10, false)),
+            (restart, 3, stopped, 30, ready("True", 20), (Crashing, 20, true)),
+            (restart, 1, "OOMKilled", 30, ready("True", 20), (Ready, 20, true)),
+            ("NotRequired", 1, stopped, 30, ready("True", 20), (Ready, 20, true)),
+        ] {
+            let app = container("app", restarts, &running(exited - 1), &terminated(300, exited, reason));
+            let mut resized = manifest(&json!({"conditions": [readiness], "containerStatuses": [app]}));
+            resized["metadata"]["generation"] = json!(3);
+            resized["spec"] = json!({"containers": [{"name": "app",
+                "resizePolicy": [{"resourceName": "memory", "restartPolicy": policy}]}]});
+            let pod = pod_of("shop", resized.clone()).expect("it is the Deployment's");
+            let found = (pod.state, pod.changed_at, pod.last_exit.is_some());
+            assert_eq!(found, (expected.0, ago(expected.1), expected.2), "{resized}");
         }
     }
 

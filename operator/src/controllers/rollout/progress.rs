@@ -59,7 +59,10 @@ impl RolloutProgress {
     pub(super) async fn prune(&mut self, owner: &RolloutOwner<'_>) -> Result<(), Error> {
         let spec = &owner.object.spec;
         let edit = |next: &mut Self| {
-            next.watch_progress.take_if(|_| spec.watch.is_none());
+            next.watch_progress.take_if(|it| match it.rollout {
+                Some(_) => spec.rollout.is_none(),
+                None => spec.watch.is_none(),
+            });
             next.rollouts.retain(|status| {
                 let mut projections = spec.projections.iter();
                 projections.any(|found| found.rollout.is_some() && found.config_map_name == status.config_map_name)

@@ -161,7 +161,7 @@ fn validate_workload<'a>(
     if !workload.config_maps.contains(own_config_map) {
         return invalid(&format!(
             "{name} does not use ConfigMap {own_config_map}. Add it to envFrom, env or volumes of its pod template, or name it in \
-             spec.watch if it reads over HTTP"
+             spec.rollout if it reads over HTTP"
         ));
     }
     Ok(workload)
@@ -310,7 +310,7 @@ impl StagePlanner<'_> {
         let mut signal = self.assess_health(status, actions);
         let soak = match (&status.failure, self.target.max_soak) {
             (Some(_), _) => self.soak_period().max(RECOVERY_PERIOD),
-            (None, _) if self.has_no_pods() => Period::ZERO,
+            (None, _) if self.has_no_pods() && !self.has_checks_without_pods() => Period::ZERO,
             (None, Some(max)) => self.soak_period().min(max),
             (None, None) => self.soak_period(),
         };
@@ -384,6 +384,12 @@ impl StagePlanner<'_> {
         self.usable_workloads().all(|workload| workload.desired == 0)
     }
 
+    /// Whether the stage's workloads are scaled to zero and it has checks. Another controller, such as Argo Rollouts, may
+    /// run their pods, so the checks must still pass.
+    fn has_checks_without_pods(&self) -> bool {
+        self.has_no_pods() && !self.facts.workloads.is_empty() && !self.spec.checks.is_empty()
+    }
+
     /// Returns the stage's soak. A default soak is extended to the time that the slowest liveness probe needs to kill a
     /// hung container twice.
     fn soak_period(&self) -> Period {
@@ -401,7 +407,7 @@ impl StagePlanner<'_> {
         let has_begun = has_soaking_workload || !status.checks.is_empty();
         let mut failed_check = None;
         status.blocked = None;
-        if has_begun && has_ready_pod && !self.is_pure_undo() {
+        if ((has_begun && has_ready_pod) || self.has_checks_without_pods()) && !self.is_pure_undo() {
             let started = parse_time(status.started_at.as_ref()).unwrap_or(self.facts.now);
             status.started_at = Some(started.to_string());
             let (rules, deadline) = (&self.spec.checks, self.spec.deadline);
@@ -487,7 +493,7 @@ impl StagePlanner<'_> {
         let own_path = &self.observed.owner.spec.path;
         let (message, undos) = blame::select_undos(cause, failure.other_cause.or(skip_reason), suspects, own_path);
         (status.failure, status.pending_undos) = (Some(message), undos);
-        status.change_blamed = failure.other_cause.is_none();
+        (status.change_blamed, status.failed_pods) = (failure.other_cause.is_none(), failure.is_of_pods);
         if status.change_blamed && !has_failed_before {
             status.failed_revision = Some(self.target.revision);
         }
@@ -501,6 +507,7 @@ fn record_baseline(workload_status: &mut WorkloadStatus, workload: &Workload, no
     let is_unchanged =
         workload_status.state != State::Waiting && workload_status.template.as_ref() == Some(&workload.template_digest);
     workload_status.was_healthy = (workload_status.was_healthy && is_unchanged) || health::is_healthy(workload, now);
+    workload_status.was_updating = !workload_status.was_healthy && !health::is_fully_updated(workload);
     workload_status.was_down = !workload_status.was_healthy && health::is_down(workload);
     workload_status.template = Some(workload.template_digest.clone());
 }

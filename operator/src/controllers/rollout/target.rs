@@ -11,6 +11,7 @@ use confman_crds::{
 use kube::ResourceExt as _;
 
 use super::contents::plan_config_map_write;
+use super::failed;
 use super::history::{History, MAX_CHANGES, record_indexes};
 use super::observed::Observed;
 use crate::controllers::config_map::plan::{content_digest, to_projection};
@@ -30,9 +31,9 @@ pub(super) fn starting_status(observed: &Observed<'_>, contents: &BTreeMap<Strin
     };
     if status.stages.iter().all(|stage| stage.pending_undos.is_empty()) {
         switch_to_published_content(observed, &mut status, contents);
-        let retry = observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION);
-        if retry.is_some() && retry != status.retry_annotation.as_ref() {
-            status.retry_annotation = retry.cloned();
+        if failed::is_retry_requested(observed.owner, status.retry_annotation.as_ref()) {
+            status.retry_annotation = observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned();
+            status.failed.iter_mut().for_each(|failed| failed.retrying = true);
             clear_failures(&mut status, |stage, target| stage.digest != target);
         }
     }
@@ -139,11 +140,19 @@ fn switch_to_published_content(
     let is_replaced = |publication: &Publication| {
         publication.is_replaced && status.changes.contains(&saturating_i64(publication.index))
     };
-    let is_abandoned = has_undo || since_last_good.iter().any(is_replaced) || !contents.contains_key(&status.digest);
+    // An ancestor's rollout has taken back a change that it had released.
+    let is_withdrawn = |index: &i64| {
+        *index > last_good_revision(status) && !since_last_good.iter().any(|it| saturating_i64(it.index) == *index)
+    };
+    let is_abandoned = status.changes.iter().any(is_withdrawn)
+        || has_undo
+        || since_last_good.iter().any(is_replaced)
+        || !contents.contains_key(&status.digest);
     let phase = phase(status);
     // A failed change that was undone and republished has the same content, but gets a new attempt.
     let is_resubmitted = phase == RolloutPhase::Failed && has_undo;
     if live_digest == status.digest && !is_resubmitted {
+        record_held(observed, status);
         // The new publications do not alter the content, so nothing restarts. Advance to the index of the last one
         // rather than to the live index, which moves with every write in the cluster.
         if let Some(last) = newer.iter().next_back().filter(|_| phase != RolloutPhase::Running) {
@@ -178,6 +187,17 @@ fn switch_to_published_content(
     (status.digest, status.revision) = (live_digest, live_index);
     (status.baking_since, status.retries) = (None, 0);
     clear_failures(status, |_, _| true);
+    record_held(observed, status);
+}
+
+/// Records which failed changes the content leaves out. They then no longer explain a later failure.
+fn record_held(observed: &Observed<'_>, status: &mut RolloutStatus) {
+    let held: Vec<_> = observed.held.iter().map(|it| saturating_i64(it.index)).collect();
+    if held.iter().any(|index| !status.held.contains(index)) {
+        status.stages.iter_mut().for_each(|stage| stage.failed_revision = None);
+    }
+    status.held = held;
+    record_indexes(&mut status.replaced, observed.held.iter().filter(|it| it.is_replaced));
 }
 
 /// Clears the failure of each stage for which `should_clear(stage, rollout_digest)` is true, so that the stage is

@@ -122,7 +122,7 @@ impl WatchPlanner<'_> {
                 self.record_baseline(workload_status, workload.as_ref().ok().copied(), published);
             }
         }
-        progress.revision = saturating_i64(last.index);
+        (progress.revision, progress.undone) = (saturating_i64(last.index), last.is_undo);
         let baking = self.baking_publications(progress);
         record_indexes(&mut progress.replaced, baking.changes().filter(|it| it.is_replaced));
     }
@@ -144,6 +144,7 @@ impl WatchPlanner<'_> {
         let was_settled =
             workload_status.was_healthy && workload_status.template.as_ref() == Some(&workload.template_digest);
         workload_status.was_healthy = (was_settled || health::is_fully_updated(workload)) && !was_failing;
+        workload_status.was_updating = !workload_status.was_healthy && !was_failing;
         if workload_status.template.is_none() || self.facts.now.duration_since(published) < MAX_BASELINE_DELAY {
             workload_status.template = Some(workload.template_digest.clone());
         }
@@ -171,10 +172,12 @@ impl WatchPlanner<'_> {
         }
     }
 
-    /// Whether the watch lists workloads and all are scaled to zero, so that no pod could read a change.
+    /// Whether the watch lists workloads and all are scaled to zero, so that no pod could read a change. With checks,
+    /// that holds only if none exists yet: another controller, such as Argo Rollouts, may run their pods.
     fn has_no_readers(&self) -> bool {
         let is_empty = |workload: &Result<&Workload, String>| workload.as_ref().is_ok_and(|it| it.desired == 0);
-        !self.workloads.is_empty() && self.workloads.iter().all(is_empty)
+        let needs_checks = !self.observed.settings.checks.is_empty() && !self.facts.workloads.is_empty();
+        !self.workloads.is_empty() && self.workloads.iter().all(is_empty) && !needs_checks
     }
 
     fn assess_health(&self, progress: &mut WatchProgress, actions: &mut Actions) -> HealthSignal {
@@ -194,7 +197,8 @@ impl WatchPlanner<'_> {
         let has_reader = pods.any(|pod| !matches!(pod.state, PodState::Waiting | PodState::Terminating));
         let mut failed_check = None;
         progress.blocked = None;
-        if has_reader || self.workloads.is_empty() {
+        let is_scaled_down = self.workloads.iter().flatten().all(|workload| workload.desired == 0);
+        if has_reader || (is_scaled_down && !self.has_no_readers()) {
             let started = parse_time(progress.started_at.as_ref()).unwrap_or(now);
             let (rules, deadline) = (&settings.checks, settings.deadline);
             let outcome = checks::assess_checks(&mut progress.checks, rules, started, deadline, self.facts, actions);
@@ -217,7 +221,7 @@ impl WatchPlanner<'_> {
             let blamed = suspects.into_iter().filter(|_| skip_reason.is_none());
             record_indexes(&mut progress.failed, blamed);
             (progress.failure, progress.pending_undos) = (Some(message), undos);
-            progress.change_blamed = failure.other_cause.is_none();
+            (progress.change_blamed, progress.failed_pods) = (failure.other_cause.is_none(), failure.is_of_pods);
         }
         signal
     }

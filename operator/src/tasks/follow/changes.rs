@@ -125,7 +125,10 @@ pub(super) fn inherits_values(object: &ConfigNamespace) -> bool {
     let accepted = object.status.iter().flat_map(|status| &status.projections);
     let mut projections = object.spec.projections.iter().chain(accepted);
     let mut conditions = object.status.iter().flat_map(|status| &status.conditions);
-    object.status.as_ref().is_some_and(|status| status.watch.is_some())
+    object
+        .status
+        .as_ref()
+        .is_some_and(|status| status.watch.is_some() || status.rollout.is_some())
         || projections.any(|projection| projection.effective == Some(true))
         || conditions.any(|condition| condition.type_ == SCHEMA_VALID)
 }

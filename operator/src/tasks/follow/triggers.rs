@@ -28,6 +28,7 @@ impl Triggers {
     pub(crate) fn trigger_rollouts(&self, object: &ConfigNamespace) {
         if object.status.as_ref().is_some_and(has_rollouts)
             || object.spec.watch.is_some()
+            || object.spec.rollout.is_some()
             || object.spec.projections.iter().any(|it| it.rollout.is_some())
         {
             let _ = self.rollouts.unbounded_send(ObjectRef::from_obj(object));

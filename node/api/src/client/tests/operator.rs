@@ -60,6 +60,12 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
             };
             drop(client.get_projection(&query).await);
         }
+        RouteId::RolloutState => drop(client.get_rollout(&sample_key().0).await),
+        RouteId::MoveRollout => {
+            let command = serde_json::json!({"namespace": "/apps", "revision": 1, "step": "start"});
+            let command = serde_json::from_value(command).expect("a command");
+            drop(client.move_rollout(&command).await);
+        }
         RouteId::Publications => drop(client.list_publications(&sample_key().0, true, 0, 9).await),
         RouteId::Follow => drop(client.watch(None).next().await),
         RouteId::ReleaseNamespace => {

@@ -66,6 +66,7 @@ pub(crate) fn create_namespace<V: StateView>(
         updated_by: desired.caller.principal().clone(),
         revision: context.position.index,
         governance_request: None,
+        rollout: None,
         pull_requests_merged_after: None,
     };
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();

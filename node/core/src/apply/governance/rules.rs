@@ -135,8 +135,8 @@ fn check_labels(labels: &BTreeMap<String, String>, supports_safeguards: bool) ->
         }
         if supports_safeguards && name == SAFEGUARDS_LABEL {
             check_length("labels", Some(value), MAX_SAFEGUARDS_BYTES)?;
-            let reserved = |error| invalid_field("labels", format!("{name} is reserved for the operator: {error}"));
-            return Safeguards::parse(value).map(drop).map_err(reserved);
+            let invalid = |error| invalid_field("labels", format!("{name} does not describe rollouts: {error}"));
+            return Safeguards::parse(value).map(drop).map_err(invalid);
         }
         check_length("labels", Some(name), NamespaceSettings::MAX_LABEL_NAME_BYTES)?;
         check_length("labels", Some(value), NamespaceSettings::MAX_LABEL_VALUE_BYTES)
@@ -490,6 +490,10 @@ fn workflow_loosenings(
             .then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
         (cluster.protects_inherited(before) && !cluster.protects_inherited(after))
             .then(|| "workflow.protectInherited is turned off".to_owned()),
+        (after.auto_undo_window() < before.auto_undo_window()).then(|| match after.auto_undo_window() {
+            Some(window) => format!("workflow.autoUndo ends after {window}"),
+            None => "workflow.autoUndo is turned off".to_owned(),
+        }),
     ];
     looser.into_iter().flatten()
 }

@@ -22,6 +22,7 @@ use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
+use crate::publish_request::Terms;
 use crate::publish_request::{
     KeyChange, KeyState, Operation, PublishRequest, RequestObject, RequestSpec, RequestState, Requirements, StepKind,
     Subject, spec_digest,
@@ -268,11 +269,12 @@ fn validate_changes<V: StateView>(
     keys: &[ProposedChange],
 ) -> ApplyResult<Option<Effect>, V> {
     check_key_count(submission.lineage, changed_keys(keys).count())?;
-    check_terms(
-        terms::with_defaults(submission.spec.terms, submission.lineage),
-        submission.lineage,
-        context.time,
-    )?;
+    // The namespace's `autoUndo` is no reason to reject a request that did not ask for it.
+    let terms = Terms {
+        auto_undo: submission.spec.terms.auto_undo,
+        ..terms::with_defaults(submission.spec.terms, submission.lineage, false)
+    };
+    check_terms(terms, submission.lineage, context.time)?;
     let edit = Edit::Values(keys.iter().map(|key| (&key.change.key, key.value())).collect());
     let effect = effect_of_edit(context, submission.lineage, &edit, submission.verdict)?;
     let target = ValidationTarget {
@@ -339,7 +341,7 @@ fn build_request<V: StateView>(
         is_sensitive: false,
         waits_for_publisher: effective_workflow(iter_lineage(lineage)).waits_for_publisher(),
         key_states: Vec::new(),
-        terms: terms::with_defaults(spec.terms, lineage),
+        terms: spec.terms,
         is_held: false,
         undone: None,
         inheritance: None,
@@ -347,6 +349,8 @@ fn build_request<V: StateView>(
         pull_request_check: None,
     };
     request.set_key_states(states);
+    let has_secrets = request.effective_changes().any(|change| change.is_masked());
+    request.terms = terms::with_defaults(spec.terms, lineage, has_secrets);
     request.digest = request.digest_of_changes(&cluster.cluster_id);
     Ok(request)
 }

@@ -7,17 +7,19 @@ use crate::namespace::{SOAK_LABEL, effective_workflow, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::Terms;
 
-/// Fills in the namespace's default undo window.
-pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage) -> Terms {
+/// Fills in the namespace's default undo window and `autoUndo`. An undo window of zero opts out of both, and a request
+/// that `has_secrets` gets no automatic undo by default, which could bring back a revoked credential.
+pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage, has_secrets: bool) -> Terms {
     let workflow = effective_workflow(iter_lineage(lineage));
     let default = workflow
         .default_undo_window
         .map(|window| window.min(workflow.effective_max_undo_window()));
+    let automatic = workflow.auto_undo_window();
+    let undo_window = requested.undo_window.or(default).or(automatic);
+    let undo_window = undo_window.filter(|window| *window > Period::ZERO);
     Terms {
-        undo_window: requested
-            .undo_window
-            .or(default)
-            .filter(|window| *window > Period::ZERO),
+        undo_window,
+        auto_undo: requested.auto_undo || (automatic.is_some() && undo_window.is_some() && !has_secrets),
         ..requested
     }
 }

@@ -138,6 +138,7 @@ impl<'a> Step<'a> {
             default_undo_window: self.period("default-undo"),
             max_undo_window: self.period("max-undo"),
             protect_inherited: None,
+            auto_undo: None,
             omitted: OmittedFields::None,
         };
         (min_approvers.is_some() || own != Workflow::REVIEWED).then_some(own)

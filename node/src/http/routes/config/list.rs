@@ -23,6 +23,7 @@ use crate::http::decrypt_version;
 use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
+use crate::http::served::{Application, Served};
 use crate::raft::read::ReadPoint;
 use crate::secrets::Secrets;
 
@@ -37,6 +38,7 @@ const MAX_AUDIT_PAGES: usize = 100;
 /// The parameters of one request to list keys.
 struct KeyListQuery {
     caller: AuthenticatedCaller,
+    application: Option<Application>,
     namespace: NamespacePath,
     start: ListPosition,
     recursive: bool,
@@ -76,6 +78,7 @@ pub(super) async fn list(
     }
     let query = KeyListQuery {
         caller: ctx.authenticated()?.clone(),
+        application: Application::of_request(app, ctx),
         namespace: namespace.clone(),
         start,
         recursive: ctx.bool_parameter("recursive")?,
@@ -136,6 +139,9 @@ impl KeyListQuery {
             limit: 1,
             walk: 1000,
         };
+        if self.served(view, namespace).switched_at > since {
+            return Ok(true);
+        }
         if view.content_revision(namespace)? <= since {
             return Ok(false);
         }
@@ -199,12 +205,17 @@ impl KeyListQuery {
                 prefix: &self.prefix,
                 after: self.start.key.as_ref().filter(|_| *namespace == self.start.namespace),
             };
-            let last_key = view.visit_live_versions(range, &mut budget, &mut visit)?;
+            let read = || view.visit_live_versions(range, &mut budget, &mut visit);
+            let last_key = self.served(view, namespace).read(view, read)?;
             if last_key.is_some() {
                 return Ok(Some(position(last_key)));
             }
         }
         Ok(None)
+    }
+
+    fn served(&self, view: &SnapshotView<'_>, namespace: &NamespacePath) -> Served {
+        Served::for_reader(view.namespaces(), self.application.as_ref(), namespace)
     }
 
     fn visible_namespaces<'n>(&'n self, namespaces: &'n Namespaces) -> impl Iterator<Item = &'n NamespacePath> {

@@ -1,6 +1,7 @@
 //! The settings of a namespace that can be read and replaced separately, such as `:roles`, and the dry run for
 //! `:schema`.
 
+use super::released_clients::{hide_new_fields, is_released_client};
 use axum::body::Body;
 use confman_api::namespaces::{FreezeSettingView, RolesView, SchemaBindingView, WorkflowView};
 use confman_api::problem::{Problem, ProblemType};
@@ -13,6 +14,7 @@ use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings};
 use http::Response;
 
 use crate::http::extract::body;
+use crate::http::extract::context::RequestContext;
 use crate::http::extract::context::storage_problem;
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
@@ -58,6 +60,7 @@ impl Subresource {
 
 pub(super) fn read(
     app: &App,
+    ctx: &RequestContext,
     subresource: Subresource,
     namespace: &ConfigNamespace,
 ) -> Result<Response<Body>, Problem> {
@@ -65,7 +68,7 @@ pub(super) fn read(
     match subresource {
         Subresource::Whole => {
             let (namespaces, cluster) = (app.reader.state().namespaces(), app.reader.state().cluster());
-            reply::json(&super::namespace_view(&namespaces, namespace, cluster.as_deref()))
+            reply::json(&super::namespace_view(ctx, &namespaces, namespace, cluster.as_deref()))
         }
         Subresource::Roles => reply::json(&RolesView {
             roles: governance.roles.clone(),
@@ -73,10 +76,11 @@ pub(super) fn read(
         Subresource::Schema => reply::json(&SchemaBindingView {
             schema: governance.schema.clone(),
         }),
-        Subresource::Workflow => reply::json(&WorkflowView {
-            workflow: governance.workflow,
-            review_rules: governance.review_rules.clone(),
-        }),
+        Subresource::Workflow => {
+            let (mut workflow, review_rules) = (governance.workflow, governance.review_rules.clone());
+            hide_new_fields(workflow.as_mut().filter(|_| is_released_client(ctx)));
+            reply::json(&WorkflowView { workflow, review_rules })
+        }
         Subresource::Freeze => reply::json(&FreezeSettingView {
             freeze: governance.freeze.clone(),
         }),

@@ -8,7 +8,9 @@ use axum::body::Body;
 use bytes::Bytes;
 use confman_api::limits;
 use confman_api::problem::Problem;
-use confman_api::watch::{CLOSED_EVENT, ClosedReason, ClosedView, READY_EVENT, RESET_EVENT, ReadyView, ResetView};
+use confman_api::watch::{
+    CLOSED_EVENT, ClosedReason, ClosedView, READY_EVENT, RESET_EVENT, ReadyView, ResetReason, ResetView,
+};
 use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
@@ -16,6 +18,7 @@ use futures::stream;
 use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
+use super::staged::StagedWatch;
 use crate::auth::access::is_allowed;
 use crate::auth::authenticator::{Authenticator, LoginError};
 use crate::auth::caller::AuthenticatedCaller;
@@ -106,6 +109,7 @@ impl ClientSession {
 
 pub(super) struct EventStream {
     watcher: Watcher,
+    staged: Box<StagedWatch>,
     recipient: StreamRecipient,
     /// Tells which values are secret, if the recipient asked for values.
     with_values: Option<Box<Validator>>,
@@ -119,12 +123,14 @@ pub(super) struct EventStream {
 impl EventStream {
     pub(super) fn new(
         watcher: Watcher,
+        staged: StagedWatch,
         recipient: StreamRecipient,
         with_values: Option<Box<Validator>>,
         start: WatchStart,
     ) -> Self {
         Self {
             watcher,
+            staged: Box::new(staged),
             recipient,
             with_values,
             opening_frame: Some(opening_frame(start)),
@@ -160,6 +166,9 @@ impl EventStream {
 
     async fn next_frame(&mut self) -> Result<Bytes, ClosedReason> {
         loop {
+            if let Some(reset) = self.reset_after_switch() {
+                return Ok(reset);
+            }
             let event = if Instant::now() < self.heartbeat_at {
                 timeout_at(self.heartbeat_at, self.watcher.next()).await.ok()
             } else {
@@ -175,7 +184,10 @@ impl EventStream {
             match event {
                 WatcherEvent::Change(change) => {
                     self.check_access()?;
-                    if self.recipient.may_read(self.watcher.feed(), &change.namespace) {
+                    let feed = self.watcher.feed();
+                    if self.staged.shows(&feed.state().namespaces(), &change)
+                        && self.recipient.may_read(feed, &change.namespace)
+                    {
                         let with_value = self.may_show_value(&change).await;
                         return self.encode_change(&change, with_value);
                     }
@@ -184,6 +196,16 @@ impl EventStream {
                 WatcherEvent::Closed(reason) => return Err(reason),
             }
         }
+    }
+
+    /// Tells an application to read again once a rollout has switched its view. The event has no ID, since changes of
+    /// other namespaces may still be due before its index.
+    fn reset_after_switch(&mut self) -> Option<Bytes> {
+        let namespaces = self.watcher.feed().state().namespaces();
+        let index = self.staged.take_switch(&namespaces, self.watcher.scope())?;
+        // Released clients reject any reason that they do not know.
+        let reason = ResetReason::Unknown;
+        Some(format_event(None, RESET_EVENT, &ResetView { reason, index }))
     }
 
     fn check_access(&self) -> Result<(), ClosedReason> {
@@ -208,7 +230,7 @@ impl EventStream {
     fn encode_change(&self, change: &Change, with_value: bool) -> Result<Bytes, ClosedReason> {
         match &change.end_of_set {
             None => self.encode_event(change, with_value),
-            Some(end) if self.watcher.filter().matches(change) => {
+            Some(end) if self.staged.filter.matches(change) => {
                 Ok([self.encode_event(change, with_value)?, end.clone()].concat().into())
             }
             Some(end) => Ok(end.clone()),
@@ -264,7 +286,6 @@ fn format_event(id: Option<&str>, name: &str, data: &impl Serialize) -> Bytes {
 
 #[cfg(test)]
 mod tests {
-    use confman_api::watch::ResetReason;
     use confman_store::AuditPosition;
 
     use super::*;

@@ -97,7 +97,9 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal) -> Needs {
                 Some(workload.name.clone()),
             );
         }
-        for workload in spec.watch.iter().flat_map(|it| &it.workloads) {
+        let stages = spec.rollout.iter().flat_map(|it| &it.stages);
+        let watched = spec.watch.iter().flat_map(|it| &it.workloads);
+        for workload in watched.chain(stages.flat_map(|it| &it.workloads)) {
             need(
                 ROLLOUT_ROLE,
                 ("get", resource_of(workload)),

@@ -1,6 +1,7 @@
 //! Plans the `ConfigNamespace`: the team's roles, the projection, and later its rollout.
 
 use confman_api::access::Role;
+use confman_api::ids::Period;
 use confman_api::principal::Principal;
 use confman_crds::{ConfigNamespace, Projection, ProjectionFormat, Roles, WorkloadKind, WorkloadRef};
 use confman_translate::rollout::resolve_stages;
@@ -8,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::input::Input;
+use super::undo::Undo;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::{JsonPatch, add, test};
 
@@ -59,12 +61,13 @@ fn grant(roles: &mut Roles, role: Role, group: &str) {
     }
 }
 
-/// Adds `deployment` to the rollout of the projection in `object`, and returns the same change as a patch. `None` if the
-/// rollout has it.
+/// Adds `deployment` to the rollout of the projection in `object`, with automatic undo if `undo` says so, and returns
+/// the same change as a patch. `None` if the rollout has it.
 pub(super) fn add_to_rollout(
     input: &Input,
     object: &mut ConfigNamespace,
     deployment: &str,
+    undo: Undo,
 ) -> Result<Option<JsonPatch>, Failure> {
     let name = input.projection_name();
     let mut projections = object.spec.projections.iter_mut().enumerate();
@@ -91,8 +94,30 @@ pub(super) fn add_to_rollout(
             add(&format!("{path}/rollout"), rollout)
         }
     };
-    let guard = test(&format!("{path}/configMapName"), name);
-    Ok(JsonPatch::new(object, vec![guard, change]))
+    let mut operations = vec![test(&format!("{path}/configMapName"), name), change];
+    if let Undo::Workflow(window) = undo {
+        operations.extend(turn_on_undo(object, window)?);
+    }
+    Ok(JsonPatch::new(object, operations))
+}
+
+/// Sets only `autoUndo` and a missing `defaultUndoWindow`, so that inherited approval rules stay inherited.
+fn turn_on_undo(object: &mut ConfigNamespace, window: Period) -> Result<Vec<Value>, Failure> {
+    let Some(workflow) = &mut object.spec.workflow else {
+        let workflow = json!({"autoUndo": true, "defaultUndoWindow": window.to_string()});
+        object.spec.workflow = Some(parse(workflow.clone())?);
+        return Ok(vec![
+            test("/spec/workflow", Value::Null),
+            add("/spec/workflow", workflow),
+        ]);
+    };
+    workflow.auto_undo = Some(true);
+    let mut operations = vec![add("/spec/workflow/autoUndo", true)];
+    if workflow.default_undo_window.is_none() {
+        workflow.default_undo_window = Some(window.to_string());
+        operations.push(add("/spec/workflow/defaultUndoWindow", window.to_string()));
+    }
+    Ok(operations)
 }
 
 /// Returns the index of the stage whose workloads use `config_map`.

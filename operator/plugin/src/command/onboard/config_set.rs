@@ -15,6 +15,7 @@ use serde_json::json;
 use super::input::Input;
 use super::observe::State;
 use super::sources::Sources;
+use super::undo::Undo;
 use super::write::{LAST_APPLIED_ANNOTATION, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
 use crate::files::{LoadedFile, config_map_entries, format_message, import_files};
@@ -83,31 +84,25 @@ pub(super) fn desired(
 }
 
 /// Prepares `set` for the team's own edits, and returns the same change as a patch: it loses the reason for the move,
-/// and gets automatic undo with its first rollout. Not earlier, since undoing the move would delete every value.
-pub(super) fn finish(
-    input: &Input,
-    set: &mut ConfigSet,
-    is_first_rollout: bool,
-    notes: &mut Vec<String>,
-) -> Option<JsonPatch> {
+/// and gets automatic undo if `undo` says so.
+pub(super) fn finish(input: &Input, set: &mut ConfigSet, undo: Undo, notes: &mut Vec<String>) -> Option<JsonPatch> {
     let has_manifest = is_applied_by_gitops(set) || set.annotations().contains_key(LAST_APPLIED_ANNOTATION);
     let (name, spec, mut operations) = (&input.name, &mut set.spec, Vec::new());
     if spec.reason.take_if(|reason| *reason == move_reason(input)).is_some() {
         operations.push(json!({"op": "remove", "path": "/spec/reason"}));
     }
-    if is_first_rollout && spec.undo_window.is_none() && !spec.auto_undo {
-        if let Some(window) = input.undo_window {
-            (spec.undo_window, spec.auto_undo) = (Some(window.to_string()), true);
-            operations.extend([add("/spec/undoWindow", &spec.undo_window), add("/spec/autoUndo", true)]);
-            notes.extend(has_manifest.then(|| {
-                format!("ConfigSet {name} comes from a manifest. Once the Deployment is switched, that needs `autoUndo: true` and `undoWindow: {window}`")
-            }));
-        } else {
-            notes.push(format!(
-                "workflow.maxUndoWindow is too short or cannot be read, so a failed rollout undoes nothing until ConfigSet \
-                 {name} gets autoUndo and an undoWindow"
-            ));
-        }
+    if let Undo::ConfigSet(window) = undo
+        && spec.undo_window.is_none()
+        && !spec.auto_undo
+    {
+        (spec.undo_window, spec.auto_undo) = (Some(window.to_string()), true);
+        operations.extend([add("/spec/undoWindow", &spec.undo_window), add("/spec/autoUndo", true)]);
+        notes.extend(has_manifest.then(|| {
+            format!(
+                "ConfigSet {name} comes from a manifest. Once the Deployment is switched, that needs `autoUndo: true` \
+                 and `undoWindow: {window}`"
+            )
+        }));
     }
     // Terms that the manifest lacks would keep its pull requests from counting as approvals.
     JsonPatch::new(set, operations).filter(|_| !has_manifest)

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::input::Input;
 use super::sources::Sources;
-use super::write::is_applied_by_gitops;
+use super::write::{INSTANCE_LABEL, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
 use crate::objects::json_patch::{JsonPatch, add, set_annotation, test};
@@ -68,5 +68,20 @@ fn general_notes(deployment: &Deployment) -> impl Iterator<Item = String> {
         "Helm, Argo CD or Flux applies the Deployment, and reverts the switch unless you also make it in the manifest"
             .to_owned()
     });
-    secrets.into_iter().chain(gitops)
+    secrets
+        .into_iter()
+        .chain(gitops.or_else(|| tracking_label_note(deployment)))
+}
+
+/// Argo CD labels only the Deployment, whereas a chart gives its pods the same label.
+fn tracking_label_note(deployment: &Deployment) -> Option<String> {
+    let instance = deployment.labels().get(INSTANCE_LABEL)?;
+    let template = deployment.spec.as_ref()?.template.metadata.as_ref();
+    let of_pods = template.and_then(|metadata| metadata.labels.as_ref()?.get(INSTANCE_LABEL));
+    (of_pods != Some(instance)).then(|| {
+        format!(
+            "the label {INSTANCE_LABEL} suggests that the Argo CD application {instance} applies the Deployment. If \
+             so, it reverts the switch unless you also make it in the manifest"
+        )
+    })
 }

@@ -7,10 +7,10 @@ use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::whoami::CredentialKind;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest};
-use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::RoleBinding;
-use kube::api::ListParams;
+use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
@@ -28,7 +28,7 @@ use crate::output::print_notice;
 use crate::output::suggestion::shell_quote;
 
 /// Outlasts the default soak and bake, with time for restarts and an earlier rollout.
-const MIN_UNDO_WINDOW: Period = Period::from_secs(3600);
+pub(super) const MIN_UNDO_WINDOW: Period = Period::from_secs(3600);
 
 /// The objects that change during an onboarding.
 pub(super) struct State {
@@ -39,6 +39,10 @@ pub(super) struct State {
     /// The request for the last edit of the `ConfigSet`.
     pub(super) request: Option<PublishRequest>,
     pub(super) deployment: Option<Deployment>,
+    /// The kind of the workload that has the name, if no Deployment has.
+    pub(super) other_kind: Option<&'static str>,
+    /// The `Rollout` of Argo Rollouts that runs the Deployment's pod template.
+    pub(super) argo_rollout: Option<String>,
     /// The Deployment's `ConfigMap`s and the projected one, as far as they exist.
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
 }
@@ -97,6 +101,8 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         config_set: None,
         request: None,
         deployment: None,
+        other_kind: None,
+        argo_rollout: None,
         config_maps: BTreeMap::new(),
     };
     for (role, _) in bindings::subjects_by_role(input) {
@@ -106,6 +112,11 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         return Ok(state);
     };
     state.deployment = connection.find(name).await?;
+    if state.deployment.is_some() {
+        state.argo_rollout = Box::pin(find_argo_rollout(connection, name)).await;
+    } else {
+        state.other_kind = Box::pin(find_other_kind(connection, name)).await;
+    }
     state.config_set = connection.find(&input.name).await?;
     if let Some(request) = state
         .config_set
@@ -123,6 +134,27 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         }
     }
     Ok(state)
+}
+
+/// Also returns `None` if Argo Rollouts is not installed, or its objects cannot be listed.
+async fn find_argo_rollout(connection: &Connection, deployment: &str) -> Option<String> {
+    let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", "Rollout"));
+    let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
+    let rollouts = api.list(&ListParams::default()).await.ok()?.items;
+    let found = rollouts.iter().find(|rollout| {
+        let workload = &rollout.data["spec"]["workloadRef"];
+        workload["kind"] == "Deployment" && workload["name"] == deployment
+    })?;
+    Some(found.name_any())
+}
+
+async fn find_other_kind(connection: &Connection, name: &str) -> Option<&'static str> {
+    let stateful_sets = Api::<StatefulSet>::namespaced(connection.client.clone(), &connection.namespace);
+    if stateful_sets.get_metadata(name).await.is_ok() {
+        return Some("StatefulSet");
+    }
+    let daemon_sets = Api::<DaemonSet>::namespaced(connection.client.clone(), &connection.namespace);
+    daemon_sets.get_metadata(name).await.is_ok().then_some("DaemonSet")
 }
 
 async fn require_namespace(connection: &Connection) -> Result<(), Failure> {

@@ -11,11 +11,12 @@ use super::input::Input;
 use super::observe::State;
 use super::sources::{self, Sources, is_own_projection};
 use super::write::{Write, manifest};
-use super::{bindings, config_namespace, config_set, deployment, extra_keys};
+use super::{bindings, config_namespace, config_set, deployment, extra_keys, undo};
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
 use crate::objects::json_patch::JsonPatch;
 use crate::objects::{delegation, pod_template};
+use crate::output::suggestion::KUBECTL_CONFMAN;
 
 #[derive(Debug, Default)]
 pub(super) struct Plan {
@@ -81,17 +82,15 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     // A ConfigSet that was deleted after the switch is not created again without values.
     let has_set = state.config_set.is_some() || !sources.maps.is_empty();
     let mut finished_set = set.clone();
+    let auto_undo = undo::choose(input, state, &desired, workload, &mut plan.notes);
     if has_set {
-        let mut projections = desired.spec.projections.iter();
-        let is_first = projections.any(|it| it.config_map_name == input.projection_name() && it.rollout.is_none());
         plan.switch
-            .extend(config_set::finish(input, &mut finished_set, is_first, &mut plan.notes));
+            .extend(config_set::finish(input, &mut finished_set, auto_undo, &mut plan.notes));
     }
-    plan.switch.extend(config_namespace::add_to_rollout(
-        input,
-        &mut with_rollout,
-        &workload.name_any(),
-    )?);
+    if let Some(patch) = config_namespace::add_to_rollout(input, &mut with_rollout, &workload.name_any(), auto_undo)? {
+        plan.switch.push(patch);
+        plan.notes.extend(undo::unobservable_warning(state, workload));
+    }
     plan.awaited_keys = sources.keys_missing_from(projected);
     plan.sources = sources.names();
     plan.manifests
@@ -114,6 +113,13 @@ fn find_move<'s>(
         return Ok(None);
     };
     let (namespace, target) = (&input.namespace, input.projection_name());
+    if let Some(kind) = state.other_kind {
+        return Err(FailureKind::Usage.with_message(format!(
+            "{name} is a {kind}, and onboard switches only Deployments.\nLeave out --deployment to set up the team. \
+             Then import its ConfigMaps with `{KUBECTL_CONFMAN} import`, and give the ConfigNamespace a projection \
+             whose rollout lists the {kind}"
+        )));
+    }
     let deployment = state.deployment.as_ref().ok_or_else(|| {
         FailureKind::NotFound.with_message(format!(
             "there is no Deployment {name} in namespace {namespace}.\n`kubectl -n {namespace} get deployments` lists them; \

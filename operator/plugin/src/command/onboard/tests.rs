@@ -110,6 +110,8 @@ impl Objects {
             config_set: self.all("ConfigSet").pop(),
             request: self.all("PublishRequest").pop(),
             deployment: self.all("Deployment").pop(),
+            other_kind: self.all::<Value>("StatefulSet").pop().map(|_| "StatefulSet"),
+            argo_rollout: self.all::<Value>("Rollout").pop().map(|_| "canary".to_owned()),
             config_maps: maps.map(|map| (kube::ResourceExt::name_any(&map), map)).collect(),
         }
     }
@@ -145,9 +147,28 @@ impl Objects {
 
     fn after_switch() -> Self {
         let mut objects = Self::after_setup();
-        objects.project();
-        objects.write(objects.plan(ARGS).switch.into_iter().map(Write::Patch));
+        objects.switch();
         objects
+    }
+
+    fn at_version_4() -> Self {
+        let mut objects = Self::after_setup();
+        objects.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": 4});
+        objects
+    }
+
+    /// Switches the Deployment, and returns the notes.
+    fn switch(&mut self) -> String {
+        self.project();
+        let plan = self.plan(ARGS);
+        self.write(plan.switch.into_iter().map(Write::Patch));
+        plan.notes.join("\n")
+    }
+
+    /// Returns the workflow, and `autoUndo` of the `ConfigSet`.
+    fn undo_settings(&mut self) -> Value {
+        let workflow = self.get("ConfigNamespace", "shop")["spec"]["workflow"].clone();
+        json!([workflow, self.get("ConfigSet", "shop")["spec"]["autoUndo"]])
     }
 
     fn set_condition(&mut self, kind: &str, name: &str, type_: &str, reason: &str) {
@@ -266,7 +287,7 @@ fn switch_renames_every_reference_and_keeps_the_files_of_a_volume() {
 }
 
 #[test]
-fn switch_prepares_the_config_set_for_later_edits() {
+fn switch_gives_the_config_set_automatic_undo_before_version_4() {
     let terms = |objects: &mut Objects| {
         let spec = &objects.get("ConfigSet", "shop")["spec"];
         json!([spec["undoWindow"], spec["autoUndo"], spec["reason"]])
@@ -292,6 +313,88 @@ fn switch_prepares_the_config_set_for_later_edits() {
     assert_eq!(plan.manifests.last().expect("the ConfigSet")["spec"]["autoUndo"], true);
     objects.write(plan.switch.into_iter().map(Write::Patch));
     assert_eq!(terms(&mut objects), moving, "only Git changes it");
+}
+
+#[test]
+fn switch_turns_on_undo_for_every_change_and_leaves_approvals_inherited() {
+    let mut objects = Objects::at_version_4();
+    assert_eq!(objects.plan(ARGS).setup, [], "the move itself cannot be undone");
+    objects.project();
+    let workflow = json!({"autoUndo": true, "defaultUndoWindow": "1h"});
+    let manifests = objects.plan(ARGS).manifests;
+    assert_eq!(manifests[manifests.len() - 2]["spec"]["workflow"], workflow);
+    objects.switch();
+    assert_eq!(objects.undo_settings(), json!([workflow, null]));
+    objects.get("ConfigNamespace", "shop")["spec"]["workflow"] = json!({"minApprovers": 2});
+    let plan = objects.plan(ARGS);
+    assert_eq!(
+        (plan.setup, plan.switch),
+        Default::default(),
+        "the team may turn it off"
+    );
+}
+
+#[test]
+fn switch_keeps_the_workflow_of_the_team() {
+    for (own, expected) in [
+        (
+            json!({"minApprovers": 2}),
+            json!([{"minApprovers": 2, "autoUndo": true, "defaultUndoWindow": "1h"}, null]),
+        ),
+        (
+            json!({"defaultUndoWindow": "4h"}),
+            json!([{"autoUndo": true, "defaultUndoWindow": "4h"}, null]),
+        ),
+        (
+            json!({"defaultUndoWindow": "5m"}),
+            json!([{"defaultUndoWindow": "5m"}, true]),
+        ),
+        (json!({"autoUndo": false}), json!([{"autoUndo": false}, null])),
+    ] {
+        let mut objects = Objects::at_version_4();
+        objects.get("ConfigNamespace", "shop")["spec"]["workflow"] = own;
+        objects.switch();
+        assert_eq!(objects.undo_settings(), expected);
+    }
+}
+
+#[test]
+fn deployment_without_its_own_pods_gets_a_warning_and_no_undo() {
+    let (mut idle, mut referenced) = (Objects::at_version_4(), Objects::after_setup());
+    idle.get("Deployment", "web")["spec"]["replicas"] = json!(0);
+    referenced.0.push(json!({"kind": "Rollout"}));
+    for (mut objects, fragment) in [(idle, "has no replicas"), (referenced, "workloadRef of Rollout canary")] {
+        let notes = objects.switch();
+        assert!(notes.contains(fragment), "{notes}");
+        assert_eq!(objects.undo_settings(), json!([null, null]));
+    }
+}
+
+#[test]
+fn instance_label_means_argo_cd_unless_a_chart_sets_it() {
+    for (manager, pod_instance, is_noted) in [
+        ("argocd-controller", "shop", true),
+        ("kubectl-client-side-apply", "other", true),
+        ("kubectl-client-side-apply", "shop", false),
+    ] {
+        let mut objects = Objects::new();
+        let web = objects.get("Deployment", "web");
+        web["metadata"]["labels"] = json!({"app.kubernetes.io/instance": "shop"});
+        web["metadata"]["managedFields"] = json!([{"manager": manager}]);
+        web["spec"]["template"]["metadata"] = json!({"labels": {"app.kubernetes.io/instance": pod_instance}});
+        let notes = objects.plan(ARGS).notes.join("\n");
+        assert_eq!(notes.contains("reverts the switch"), is_noted, "{manager}: {notes}");
+    }
+}
+
+#[test]
+fn stateful_set_is_refused_as_such() {
+    let mut objects = Objects::new();
+    objects.get("Deployment", "web")["kind"] = json!("StatefulSet");
+    objects.assert_refused(
+        &input(ARGS),
+        "web is a StatefulSet, and onboard switches only Deployments",
+    );
 }
 
 #[test]

@@ -19,6 +19,9 @@ const GITOPS_MARKERS: [&str; 4] = [
     "kustomize.toolkit.fluxcd.io/name",
 ];
 
+/// The label by which Argo CD 2 tracks its objects by default. Many manifests set it for themselves.
+pub(super) const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
+
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Write {
     Create(ApiResource, Value),
@@ -97,5 +100,8 @@ pub(super) fn manifest(object: &(impl Resource + Serialize)) -> Value {
 
 pub(super) fn is_applied_by_gitops(object: &impl Resource) -> bool {
     let is_marked = |name: &&str| object.labels().contains_key(*name) || object.annotations().contains_key(*name);
+    let entries = object.meta().managed_fields.iter().flatten();
+    let mut managers = entries.filter_map(|entry| entry.manager.as_deref());
     GITOPS_MARKERS.iter().any(is_marked)
+        || (object.labels().contains_key(INSTANCE_LABEL) && managers.any(|manager| manager.starts_with("argocd")))
 }

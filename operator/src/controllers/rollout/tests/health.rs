@@ -215,7 +215,7 @@ fn failed_stage_without_auto_undo_reverts_until_retried() {
             world.run(200);
             world.workloads[0].pods.pop();
             world.run(5);
-            world.assert_delivery("RolloutFailed", "no change with autoUndo");
+            world.assert_delivery("RolloutFailed", "published without autoUndo");
             assert!(world.delivery_of(change).starts_with("RolloutFailed"));
             let mut canary = world.workloads[0].pods.iter();
             assert!(canary.all(|pod| pod.is_ready && pod.values["colour"] == "blue"));
@@ -228,7 +228,7 @@ fn failed_stage_without_auto_undo_reverts_until_retried() {
 
 #[test]
 fn failure_with_new_image_reverts_and_retries_when_fixed() {
-    for (is_before, why) in [(true, "unhealthy before"), (false, "pod template was changed")] {
+    for (is_before, why) in [(true, "still replacing its pods"), (false, "pod template was changed")] {
         for value in ["red", BAD] {
             let mut world = world();
             let change = world.publish(OWN_PATH, "colour", value);

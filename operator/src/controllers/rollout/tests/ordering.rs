@@ -143,8 +143,9 @@ fn bad_inherited_change_causes_no_undo() {
     world.publish(PARENT_PATH, "level", BAD);
     world.run_until(|world| stage(world, 0).failure.is_some());
     world.publish(OWN_PATH, "colour", "red");
-    world.run(DEADLINE);
-    world.assert_delivery("", "an earlier change has failed here");
+    world.run(DEADLINE + 2 * SOAK);
+    world.assert_delivery("RolloutFailed", "request pr-2 of /teams");
+    assert_eq!(world.values("shop")["colour"], "red");
 }
 
 #[test]
@@ -363,4 +364,36 @@ fn crashing_replaced_change_reverts_without_failing_fix() {
     world.run_until(|world| world.values("shop")["colour"] == "blue");
     world.run_until(World::is_delivered);
     assert!(world.undone.is_empty());
+}
+
+#[test]
+fn later_change_does_not_carry_failed_one_that_stays_published() {
+    for write_limit in WRITE_LIMITS {
+        let mut world = World::new(Deployment, write_limit);
+        let failed = world.publish_without_auto_undo("colour", BAD);
+        world.run_until(|world| stage(world, 0).failure.is_some());
+        world.run(SOAK);
+        let later = world.publish(OWN_PATH, "size", "large");
+        world.run_until(|world| world.delivery_of(later).starts_with("Delivered"));
+        let values = world.values("shop");
+        assert_eq!((values["colour"].as_str(), values["size"].as_str()), ("blue", "large"));
+        assert!(world.delivery_of(failed).starts_with("RolloutFailed"));
+    }
+}
+
+#[test]
+fn undo_overtakes_unproven_change_which_is_blamed_at_its_turn() {
+    for (write_limit, value) in WRITE_LIMITS.into_iter().zip(["large", BAD_IN_MAIN, BAD_IN_MAIN]) {
+        let mut world = World::new(Deployment, write_limit);
+        let good = world.publish(OWN_PATH, "colour", "red");
+        world.run_until(World::is_delivered);
+        let unproven = world.publish(OWN_PATH, "size", value);
+        world.run(2);
+        world.undo(good);
+        world.run_until(|world| world.values("shop")["colour"] == "blue");
+        assert_eq!(world.values("shop").get("size"), None);
+        assert!(!world.delivery_of(unproven).starts_with("Delivered"));
+        world.run_until(World::is_delivered);
+        assert_eq!(world.undone.contains_key(&unproven), value == BAD_IN_MAIN);
+    }
 }

@@ -16,11 +16,12 @@ use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
 use crate::controllers::rollout::contents::required_snapshots;
 use crate::controllers::rollout::facts::{Actions, Facts, MissingFacts, Step, Workload};
+use crate::controllers::rollout::failed::LeftOut;
 use crate::controllers::rollout::observed::Observed;
 use crate::controllers::rollout::plan::{plan, record_restart, record_undo};
-use crate::controllers::rollout::{blame, watch};
+use crate::controllers::rollout::{blame, failed, watch};
 use crate::reason::Reason;
-use crate::rollout_phase::{last_good_revision, saturating_i64};
+use crate::rollout_phase::saturating_i64;
 use crate::runtime::prometheus::Query;
 
 pub(super) const OWN_PATH: &str = "/teams/shop";
@@ -146,6 +147,8 @@ impl World {
             is_undo: false,
             is_undone: false,
             is_replaced: false,
+            replaced_keys: 0,
+            waits_for_ancestor: false,
             auto_undo: true,
             time: None,
             projected_keys: usize::from(key != SECRET_KEY),
@@ -163,7 +166,7 @@ impl World {
 
     fn append(&mut self, mut publication: Publication, key: &'static str, value: Option<&'static str>) {
         for earlier in self.log.iter_mut().filter(|earlier| earlier.key == key) {
-            earlier.publication.is_replaced = true;
+            (earlier.publication.is_replaced, earlier.publication.replaced_keys) = (true, 1);
         }
         publication.time = Some(confman_api::ids::Timestamp::from_millis(self.now * 1000));
         self.log.push(LogEntry {
@@ -199,7 +202,29 @@ impl World {
     }
 
     pub(super) fn live(&self) -> Files {
-        let newest: BTreeMap<_, _> = self.log.iter().map(|entry| (entry.key, entry.value)).collect();
+        self.live_without(&[])
+    }
+
+    fn live_without(&self, held: &[i64]) -> Files {
+        let is_held = |entry: &LogEntry| held.contains(&saturating_i64(entry.publication.index));
+        let restores_held = |entry: &LogEntry| {
+            let mut held = self.log.iter().filter(|it| is_held(it));
+            entry.publication.is_undo && held.any(|it| (it.key, it.value) == (entry.key, entry.value))
+        };
+        let mut newest = BTreeMap::new();
+        for entry in &self.log {
+            if restores_held(entry) {
+                let first = self
+                    .log
+                    .iter()
+                    .position(|it| is_held(it) && it.key == entry.key)
+                    .unwrap_or(0);
+                let before = self.log[..first].iter().rfind(|it| it.key == entry.key);
+                newest.insert(entry.key, before.and_then(|it| it.value));
+            } else if !is_held(entry) {
+                newest.insert(entry.key, entry.value);
+            }
+        }
         let projected = newest.into_iter().filter(|(key, _)| *key != SECRET_KEY);
         let values = projected.filter_map(|(key, value)| Some((key.to_owned(), value?.to_owned())));
         Files {
@@ -259,15 +284,23 @@ impl World {
     }
 
     pub(super) fn plan(&self) -> (RolloutStatus, Actions) {
+        let all = self.publications(self.status.as_ref().map_or(i64::MAX, failed::publications_start));
+        let mut stored_status = self.status.clone();
+        let left_out = stored_status.as_ref().map(|it| LeftOut::choose(&self.owner, it, &all));
+        let left_out = left_out.unwrap_or_default();
+        let indexes: Vec<_> = left_out.indexes().into_iter().map(saturating_i64).collect();
+        let split = stored_status.as_mut().map(|it| left_out.split(it, all));
+        let (held, publications) = split.unwrap_or_default();
         let observed = Observed {
             owner: &self.owner,
             projection_name: "shop",
             stages: &self.stages,
             bake: self.bake,
-            live_content: self.live(),
+            live_content: self.live_without(&indexes),
             render_failure: self.is_too_large.then(|| Reason::TooLarge.with("over 1 MiB")),
-            stored_status: self.status.clone(),
-            publications: self.publications(self.status.as_ref().map_or(i64::MAX, last_good_revision)),
+            stored_status,
+            publications,
+            held,
             config_maps: self.config_maps.clone(),
         };
         self.with_facts(|facts| plan(&observed, facts))
@@ -287,7 +320,7 @@ impl World {
             }
             writes += 1;
             match step {
-                Step::Write(ConfigMapWrite::UpToDate) => {}
+                Step::Write(ConfigMapWrite::UpToDate) | Step::Move(_) => {}
                 Step::Write(
                     ConfigMapWrite::Create(map) | ConfigMapWrite::Replace(map, _) | ConfigMapWrite::Recreate(map),
                 ) => {

@@ -89,7 +89,7 @@ fn failure_without_auto_undo_persists_until_replaced() {
     let mut world = World::watching();
     let bad = world.publish_without_auto_undo("colour", BAD);
     world.run(650);
-    world.assert_delivery("RolloutFailed", "no change with autoUndo");
+    world.assert_delivery("RolloutFailed", "published without autoUndo");
     let fix = world.publish(OWN_PATH, "colour", "green");
     world.run(200);
     world.run_until(|world| world.delivery_of(fix).starts_with("Delivered"));

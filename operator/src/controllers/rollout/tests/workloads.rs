@@ -116,6 +116,7 @@ impl FakeWorkload {
             Some(_) => (PodState::Starting, "not ready"),
         };
         Pod {
+            addresses: Vec::new(),
             name: format!("{}-{}", self.name.name, pod.uid),
             uid: pod.uid.to_string(),
             restart_annotation: pod.restart.clone(),

@@ -1,15 +1,18 @@
-//! Undoes a request whose rollout or health watch failed, if it was approved with `autoUndo`. This is the only command
-//! with which the operator can change a value on its own.
+//! Undoes a request whose rollout or health watch failed, if it was approved with `autoUndo`.
 
 use crate::access::Role;
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyResult, Context, check_digest_matches, check_length};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_digest_matches, check_length};
 use crate::apply::governance::rules::effective_safeguards;
+use crate::apply::validation::rules_for_key;
 use crate::apply::workflow::undo::{UndoInput, apply_undo, undo_unavailable};
+use crate::ids::{ConfigKey, NamespacePath};
+use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::proposal::{FailedRollout, UndoRollout};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::verdict::Verdict;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollout) -> ApplyResult<StateUpdate, V> {
     let FailedRollout {
@@ -30,15 +33,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
         )))?;
     }
     let lineage = context.existing_lineage(namespace)?;
-    let is_watched = lineage.first().is_some_and(|own| {
-        let viewers = own.settings.governance.roles.get(&Role::Viewer);
-        viewers.is_some_and(|viewers| viewers.contains(&Principal::operator()))
-            || effective_safeguards(context, &own.settings).watch.is_some()
-    });
-    if !is_watched {
-        Err(undo_unavailable(format!(
-            "{namespace} has no projection, and so no rollout"
-        )))?;
+    check_is_monitored(context, &lineage, namespace)?;
+    if !request.spec().is_some_and(|spec| spec.terms.auto_undo) {
+        for change in request.effective_changes() {
+            let verdict = command.verdict.as_ref();
+            check_restores_no_secret(context, namespace, change.key, change.base_version, verdict)?;
+        }
     }
     let input = UndoInput {
         request,
@@ -48,4 +48,37 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
         verdict: command.verdict.as_ref(),
     };
     apply_undo(context, input)
+}
+
+pub(crate) fn check_is_monitored<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    namespace: &NamespacePath,
+) -> Result<(), Rejection> {
+    let is_monitored = lineage.first().is_some_and(|own| {
+        let viewers = own.settings.governance.roles.get(&Role::Viewer);
+        viewers.is_some_and(|viewers| viewers.contains(&Principal::operator()))
+            || effective_safeguards(context, &own.settings).watch.is_some()
+            || own.active_rollout().is_some()
+    });
+    let unmonitored = || undo_unavailable(format!("{namespace} has no projection, and so no rollout"));
+    is_monitored.then_some(()).ok_or_else(unmonitored)
+}
+
+/// Rejects an undo under `workflow.autoUndo` that would restore `version` of a key that is or was a secret.
+pub(crate) fn check_restores_no_secret<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    version: u64,
+    verdict: Option<&Verdict>,
+) -> ApplyResult<(), V> {
+    let restored = context.view.version(namespace, key, version);
+    let was_secret = restored.map_err(ApplyError::Storage)?.is_some_and(|it| it.is_secret());
+    if was_secret || rules_for_key(verdict, key).is_masked() {
+        Err(undo_unavailable(format!(
+            "{key} is a secret, which workflow.autoUndo never restores; a publisher can take it back"
+        )))?;
+    }
+    Ok(())
 }

@@ -1,0 +1,141 @@
+//! The settings and the progress of a rollout to applications that read over HTTP.
+
+use garde::Validate;
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::rollout::{Check, WorkloadRef};
+
+/// Delivers each change in stages to applications that read over HTTP; see `docs/guides/rollouts.md`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
+pub struct ReaderRollout {
+    /// The stages, in order: 1 to 8. Each adds to the readers of those before it. After the last, every reader gets the
+    /// change.
+    #[garde(length(min = 1, max = 8), dive)]
+    pub stages: Vec<ReaderStage>,
+    /// How long a change can still fail after it has reached every reader. Default: `10m`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
+    #[garde(length(chars, max = 32))]
+    pub bake: Option<String>,
+}
+
+/// The readers that get a change together. Set at most one of `pods`, `readers` and `namespaces`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
+pub struct ReaderStage {
+    /// Name of the stage, such as `canary`.
+    #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"))]
+    #[garde(length(chars, min = 1, max = 63))]
+    pub name: String,
+    /// The workloads whose pods must stay healthy: at most 16. Nothing is restarted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 16), dive)]
+    pub workloads: Vec<WorkloadRef>,
+    /// How many pods of `workloads` get the change: a number, or a percentage such as `25%`, which is rounded up.
+    /// Default: all of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(skip)]
+    #[schemars(schema_with = "crate::schema::number_or_percentage")]
+    pub pods: Option<IntOrString>,
+    /// The subjects that get the change, such as `key:canary`: at most 16.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 16), inner(length(chars, min = 1, max = 320)))]
+    pub readers: Vec<String>,
+    /// Paths of the descendants that get the change before the others: at most 16. A failure of their pods fails this
+    /// stage.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 16), inner(length(chars, min = 1, max = 512)))]
+    pub namespaces: Vec<String>,
+    /// The metrics that must stay within their thresholds from this stage to the end of the bake: at most 8. `$pods` in
+    /// a query is a regular expression for the names of the pods that have the change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 8), dive)]
+    pub checks: Vec<Check>,
+    /// How long the stage must stay healthy once its readers have fetched the change. Default: the time that its slowest
+    /// liveness probe takes to kill a container twice, and at least `2m`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
+    #[garde(length(chars, max = 32))]
+    pub soak: Option<String>,
+    /// How long a pod that has the change may stay unready before the stage fails. Default: `10m`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
+    #[garde(length(chars, max = 32))]
+    pub deadline: Option<String>,
+    /// What follows the soak. The generated CRD replaces this text with that of [`PromoteMode`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(skip)]
+    pub promote: Option<PromoteMode>,
+}
+
+/// What follows a stage's soak. `automatic`: the next stage. `manual`: it waits for `kubectl confman rollout promote`.
+/// Default: `automatic`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum PromoteMode {
+    /// The next stage begins.
+    Automatic,
+    /// The stage waits for a publisher.
+    Manual,
+}
+
+/// What the operator has observed of `spec.rollout`. The nodes decide which reader gets what.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ReaderProgress {
+    /// Log index of the rollout's last move.
+    pub revision: i64,
+    /// Log index at which the running attempt began; 0 if none is running.
+    pub attempt: i64,
+    /// Name of the running stage; absent during the bake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stage: Option<String>,
+    /// What the running stage or bake waits for, and until when.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// The changes that have not finished their bake, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<PendingChange>,
+    /// The subjects, and the beginnings of the UIDs of the pods, that have fetched the running changes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fetched: Vec<String>,
+    /// Beginnings of the UIDs of the pods that were failing before they got the changes. They do not count.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub excluded: Vec<String>,
+    /// Time since which the stage has waited for readers to fetch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fetching_since: Option<String>,
+    /// The attempt that `failure` belongs to.
+    pub failed_attempt: i64,
+    /// Time of the last failure. The next attempt waits until the checks have recovered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_at: Option<String>,
+    /// Why the nodes do not start the queued changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refusal: Option<String>,
+    /// The last value of the annotation `confman.io/retry-rollout` that was acted on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry_annotation: Option<String>,
+}
+
+/// A change that has not finished its bake.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PendingChange {
+    /// Log index of the publish.
+    pub revision: i64,
+    /// Lower than `revision` if the entry stands for several publishes.
+    pub first_revision: i64,
+    /// The request that it came from, with its namespace if it is inherited.
+    pub source: String,
+    /// Whether some readers get it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub running: bool,
+    /// Whether it has failed or was aborted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failed: bool,
+    /// Why it has failed, or which ancestor's rollout it waits for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+}

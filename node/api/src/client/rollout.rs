@@ -1,0 +1,52 @@
+//! The client methods for rollouts to HTTP readers.
+
+use confman_core::ids::NamespacePath;
+use reqwest::Method;
+
+use crate::client::public::resource_path;
+use crate::client::{Client, ClientError, OperatorClient};
+use crate::internal::{CommandResponse, Outcome};
+use crate::rollout::{MoveRollout, RolloutChangeState, RolloutDecisionBody, RolloutState, RolloutView};
+
+impl Client {
+    /// Returns a client that reads the published values even where a rollout holds them back from applications. It is
+    /// for tools that prepare changes; people always get those values.
+    #[must_use]
+    pub fn with_live_values(mut self) -> Self {
+        self.transport.wants_live_values = true;
+        self
+    }
+
+    /// Reads the rollout that applies to the readers of `namespace`. Fails with 404 if there is none.
+    pub async fn rollout(&self, namespace: &NamespacePath) -> Result<RolloutView, ClientError> {
+        self.get(resource_path("rollouts", namespace)).await
+    }
+
+    /// Counts the published changes that some applications of `namespace` do not get; 0 if that cannot be read.
+    pub async fn held_changes(&self, namespace: &NamespacePath) -> usize {
+        let changes = self.rollout(namespace).await.into_iter().flat_map(|it| it.changes);
+        changes.filter(|it| it.state != RolloutChangeState::Baking).count()
+    }
+
+    /// Promotes or aborts the rollout of `namespace`. Needs cluster version 4.
+    pub async fn decide_rollout(
+        &self,
+        namespace: &NamespacePath,
+        body: &RolloutDecisionBody,
+    ) -> Result<RolloutView, ClientError> {
+        let request = self.json_request(Method::POST, resource_path("rollouts", namespace), body)?;
+        self.send_write(&request).await
+    }
+}
+
+impl OperatorClient {
+    /// Reads the rollout of `namespace` itself; `None` if it has none. Linearizable.
+    pub async fn get_rollout(&self, namespace: &NamespacePath) -> Result<Option<RolloutState>, ClientError> {
+        self.get(format!("/internal/v1/rollout?namespace={namespace}")).await
+    }
+
+    /// Takes one step of a rollout, unless it has moved since `command.revision`.
+    pub async fn move_rollout(&self, command: &MoveRollout) -> Result<CommandResponse<Outcome>, ClientError> {
+        self.write(Method::POST, "/internal/v1/rollout", command).await
+    }
+}

@@ -1,0 +1,210 @@
+//! Bodies of `/api/v1/rollouts`, and of the internal routes through which the operator moves a rollout to HTTP readers.
+
+use std::net::IpAddr;
+
+use confman_core::digest::Digest;
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+pub use confman_core::proposal::{MoveRollout, RolloutStep};
+pub use confman_core::rollout::{SelectedPod, direct_write_index};
+use garde::Validate;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The header that says which values a response has: `live`, `canary` or `held`. Send it as `live` to get the published
+/// values, as people do.
+pub const VIEW_HEADER: &str = "confman-view";
+/// The response header with the number of published changes that some applications do not get yet.
+pub const HELD_CHANGES_HEADER: &str = "confman-held-changes";
+
+/// Which published changes the applications of a namespace get, and what the others wait for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RolloutView {
+    /// The namespace that has the rollout: the requested one, or the nearest that it inherits from.
+    #[schema(value_type = String)]
+    pub namespace: NamespacePath,
+    /// Log index of the rollout's last move. Send it with a decision, so that it applies only to what you saw.
+    pub revision: u64,
+    /// The names of the stages, in order. The bake follows the last.
+    pub stages: Vec<String>,
+    /// The changes that have not finished their bake, oldest first.
+    pub changes: Vec<RolloutChangeView>,
+    /// The stage or bake that is running.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attempt: Option<AttemptView>,
+    /// What keeps the rollout from moving, as the operator last reported it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocked: Option<String>,
+    /// The person who has asked to skip a soak. It takes a second one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promoted_by: Option<String>,
+    /// True if that person asked to skip all stages.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_promoted_fully: bool,
+    /// Who has read the namespace in the last 24 hours, most recent first.
+    pub readers: Vec<RolloutReaderView>,
+}
+
+/// A published change that has not finished its bake.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RolloutChangeView {
+    /// Log index of the publish.
+    pub index: u64,
+    /// Log index of the first publish, if this entry stands for several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_index: Option<u64>,
+    /// The namespace in which it was published; an ancestor for an inherited change.
+    #[schema(value_type = String)]
+    pub namespace: NamespacePath,
+    /// ID of its publish request; absent for a direct write.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub request_id: Option<RequestId>,
+    /// Name of its `PublishRequest` object, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request_name: Option<String>,
+    /// Its first 10 keys.
+    #[schema(value_type = Vec<String>)]
+    pub keys: Vec<ConfigKey>,
+    /// Which applications get it.
+    pub state: RolloutChangeState,
+    /// Why it has failed, or which ancestor's rollout it waits for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+}
+
+/// Which applications get a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub enum RolloutChangeState {
+    /// None yet.
+    Queued,
+    /// Those that the stages so far have selected.
+    RollingOut,
+    /// All of them. It can still fail or be aborted.
+    Baking,
+    /// None: it has failed or was aborted, and is still published.
+    Failed,
+}
+
+/// The running stage or bake.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct AttemptView {
+    /// Log index at which the first stage began.
+    pub id: u64,
+    /// Name of the stage; absent during the bake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stage: Option<String>,
+    /// When the stage or bake began.
+    #[schema(value_type = String, format = DateTime)]
+    pub since: Timestamp,
+    /// When the soak or bake ends if all stays healthy; absent until it has begun.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub ends_at: Option<Timestamp>,
+    /// True if the soak is over, so that one publisher can promote.
+    pub has_soaked: bool,
+    /// True if every application gets the changes.
+    pub is_for_everyone: bool,
+    /// The selected subjects.
+    pub readers: Vec<String>,
+    /// The selected descendants.
+    #[schema(value_type = Vec<String>)]
+    pub namespaces: Vec<NamespacePath>,
+    /// The selected pods.
+    pub pods: Vec<RolloutPodView>,
+}
+
+/// A pod that gets the changes before others.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RolloutPodView {
+    /// Name of the pod.
+    pub name: String,
+    /// UID of the pod.
+    pub uid: String,
+    /// True if it has read since it was selected.
+    pub has_fetched: bool,
+}
+
+/// An application that has read recently.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RolloutReaderView {
+    /// Who read.
+    pub principal: String,
+    /// The pod's name, if the token or the selection tells it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<String>,
+    /// The address that the nodes saw, unless the token names the pod.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub address: Option<IpAddr>,
+    /// Time of the last read.
+    #[schema(value_type = String, format = DateTime)]
+    pub last_read: Timestamp,
+    /// True if it has fetched the changes of the running attempt.
+    pub has_changes: bool,
+    /// True if it has read since its values last switched. If not, it may still have a failed change.
+    pub current: bool,
+}
+
+/// A publisher's decision on a rollout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
+pub struct RolloutDecisionBody {
+    /// What to do.
+    pub action: RolloutAction,
+    /// With `promote`: skip all remaining stages. It takes two people.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub full: bool,
+    /// With `promote`: roll out the changes that have failed or were aborted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retry: bool,
+    /// The `revision` that you saw. The decision is rejected if the rollout has moved since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<u64>,
+    /// The reason, recorded in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment: Option<String>,
+}
+
+/// What a publisher can do with a rollout.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum RolloutAction {
+    /// Move on to the next stage.
+    Promote,
+    /// Return all applications to the last good values. The changes stay published.
+    Abort,
+}
+
+/// What the operator needs to move a rollout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RolloutState {
+    /// The rollout, with all of its readers.
+    pub view: RolloutView,
+    /// Log index at which the rollout was configured.
+    pub enabled_at: u64,
+    /// Log index of the newest change in the namespace or those that it inherits from.
+    pub content_revision: u64,
+    /// True if [`RolloutStep::Start`] has something to start.
+    pub can_start: bool,
+    /// How to undo the running changes that allow an automatic undo, newest first.
+    pub undos: Vec<AutomaticUndo>,
+}
+
+/// A change that the operator may undo after a failure.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct AutomaticUndo {
+    /// Log index of the publish.
+    pub index: u64,
+    /// ID of its request, or that which stands for a direct write.
+    pub id: RequestId,
+    /// Digest of the request.
+    pub digest: Digest,
+}

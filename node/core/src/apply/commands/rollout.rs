@@ -1,0 +1,6 @@
+//! Handlers for the commands that move a rollout to HTTP readers, or react to its failure.
+
+pub(super) mod decide_rollout;
+pub(super) mod move_rollout;
+mod moving;
+pub(super) mod undo_write;

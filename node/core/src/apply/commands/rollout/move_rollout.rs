@@ -1,0 +1,112 @@
+//! Moves a rollout for the operator. It can only choose who gets published changes first, and never passes a stage that
+//! waits for a publisher.
+
+use super::moving::{MovingRollout, refuse};
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context, check_kubernetes_name, check_length, invalid_field};
+use crate::apply::journal::AuditEventBuilder;
+use crate::audit::AuditAction;
+use crate::outcome::Rejection;
+use crate::principal::Principal;
+use crate::proposal::{MoveRollout, RolloutStep};
+use crate::rollout::{HeldState, Rollout, SelectedPod};
+use crate::safeguards::{PodCount, ReaderStageRules};
+use crate::stamp::ReviewStatement;
+use crate::state::StateView;
+
+const MAX_SELECTED_PODS: usize = 2_000;
+const MAX_NAMED_PODS: usize = 10;
+/// One for each IP family.
+const MAX_POD_ADDRESSES: usize = 2;
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollout) -> ApplyResult<StateUpdate, V> {
+    let mut moving = MovingRollout::load(context, &command.namespace)?;
+    moving.check_revision(command.revision)?;
+    let index = context.position.index;
+    let position = moving.position().ok_or_else(|| refuse("no change is being rolled out"));
+    let description = match &command.step {
+        RolloutStep::Start => {
+            let batch = moving.check_batch(command.batch.as_ref(), false)?;
+            if position.is_ok() && !moving.rollout.has_only_undos(&batch) {
+                Err(refuse("an earlier change is still being rolled out"))?;
+            }
+            moving.start(&batch, 0)
+        }
+        RolloutStep::Select { pods } => {
+            let stages = moving.rules.stages.iter().take(position? + 1);
+            let limit = stages.filter_map(ReaderStageRules::pod_count).map(|count| match count {
+                PodCount::Number(number) => number.into(),
+                PodCount::Percent(_) => MAX_SELECTED_PODS,
+            });
+            let limit = limit.sum::<usize>().min(MAX_SELECTED_PODS);
+            select(&mut moving.rollout, pods, limit, index)?
+        }
+        RolloutStep::Advance => {
+            let position = position?;
+            if let Some(stage) = moving.rules.stages.get(position).filter(|stage| stage.is_manual) {
+                Err(refuse(format!(
+                    "stage {} waits for a publisher to promote it",
+                    stage.name
+                )))?;
+            }
+            moving.enter_stage(position + 1)
+        }
+        RolloutStep::Fail { cause } => {
+            check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
+            position?;
+            moving.fail(cause)?
+        }
+        RolloutStep::Retry => {
+            let changes = moving.rollout.changes.iter_mut();
+            let failed = changes.filter(|it| matches!(it.state, HeldState::Failed(_)));
+            failed.for_each(|change| change.state = HeldState::Queued);
+            "the failed changes are queued again".to_owned()
+        }
+        RolloutStep::Report {
+            ends_at,
+            has_soaked,
+            blocked,
+        } => {
+            check_length("blocked", blocked.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
+            moving.rollout.blocked.clone_from(blocked);
+            if let Some(attempt) = &mut moving.rollout.attempt {
+                (attempt.ends_at, attempt.has_soaked) = (*ends_at, *has_soaked);
+            }
+            return Ok(moving.finish(None));
+        }
+    };
+    let event = AuditEventBuilder::new(
+        AuditAction::NamespaceUpdated,
+        &Principal::operator(),
+        &command.namespace,
+    );
+    Ok(moving.finish(Some((event, description))))
+}
+
+fn select(rollout: &mut Rollout, pods: &[SelectedPod], limit: usize, index: u64) -> Result<String, Rejection> {
+    if pods.len() > limit {
+        let detail = format!("{} given, the stages so far allow {limit}", pods.len());
+        return Err(invalid_field("pods", detail));
+    }
+    for pod in pods {
+        check_kubernetes_name("pods.name", &pod.name)?;
+        check_kubernetes_name("pods.uid", &pod.uid)?;
+        if pod.addresses.len() > MAX_POD_ADDRESSES {
+            return Err(invalid_field("pods.addresses", "a pod has at most two"));
+        }
+    }
+    if let Some(attempt) = rollout
+        .attempt
+        .as_mut()
+        .filter(|it| it.pods != pods && !it.is_for_everyone)
+    {
+        // A new pod may have taken over a lost pod's address, and must return to the last good values.
+        if attempt.pods.iter().any(|pod| !pods.contains(pod)) {
+            rollout.switched_at = index;
+        }
+        (attempt.pods, attempt.selected_at) = (pods.to_vec(), index);
+        (attempt.ends_at, attempt.has_soaked) = (None, false);
+    }
+    let names: Vec<_> = pods.iter().take(MAX_NAMED_PODS).map(|pod| pod.name.as_str()).collect();
+    Ok(format!("selected pods ({}): {}", pods.len(), names.join(", ")))
+}

@@ -1,0 +1,97 @@
+//! Undoes a direct write whose rollout or watch failed, in a namespace with `workflow.autoUndo`.
+
+use std::collections::BTreeSet;
+
+use crate::apply::StateUpdate;
+use crate::apply::caller::Caller;
+use crate::apply::commands::entry::put_entry::written_outcome;
+use crate::apply::commands::request::undo_rollout::{check_is_monitored, check_restores_no_secret};
+use crate::apply::context::{ApplyResult, Context, check_key_is_not_namespace, check_length, load_retained_version};
+use crate::apply::inheritance::{check_effect_needs_no_approval, effect_of_write};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::validation::{ValidationTarget, check_schemas};
+use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
+use crate::apply::workflow::undo::undo_unavailable;
+use crate::audit::{AuditAction, AuditChange};
+use crate::effect::Edit;
+use crate::entry::Version;
+use crate::namespace::{Channel, effective_workflow, iter_lineage};
+use crate::principal::{Actor, Principal};
+use crate::proposal::UndoWrite;
+use crate::stamp::ReviewStatement;
+use crate::state::StateView;
+use crate::webhook::WebhookEvent;
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite) -> ApplyResult<StateUpdate, V> {
+    let (namespace, key, verdict) = (&command.namespace, &command.key, command.verdict.as_ref());
+    check_length("cause", Some(&command.cause), ReviewStatement::MAX_COMMENT_BYTES)?;
+    let lineage = context.existing_lineage(namespace)?;
+    check_is_monitored(context, &lineage, namespace)?;
+    let last = load_retained_version(context, namespace, key, context.last_version(namespace, key)?)?;
+    if last.is_undo_of_direct_write() && last.number - 1 == command.version {
+        return Ok(StateUpdate::unchanged(written_outcome(&last.head())));
+    }
+    let window = effective_workflow(iter_lineage(&lineage)).auto_undo_window();
+    let window = window.ok_or_else(|| undo_unavailable("workflow.autoUndo is off"))?;
+    check_is_undoable(&last, command.version)?;
+    let end = window.end_from(last.published_at);
+    if context.time >= end {
+        Err(undo_unavailable(format!("its undo window ended at {end}")))?;
+    }
+    check_restores_no_secret(context, namespace, key, last.number - 1, verdict)?;
+    let value = match last.number - 1 {
+        0 => None,
+        number => load_retained_version(context, namespace, key, number)?.value,
+    };
+    if value.is_some() {
+        check_key_is_not_namespace(context, namespace, key)?;
+        check_not_final(context, &lineage, key)?;
+    }
+    let operator = Caller {
+        actor: Actor::new(Principal::operator()),
+        login: Principal::operator(),
+        channel: Channel::Kubernetes,
+        stamp_key_id: None,
+    };
+    let effect = effect_of_write(context, &lineage, &Edit::single_value(key, value.as_ref()), verdict)?;
+    check_effect_needs_no_approval(context, effect.as_ref(), &operator)?;
+    let live = context.live_head(namespace, key)?;
+    let target = ValidationTarget {
+        namespace,
+        lineage: &lineage,
+        live_version: live.map_or(0, |live| live.number),
+        effect: effect.as_ref(),
+    };
+    check_schemas(context, &target, verdict)?;
+    let new = NewVersion {
+        namespace,
+        key,
+        live_version: target.live_version,
+        value,
+        published_by: operator.principal(),
+        request_id: None,
+        approvers: Vec::new(),
+        is_sensitive: false,
+    };
+    let mut journal = Journal::new(context);
+    let version = publish_version(context, &mut journal, &lineage, new)?;
+    let event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, operator.principal(), namespace)
+        .caller(&operator, BTreeSet::new())
+        .key(key)
+        .change(AuditChange::from_versions(live.as_ref(), &version));
+    journal.record_event(event.comment(Some(&command.cause)));
+    journal.index_for_descendants(effect.as_ref());
+    journal.enqueue_webhooks(context, &lineage, WebhookEvent::RolledBack)?;
+    Ok(journal.finish(written_outcome(&version)))
+}
+
+fn check_is_undoable(last: &Version, number: u64) -> Result<(), crate::outcome::Rejection> {
+    let why = if last.number != number {
+        format!("{} has changed since, to version {}", last.key, last.number)
+    } else if !last.is_direct_write() {
+        format!("version {number} of {} is not a direct write", last.key)
+    } else {
+        return Ok(());
+    };
+    Err(undo_unavailable(why))
+}

@@ -1,0 +1,103 @@
+//! The record of a rollout to HTTP readers, which is stored with its namespace.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use crate::principal::Principal;
+
+/// The replicated progress of a namespace's rollout.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Rollout {
+    /// Log index at which the rollout was configured. `None` once it is removed; the record stays, so that the index
+    /// that readers see never falls.
+    pub enabled_at: Option<u64>,
+    /// Log index at which a stage last began or ended, or the last good view changed.
+    pub revision: u64,
+    /// Log index at which the view of the readers that are not selected last changed.
+    pub switched_at: u64,
+    /// The changes that are not part of the last good view, oldest first.
+    pub changes: Vec<HeldChange>,
+    /// Delivers the changes that are [`HeldState::Running`].
+    pub attempt: Option<Attempt>,
+    /// What keeps the rollout from moving, as the operator last reported it.
+    pub blocked: Option<String>,
+    /// The first of the two people that it takes to skip a soak.
+    pub promotion: Option<Promotion>,
+    /// Log indexes of the newest good changes that replaced a value which never became good. Their undo is staged.
+    pub replaced_unproven: BTreeSet<u64>,
+}
+
+/// A published change that some applications do not get yet, or that can still fail.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct HeldChange {
+    /// Log index of the publish.
+    pub index: u64,
+    /// Lower than `index` if several publishes were merged to bound the list.
+    pub first_index: u64,
+    /// Where it was published.
+    pub namespace: NamespacePath,
+    pub request_id: Option<RequestId>,
+    /// The version that each key had before; 0 if it had no value.
+    pub versions: BTreeMap<ConfigKey, u64>,
+    /// The `final` flag that each key had before, if the change flips it.
+    pub finals: BTreeMap<ConfigKey, bool>,
+    /// True for an undo that needs no stages, only a check that the views stay valid with it.
+    pub is_undo: bool,
+    pub state: HeldState,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum HeldState {
+    Queued,
+    Running,
+    /// Failed or aborted, for this reason. No application gets it until someone asks for that.
+    Failed(String),
+}
+
+/// One pass of a batch of changes through the stages and the bake.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Attempt {
+    /// Log index at which it began.
+    pub id: u64,
+    /// `None` during the bake.
+    pub stage: Option<String>,
+    /// When the stage or bake began.
+    pub since: Timestamp,
+    /// When the soak or bake ends, as the operator last reported it.
+    pub ends_at: Option<Timestamp>,
+    /// True once the operator has seen the stage stay healthy for its soak.
+    pub has_soaked: bool,
+    /// Log index at which the selection last grew.
+    pub selected_at: u64,
+    pub is_for_everyone: bool,
+    pub readers: BTreeSet<Principal>,
+    pub namespaces: BTreeSet<NamespacePath>,
+    pub pods: Vec<SelectedPod>,
+}
+
+/// A pod that gets the running changes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct SelectedPod {
+    pub name: String,
+    pub uid: String,
+    /// Identifies the pod if its token does not. Empty for a pod on the host's network.
+    pub addresses: Vec<IpAddr>,
+}
+
+/// One person's request to skip a soak.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Promotion {
+    pub by: Principal,
+    pub is_full: bool,
+    /// Log indexes of the changes that the person agreed to.
+    pub changes: BTreeSet<u64>,
+}

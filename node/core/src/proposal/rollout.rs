@@ -1,0 +1,86 @@
+//! The commands that move a rollout to HTTP readers, or react to its failure.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{ConfigKey, NamespacePath, Timestamp};
+use crate::principal::Actor;
+use crate::rollout::{Batch, SelectedPod};
+use crate::verdict::Verdict;
+
+/// The operator's next step in a rollout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct MoveRollout {
+    pub namespace: NamespacePath,
+    /// The revision of the rollout that the operator saw.
+    pub revision: u64,
+    pub step: RolloutStep,
+    /// For [`RolloutStep::Start`], the changes that the leader has chosen and validated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<Batch>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
+pub enum RolloutStep {
+    /// Begins the first stage for queued changes.
+    Start,
+    /// Replaces the selected pods.
+    Select { pods: Vec<SelectedPod> },
+    /// Ends the running stage or bake.
+    Advance,
+    /// Returns every reader to the last good values.
+    Fail { cause: String },
+    /// Queues the failed changes again.
+    Retry,
+    /// Tells what the rollout waits for. Not audited.
+    Report {
+        ends_at: Option<Timestamp>,
+        has_soaked: bool,
+        blocked: Option<String>,
+    },
+}
+
+/// A publisher's decision on a rollout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct DecideRollout {
+    pub actor: Actor,
+    pub namespace: NamespacePath,
+    pub decision: RolloutDecision,
+    /// The revision of the rollout that the publisher saw. `None` skips the check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment: Option<String>,
+    /// If nothing is running, the changes that the leader has chosen and validated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<Batch>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
+pub enum RolloutDecision {
+    Promote {
+        /// Skips all remaining stages.
+        is_full: bool,
+        /// Starts the failed changes instead of the queued ones.
+        is_retry: bool,
+    },
+    Abort,
+}
+
+/// Undoes a direct write for the operator, after a failed rollout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct UndoWrite {
+    pub namespace: NamespacePath,
+    pub key: ConfigKey,
+    /// The version that the write created.
+    pub version: u64,
+    /// Which pod failed and why, at most 2 KiB.
+    pub cause: String,
+    /// The leader's schema validation result for the restored value; `None` if no schema applies.
+    #[serde(default)]
+    pub verdict: Option<Verdict>,
+}

@@ -1,0 +1,72 @@
+//! Staged delivery to HTTP readers: which published changes each application gets.
+//!
+//! Publishing stays atomic. A namespace with a rollout lists the changes that have not finished their bake, each with
+//! what it replaced. An application is served the live state without the changes that it may not have yet, so its view
+//! is always the last good one plus whole changes.
+
+mod batch;
+mod held_values;
+mod progress;
+
+use std::net::IpAddr;
+
+pub use self::batch::{Batch, waits_for_ancestor};
+pub use self::held_values::HeldValues;
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
+pub use crate::namespace::rollout_record::{Attempt, HeldChange, HeldState, Promotion, Rollout, SelectedPod};
+use crate::namespace::{ConfigNamespace, inheritance_chain};
+
+/// Finds the rollout that decides what applications read in the first namespace of `lineage`: its own, or the nearest
+/// among the namespaces that it inherits from.
+pub fn governing_rollout<'a>(
+    lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
+) -> Option<(&'a ConfigNamespace, &'a Rollout)> {
+    inheritance_chain(lineage).find_map(|namespace| Some((namespace, namespace.active_rollout()?)))
+}
+
+/// The ID that stands for the direct write at log `index` where a request's ID is expected.
+pub fn direct_write_id(index: u64) -> Option<RequestId> {
+    RequestId::parse(&format!("write-{index}")).ok()
+}
+
+/// The inverse of [`direct_write_id`].
+pub fn direct_write_index(id: &RequestId) -> Option<u64> {
+    id.as_str().strip_prefix("write-")?.parse().ok()
+}
+
+impl ConfigNamespace {
+    pub fn active_rollout(&self) -> Option<&Rollout> {
+        self.rollout.as_deref().filter(|rollout| rollout.enabled_at.is_some())
+    }
+}
+
+impl Attempt {
+    /// Whether all readers of `namespace` get the running changes.
+    pub fn selects_namespace(&self, namespace: &NamespacePath) -> bool {
+        let mut selected = self.namespaces.iter();
+        self.is_for_everyone || selected.any(|it| namespace == it || namespace.is_below(it))
+    }
+
+    /// Finds a selected pod by the UID in its token or, without one, by its address.
+    pub fn find_pod(&self, uid: Option<&str>, address: Option<IpAddr>) -> Option<&SelectedPod> {
+        self.pods.iter().find(|pod| match uid {
+            Some(uid) => pod.uid == uid,
+            None => address.is_some_and(|address| pod.addresses.contains(&address)),
+        })
+    }
+}
+
+impl HeldChange {
+    pub fn is_running(&self) -> bool {
+        self.state == HeldState::Running
+    }
+
+    /// Whether this entry has a publish in common with the log indexes `first..=last` of `namespace`.
+    pub fn overlaps(&self, namespace: &NamespacePath, first: u64, last: u64) -> bool {
+        self.namespace == *namespace && self.first_index <= last && first <= self.index
+    }
+
+    pub fn keys(&self) -> impl Iterator<Item = &ConfigKey> {
+        self.versions.keys().chain(self.finals.keys())
+    }
+}

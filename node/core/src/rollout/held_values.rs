@@ -1,0 +1,70 @@
+//! The difference between the live state and a view that lacks some changes.
+
+use std::collections::BTreeMap;
+
+use super::{HeldChange, Rollout};
+use crate::ids::{ConfigKey, NamespacePath};
+
+/// The keys that a reader sees in an earlier state.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HeldValues {
+    versions: BTreeMap<NamespacePath, BTreeMap<ConfigKey, u64>>,
+    finals: BTreeMap<NamespacePath, BTreeMap<ConfigKey, bool>>,
+}
+
+impl HeldValues {
+    /// The version to serve instead of the live one; 0 for no value.
+    pub fn version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Option<u64> {
+        self.versions.get(namespace)?.get(key).copied()
+    }
+
+    pub fn is_final(&self, namespace: &NamespacePath, key: &ConfigKey) -> Option<bool> {
+        self.finals.get(namespace)?.get(key).copied()
+    }
+
+    /// The keys of `namespace` for which [`Self::version`] has an answer, in order.
+    pub fn keys(&self, namespace: &NamespacePath) -> impl Iterator<Item = &ConfigKey> + use<'_> {
+        self.versions.get(namespace).into_iter().flat_map(BTreeMap::keys)
+    }
+
+    /// The keys of `namespace` for which [`Self::is_final`] has an answer.
+    pub fn flipped_keys(&self, namespace: &NamespacePath) -> impl Iterator<Item = &ConfigKey> + use<'_> {
+        self.finals.get(namespace).into_iter().flat_map(BTreeMap::keys)
+    }
+
+    pub fn set_version(&mut self, namespace: &NamespacePath, key: ConfigKey, number: u64) {
+        self.versions.entry(namespace.clone()).or_default().insert(key, number);
+    }
+}
+
+impl Rollout {
+    /// Describes the last good view plus the changes that `is_included`.
+    pub fn held_values(&self, is_included: impl Fn(&HeldChange) -> bool) -> HeldValues {
+        let mut held = HeldValues::default();
+        for change in &self.changes {
+            let (path, is_included) = (&change.namespace, is_included(change));
+            overlay(
+                held.versions.entry(path.clone()).or_default(),
+                &change.versions,
+                is_included,
+            );
+            overlay(
+                held.finals.entry(path.clone()).or_default(),
+                &change.finals,
+                is_included,
+            );
+        }
+        held
+    }
+}
+
+/// A key is served as it was before the first excluded change that follows the last included one.
+fn overlay<T: Copy>(held: &mut BTreeMap<ConfigKey, T>, before: &BTreeMap<ConfigKey, T>, is_included: bool) {
+    for (key, before) in before {
+        if is_included {
+            held.remove(key);
+        } else {
+            held.entry(key.clone()).or_insert(*before);
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! The settings of a rollout to HTTP readers.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{HealthRules, RolloutRules, StageRules};
+use crate::ids::{NamespacePath, Period};
+use crate::loosening::Loosening;
+use crate::principal::Principal;
+
+/// `spec.rollout`, as the user wrote it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ReaderRules {
+    /// The stages, in order. Each adds to the readers of those before it.
+    pub stages: Vec<ReaderStageRules>,
+    /// How long a change can still fail after it has reached every reader. Default: [`super::DEFAULT_BAKE`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bake: Option<Period>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ReaderStageRules {
+    pub name: String,
+    /// How many pods of the stage's workloads get the change. Default: all, unless the stage selects in another way.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pods: Option<PodCount>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub readers: BTreeSet<Principal>,
+    /// Descendants that get the change.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub namespaces: BTreeSet<NamespacePath>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub soak: Option<Period>,
+    /// Whether the stage waits for a publisher after its soak.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_manual: bool,
+    #[serde(default)]
+    pub health: HealthRules,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum PodCount {
+    Number(u16),
+    Percent(u8),
+}
+
+impl PodCount {
+    /// How many of `total` pods are selected. A percentage is rounded up, so that it never selects none.
+    pub fn of(self, total: usize) -> usize {
+        match self {
+            Self::Number(number) => total.min(number.into()),
+            Self::Percent(percent) => (total * usize::from(percent)).div_ceil(100).min(total),
+        }
+    }
+
+    const fn is_at_most(self, other: Self) -> bool {
+        match (self, other) {
+            (Self::Number(own), Self::Number(other)) => own <= other,
+            (Self::Percent(own), Self::Percent(other)) => own <= other,
+            (Self::Number(own), Self::Percent(_)) => own <= 1,
+            (Self::Percent(_), Self::Number(_)) => false,
+        }
+    }
+}
+
+impl ReaderStageRules {
+    /// How many pods the operator selects; `None` if the stage selects no single pods.
+    pub fn pod_count(&self) -> Option<PodCount> {
+        let has_only_workloads = self.readers.is_empty() && self.namespaces.is_empty();
+        self.pods.or(has_only_workloads.then_some(PodCount::Percent(100)))
+    }
+
+    /// Whether only the operator can tell that the stage is healthy.
+    pub(crate) fn needs_operator(&self) -> bool {
+        !(self.health.workloads.is_empty() && self.health.checks.is_empty() && self.namespaces.is_empty())
+    }
+
+    fn selects_more_than(&self, before: &Self) -> bool {
+        let has_more_pods = match (self.pod_count(), before.pod_count()) {
+            (Some(own), Some(before)) => !own.is_at_most(before),
+            (own, _) => own.is_some(),
+        };
+        let has_more_workloads = self.pod_count().is_some_and(|it| !it.is_at_most(PodCount::Number(1)))
+            && !self.health.workloads.is_subset(&before.health.workloads);
+        has_more_pods || has_more_workloads || !self.readers.is_subset(&before.readers)
+    }
+}
+
+impl ReaderRules {
+    /// Whether every reader gets a change at the stage at `position`: the bake, or a last stage that selects nothing.
+    pub fn is_for_everyone(&self, position: usize) -> bool {
+        self.stages.get(position).is_none_or(|stage| {
+            position + 1 == self.stages.len() && stage.pods.is_none() && stage.pod_count().is_some()
+        })
+    }
+
+    /// The position of the stage `name`; past the last stage for `None`, which is the bake.
+    pub fn position(&self, name: Option<&str>) -> Option<usize> {
+        name.map_or(Some(self.stages.len()), |name| {
+            self.stages.iter().position(|stage| stage.name == name)
+        })
+    }
+
+    /// The settings that it has in common with the rollout of a projection.
+    pub(super) fn common_rules(&self) -> RolloutRules {
+        let stages = self.stages.iter().map(|stage| StageRules {
+            name: stage.name.clone(),
+            config_map: String::new(),
+            soak: stage.soak,
+            health: stage.health.clone(),
+        });
+        RolloutRules {
+            stages: stages.collect(),
+            bake: self.bake,
+        }
+    }
+
+    pub(super) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
+        let mut found = self.common_rules().find_loosenings(&next.common_rules(), "the rollout");
+        let previous = |stage: &ReaderStageRules| self.stages.iter().find(|it| it.name == stage.name);
+        let last_kept = next.stages.iter().rposition(|stage| previous(stage).is_some());
+        for (position, after) in next.stages.iter().enumerate() {
+            let what = match previous(after) {
+                None if Some(position) < last_kept => "is added before another",
+                Some(before) if after.selects_more_than(before) => "selects more readers",
+                Some(before) if after.namespaces != before.namespaces => "has other namespaces",
+                Some(before) if before.is_manual && !after.is_manual => "no longer waits for promote",
+                Some(_) | None => continue,
+            };
+            let what = format!("stage {} of the rollout {what}", after.name);
+            found.push(Loosening::with_content(&what, after));
+        }
+        found
+    }
+}

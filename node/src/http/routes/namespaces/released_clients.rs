@@ -1,0 +1,26 @@
+//! Keeps `workflow.autoUndo` from the typed clients of releases up to 0.3, which reject a workflow with an unknown field
+//! and would erase it when they write one.
+
+use confman_core::namespace::{ConfigNamespace, NamespaceSettings, Workflow};
+use http::header::USER_AGENT;
+
+use crate::http::extract::context::RequestContext;
+
+pub(super) fn is_released_client(ctx: &RequestContext) -> bool {
+    let agent = ctx.headers().get(USER_AGENT).and_then(|it| it.to_str().ok());
+    let minor = agent.and_then(|it| it.strip_prefix("confman-client/0.")?.split_once('.'));
+    minor.is_some_and(|(minor, _)| matches!(minor, "1" | "2" | "3"))
+}
+
+pub(super) fn hide_new_fields(workflow: Option<&mut Workflow>) {
+    if let Some(workflow) = workflow {
+        workflow.auto_undo = None;
+    }
+}
+
+pub(super) fn keep_new_fields(settings: &mut NamespaceSettings, current: Option<&ConfigNamespace>) {
+    let stored = current.and_then(|it| it.settings.governance.workflow?.auto_undo);
+    if let Some(workflow) = &mut settings.governance.workflow {
+        workflow.auto_undo = workflow.auto_undo.or(stored);
+    }
+}

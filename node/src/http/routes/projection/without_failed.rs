@@ -1,0 +1,95 @@
+//! Leaves failed or deferred changes out of a projection, so that later changes do not carry them to pods.
+
+use std::collections::BTreeSet;
+use std::ops::Bound;
+
+use confman_api::limits;
+use confman_api::problem::{Problem, ProblemType};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::rollout::HeldValues;
+use confman_core::state::StateView as _;
+use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
+
+use crate::http::extract::context::storage_problem;
+use crate::validate::Validator;
+
+/// Extends `served` so that the view of `namespace` over `layers` lacks the log entries at `indexes`. A key that has been
+/// published since keeps its later value. The inner error says why there is no such view.
+pub(super) fn leave_out(
+    view: &SnapshotView<'_>,
+    validator: &Validator,
+    (namespace, layers): (&NamespacePath, &[NamespacePath]),
+    served: Option<HeldValues>,
+    indexes: &BTreeSet<u64>,
+) -> Result<Result<HeldValues, Problem>, ReadError> {
+    let refuse = |why: String| {
+        let detail =
+            format!("a change that has failed or is not proven yet is held back, and {why}; revert or retry it");
+        Ok(Err(Problem::new(ProblemType::NotAcceptable, detail)))
+    };
+    let mut held = served.clone().unwrap_or_default();
+    for (index, layer) in indexes
+        .iter()
+        .rev()
+        .flat_map(|index| layers.iter().map(move |it| (*index, it)))
+    {
+        for (key, number) in written_at(view, layer, index)? {
+            let last = view.entry(layer, &key)?.map(|entry| entry.last_version);
+            let current = held.version(layer, &key).or(last).unwrap_or(0);
+            // Undoing a later change writes the failed value again, under a new number.
+            let [failed, current] = [number, current].map(|number| view.version(layer, &key, number));
+            let (failed, current) = (failed?, current?);
+            let is_restored = |it: &confman_core::entry::Version| {
+                let request = it.request_id.as_ref().map(|id| view.request(id)).transpose()?.flatten();
+                let is_undo = it.is_undo_of_direct_write() || request.is_some_and(|it| it.undone.is_some());
+                Ok::<_, ReadError>(is_undo && failed.as_ref().is_some_and(|failed| failed.digest == it.digest))
+            };
+            let has_failed_value = match &current {
+                Some(current) => current.number == number || is_restored(current)?,
+                None => false,
+            };
+            if !has_failed_value {
+                continue;
+            }
+            let previous = match view.version(layer, &key, number - 1)? {
+                Some(previous) => previous.value.map_or(0, |_| previous.number),
+                None if number == 1 => 0,
+                None => return refuse(format!("retention has dropped the value that {key} had before")),
+            };
+            held.set_version(layer, key, previous);
+        }
+    }
+    match validator.first_new_violation(view, namespace, served, held.clone()) {
+        Ok(Some(violation)) => refuse(format!(
+            "the later changes would violate the schema without it: {violation}"
+        )),
+        Ok(None) => Ok(Ok(held)),
+        Err(error) => Ok(Err(storage_problem(&error))),
+    }
+}
+
+/// Lists the keys of `namespace` that the log entry at `index` wrote, each with its new version.
+pub(in crate::http::routes) fn written_at(
+    view: &SnapshotView<'_>,
+    namespace: &NamespacePath,
+    index: u64,
+) -> Result<Vec<(ConfigKey, u64)>, ReadError> {
+    let at = |seq| Bound::Included(AuditPosition { index, seq });
+    let mut range = AuditRange {
+        from: at(0),
+        to: at(u32::MAX),
+        order: ScanOrder::OldestFirst,
+        limit: limits::PAGE_SIZE.value,
+        walk: usize::MAX,
+    };
+    let mut written = Vec::new();
+    loop {
+        let page = view.audit_in_subtree(namespace, range, |_| FilterAction::Keep)?;
+        let events = page.items.into_iter().filter(|it| it.resource.namespace == *namespace);
+        written.extend(events.filter_map(|it| it.resource.key.zip(it.change?.new_version)));
+        match page.next {
+            Some(last) => range.from = Bound::Excluded(last),
+            None => return Ok(written),
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Shows a namespace's rollout to HTTP readers, and lets publishers promote or abort it.
+
+mod view;
+
+use axum::body::Body;
+use confman_api::problem::{Problem, ProblemType};
+use confman_api::reading::Consistency;
+use confman_api::rollout::{RolloutAction, RolloutDecisionBody, RolloutView};
+use confman_api::{limits, target};
+use confman_core::access::Action;
+use confman_core::ids::NamespacePath;
+use confman_core::proposal::{Command, DecideRollout, RolloutDecision};
+use confman_core::rollout::governing_rollout;
+use http::{Response, StatusCode};
+
+use super::projection::namespace_parameter;
+use super::watch::check_readable;
+use super::write;
+use crate::auth::access::{is_allowed, iter_ancestry};
+use crate::http::App;
+use crate::http::extract::body;
+use crate::http::extract::context::{Caller, RequestContext, missing_credential};
+use crate::http::response::reply;
+use crate::readers::ReaderRecord;
+
+const PREFIX: &str = "/api/v1/rollouts";
+
+fn no_rollout(path: &NamespacePath) -> Problem {
+    let detail = format!("{path} has no rollout to HTTP readers; set spec.rollout of its ConfigNamespace");
+    Problem::new(ProblemType::NotFound, detail)
+}
+
+pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    // Anonymous access covers values, not the names of a cluster's pods.
+    let Caller::Known(caller, _) = &ctx.caller else {
+        return Err(missing_credential());
+    };
+    let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    check_readable(app, ctx, &path).await?;
+    let namespaces = app.reader.state().namespaces();
+    let (owner, _) = governing_rollout(iter_ancestry(&namespaces, &path)).ok_or_else(|| no_rollout(&path))?;
+    if !is_allowed(&namespaces, caller, Action::ReadPublished, &owner.path) {
+        let detail = format!(
+            "the rollout of an ancestor applies to {path}; a viewer of {} can see it",
+            owner.path
+        );
+        return Err(Problem::new(ProblemType::NotFound, detail));
+    }
+    let mut response = reply::json(&public_view(app, ctx, &owner.path).await?)?;
+    reply::set_no_store(&mut response);
+    Ok(response)
+}
+
+pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let incoming = write::begin(app, ctx, body, Action::Publish, &path).await?;
+    body::expect_json(ctx.headers())?;
+    let given: RolloutDecisionBody = body::parse_request(&incoming.bytes)?;
+    let decision = match given.action {
+        RolloutAction::Promote => RolloutDecision::Promote {
+            is_full: given.full,
+            is_retry: given.retry,
+        },
+        RolloutAction::Abort if given.full || given.retry => {
+            return Err(Problem::new(ProblemType::InvalidBody, "full and retry are for promote").field("action"));
+        }
+        RolloutAction::Abort => RolloutDecision::Abort,
+    };
+    let command = Command::DecideRollout(DecideRollout {
+        actor: incoming.actor.clone(),
+        namespace: path.clone(),
+        decision,
+        revision: given.revision,
+        comment: given.comment,
+        batch: None,
+    });
+    let result = write::propose(app, incoming, command).await?;
+    // The decision has taken effect, so ignore a failure to catch up and show the local state.
+    let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
+    write::json_response(StatusCode::OK, &public_view(app, ctx, &path).await?, result.index)
+}
+
+pub(in crate::http) async fn read_for_operator(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let path = namespace_parameter(ctx)?;
+    let readers = fetch_readers(app, &path).await;
+    app.read_barrier().await?;
+    let state = app.read_blocking(move |view| view::load(view, &path, readers));
+    reply::json(&state.await?)
+}
+
+async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> Result<RolloutView, Problem> {
+    let _permit = ctx
+        .long_wait_without_slot(async { Ok(app.reader_lists.acquire().await) })
+        .await?;
+    let (owner, readers) = (path.clone(), fetch_readers(app, path).await);
+    let state = app.read_blocking(move |view| view::load(view, &owner, readers)).await?;
+    let mut view = state.ok_or_else(|| no_rollout(path))?.view;
+    view.readers.truncate(limits::PAGE_SIZE.value);
+    Ok(view)
+}
+
+async fn fetch_readers(app: &App, path: &NamespacePath) -> Vec<ReaderRecord> {
+    let reports = app.reporter.fetch_readers(path).await;
+    reports.into_iter().flatten().flatten().collect()
+}

@@ -1,0 +1,172 @@
+//! Describes a rollout, combining its replicated state with what the nodes have seen readers fetch.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use confman_api::rollout::{
+    AttemptView, AutomaticUndo, RolloutChangeState, RolloutChangeView, RolloutPodView, RolloutReaderView, RolloutState,
+    RolloutView,
+};
+use confman_core::digest::Digest;
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::{ConfigNamespace, effective_workflow, inheritance_chain, iter_lineage};
+use confman_core::rollout::{
+    Attempt, HeldChange, HeldState, Rollout, direct_write_id, governing_rollout, waits_for_ancestor,
+};
+use confman_core::state::StateView as _;
+use confman_store::{ReadError, SnapshotView};
+
+use crate::auth::access::{iter_ancestry, lineage};
+use crate::readers::ReaderRecord;
+
+const MAX_LISTED_KEYS: usize = 10;
+
+/// Returns the rollout of `path` itself, or `None` if it has none. `records` are the readers at and below `path`.
+pub(super) fn load(
+    state: &SnapshotView<'_>,
+    path: &NamespacePath,
+    mut records: Vec<ReaderRecord>,
+) -> Result<Option<RolloutState>, ReadError> {
+    let lineage = lineage(state.namespaces(), path);
+    let Some((owner, rollout)) = governing_rollout(iter_lineage(&lineage)).filter(|(it, _)| it.path == *path) else {
+        return Ok(None);
+    };
+    records.retain(|record| {
+        let governing = governing_rollout(iter_ancestry(state.namespaces(), &record.id.namespace));
+        governing.is_some_and(|(it, _)| it.path == *path)
+    });
+    let (mut changes, mut undos, mut content_revision) = (Vec::new(), Vec::new(), 0);
+    for change in &rollout.changes {
+        changes.push(change_view(state, &lineage, rollout, change)?);
+    }
+    for change in rollout.changes.iter().rev().filter(|it| it.namespace == *path) {
+        undos.extend(automatic_undo(state, &lineage, change)?);
+    }
+    for layer in inheritance_chain(iter_lineage(&lineage)) {
+        content_revision = content_revision.max(state.content_revision(&layer.path)?);
+    }
+    let stages = owner.settings.safeguards().rollout.unwrap_or_default().stages;
+    let can_start = |batch| rollout.attempt.is_none() || rollout.has_only_undos(batch);
+    Ok(Some(RolloutState {
+        enabled_at: rollout.enabled_at.unwrap_or(0),
+        // The rows may be newer than `rollout`, and a change that it lacks would count as delivered.
+        content_revision: content_revision.min(state.applied_position().map_or(0, |it| it.index)),
+        can_start: rollout
+            .batches(iter_lineage(&lineage), false)
+            .first()
+            .is_some_and(can_start),
+        undos,
+        view: RolloutView {
+            namespace: path.clone(),
+            revision: rollout.revision,
+            stages: stages.into_iter().map(|stage| stage.name).collect(),
+            changes,
+            attempt: rollout.attempt.as_ref().map(|it| attempt_view(it, &records)),
+            blocked: rollout.blocked.clone(),
+            promoted_by: rollout.promotion.as_ref().map(|it| it.by.to_string()),
+            is_promoted_fully: rollout.promotion.as_ref().is_some_and(|it| it.is_full),
+            readers: reader_views(rollout, records),
+        },
+    }))
+}
+
+fn change_view(
+    state: &SnapshotView<'_>,
+    lineage: &[Arc<ConfigNamespace>],
+    rollout: &Rollout,
+    change: &HeldChange,
+) -> Result<RolloutChangeView, ReadError> {
+    let request = change.request_id.as_ref().map(|id| state.request(id)).transpose()?;
+    let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.stage.is_none());
+    let (change_state, message) = match &change.state {
+        HeldState::Running if is_baking => (RolloutChangeState::Baking, None),
+        HeldState::Running => (RolloutChangeState::RollingOut, None),
+        HeldState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
+        HeldState::Queued => {
+            let range = (change.first_index, change.index);
+            let ancestor = waits_for_ancestor(iter_lineage(lineage), &change.namespace, range);
+            let message = ancestor.map(|(path, held)| match held.state {
+                HeldState::Failed(_) => format!("it has failed in the rollout of {path}"),
+                HeldState::Queued | HeldState::Running => format!("it waits for the rollout of {path}"),
+            });
+            (RolloutChangeState::Queued, message)
+        }
+    };
+    Ok(RolloutChangeView {
+        index: change.index,
+        first_index: Some(change.first_index).filter(|first| *first < change.index),
+        namespace: change.namespace.clone(),
+        request_id: change.request_id.clone(),
+        request_name: request.flatten().and_then(|it| it.object).map(|it| it.name),
+        keys: change.keys().take(MAX_LISTED_KEYS).cloned().collect(),
+        state: change_state,
+        message,
+    })
+}
+
+fn automatic_undo(
+    state: &SnapshotView<'_>,
+    lineage: &[Arc<ConfigNamespace>],
+    change: &HeldChange,
+) -> Result<Option<AutomaticUndo>, ReadError> {
+    let index = change.index;
+    let target = if let Some(id) = &change.request_id {
+        let request = state
+            .request(id)?
+            .filter(|it| it.terms.auto_undo && it.undone.is_none());
+        request.map(|it| (it.id, it.digest))
+    } else {
+        let is_undoable = effective_workflow(iter_lineage(lineage)).auto_undo_window().is_some()
+            && change.first_index == index
+            && !change.versions.is_empty();
+        direct_write_id(index).filter(|_| is_undoable).zip(Some(Digest::ZERO))
+    };
+    Ok(target.map(|(id, digest)| AutomaticUndo { index, id, digest }))
+}
+
+fn attempt_view(attempt: &Attempt, records: &[ReaderRecord]) -> AttemptView {
+    let fetched = records.iter().filter(|it| it.attempt == attempt.id);
+    let fetched = fetched.filter_map(|it| attempt.find_pod(it.pod_uid.as_deref(), it.address));
+    let fetched: Vec<_> = fetched.map(|pod| &pod.uid).collect();
+    let pods = attempt.pods.iter().map(|pod| RolloutPodView {
+        name: pod.name.clone(),
+        uid: pod.uid.clone(),
+        has_fetched: fetched.contains(&&pod.uid),
+    });
+    AttemptView {
+        id: attempt.id,
+        stage: attempt.stage.clone(),
+        since: attempt.since,
+        ends_at: attempt.ends_at,
+        has_soaked: attempt.has_soaked,
+        is_for_everyone: attempt.is_for_everyone,
+        readers: attempt.readers.iter().map(ToString::to_string).collect(),
+        namespaces: attempt.namespaces.iter().cloned().collect(),
+        pods: pods.collect(),
+    }
+}
+
+/// Merges the records of each pod or address, and sorts the most recent first.
+fn reader_views(rollout: &Rollout, records: Vec<ReaderRecord>) -> Vec<RolloutReaderView> {
+    let (attempt, mut merged) = (rollout.attempt.as_ref(), BTreeMap::new());
+    for record in records {
+        let address = record.address.filter(|_| record.pod_uid.is_none());
+        let selected = attempt.and_then(|it| it.find_pod(record.pod_uid.as_deref(), address));
+        let key = (record.id.principal.clone(), record.pod_uid, address);
+        let view = merged.entry(key).or_insert_with(|| RolloutReaderView {
+            principal: record.id.principal,
+            pod: record.id.pod.or_else(|| selected.map(|pod| pod.name.clone())),
+            address,
+            last_read: record.last_read,
+            has_changes: false,
+            current: false,
+        });
+        view.last_read = view.last_read.max(record.last_read);
+        view.has_changes |= attempt.is_some_and(|it| it.id == record.attempt);
+        view.current |= record.index >= rollout.switched_at;
+    }
+    let mut views: Vec<_> = merged.into_values().collect();
+    views.sort_by_key(|view| Reverse(view.last_read));
+    views
+}

@@ -1,0 +1,237 @@
+//! Decides which view of a namespace a caller is served while a rollout holds changes back.
+//!
+//! People get the published values. An application gets the last good view, plus the running changes if a stage has
+//! selected it.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use axum::body::Body;
+use confman_api::readers::Protocol;
+use confman_api::rollout::{HELD_CHANGES_HEADER, VIEW_HEADER};
+use confman_core::entry::Version;
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::inheritance_chain;
+use confman_core::principal::PrincipalKind;
+use confman_core::rollout::{Attempt, HeldChange, HeldValues};
+use confman_store::{ReadError, SnapshotView};
+use http::{HeaderValue, Response};
+
+use super::App;
+use super::extract::context::{Caller, RequestContext};
+use super::response::view_cache::ViewIndex;
+use crate::auth::access::{Namespaces, iter_ancestry};
+use crate::auth::caller::AuthenticatedCaller;
+use crate::auth::credential::Credential;
+use crate::net::remote::RemoteAddress;
+use crate::readers::TokenPod;
+
+/// A reader that rollouts apply to.
+#[derive(Clone)]
+pub(crate) struct Application {
+    caller: Arc<AuthenticatedCaller>,
+    /// Its `ServiceAccount` token, which may name its pod.
+    token: Option<Arc<str>>,
+    address: IpAddr,
+}
+
+impl Application {
+    /// Returns `None` for a person, for the plugin, and for a caller who asks for the live view. The Spring, Consul and
+    /// Azure protocols are for applications, whatever credential those use.
+    pub(crate) fn of_request(app: &App, ctx: &RequestContext) -> Option<Self> {
+        let (caller, credential) = match &ctx.caller {
+            Caller::Known(caller, credential) => (caller, Some(credential)),
+            Caller::Anonymous(caller) => (caller, None),
+            Caller::Anyone | Caller::Courier => return None,
+        };
+        let is_person = || {
+            let (login, cluster) = (&caller.login, app.reader.state().cluster());
+            credential.is_some_and(|it| it.login_token().is_some())
+                || cluster.is_some_and(|it| it.identity.check_person(&login.principal, &login.groups).is_ok())
+        };
+        let wants_live = ctx.headers().get(VIEW_HEADER).is_some_and(|it| it == "live");
+        if wants_live || (ctx.route.protocol() == Protocol::Http && is_person()) {
+            return None;
+        }
+        let token = match credential {
+            Some(Credential::Bearer(token)) if caller.person.principal.kind == PrincipalKind::ServiceAccount => {
+                Some(Arc::clone(token))
+            }
+            Some(_) | None => None,
+        };
+        Some(Self {
+            caller: Arc::clone(caller),
+            token,
+            address: RemoteAddress::from_head(ctx.head()).to_canonical(),
+        })
+    }
+
+    fn is_selected(&self, attempt: &Attempt, namespace: &NamespacePath) -> bool {
+        let is_selected_pod = || {
+            let pod = self.token.as_deref().and_then(TokenPod::parse);
+            attempt.find_pod(pod.as_ref().map(|it| it.uid.as_str()), Some(self.address))
+        };
+        attempt.selects_namespace(namespace)
+            || self.caller.person.is_among(&attempt.readers)
+            || (!attempt.pods.is_empty() && is_selected_pod().is_some())
+    }
+}
+
+/// The view of one namespace that one caller gets. The default is the live one, without a rollout.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Served {
+    /// The namespace whose rollout applies to the caller.
+    owner: Option<NamespacePath>,
+    /// ID of the attempt whose changes the caller gets; 0 for none.
+    pub(crate) attempt: u64,
+    /// Log index at which a rollout last switched the caller's view; 0 if none has.
+    pub(crate) switched_at: u64,
+    /// If a rollout applies to the namespace: the name of the view, and how many changes some applications lack.
+    headers: Option<(&'static str, usize)>,
+}
+
+impl Served {
+    pub(crate) fn find(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Self {
+        let namespaces = app.reader.state().namespaces();
+        if iter_ancestry(&namespaces, namespace).all(|it| it.rollout.is_none()) {
+            return Self::default();
+        }
+        Self::for_reader(&namespaces, Application::of_request(app, ctx).as_ref(), namespace)
+    }
+
+    /// The view of `application`, or without one that of a person.
+    pub(crate) fn for_reader(
+        namespaces: &Namespaces,
+        application: Option<&Application>,
+        namespace: &NamespacePath,
+    ) -> Self {
+        let mut served = Self::default();
+        for owner in inheritance_chain(iter_ancestry(namespaces, namespace)) {
+            let Some(rollout) = &owner.rollout else { continue };
+            if application.is_some() {
+                served.switched_at = served.switched_at.max(rollout.switched_at);
+            }
+            if rollout.enabled_at.is_none() {
+                continue;
+            }
+            let attempt = rollout.attempt.as_ref();
+            let is_for_everyone = attempt.is_some_and(|it| it.is_for_everyone);
+            let selected = attempt.filter(|attempt| application.is_some_and(|it| it.is_selected(attempt, namespace)));
+            if let Some(attempt) = selected {
+                (served.attempt, served.switched_at) = (attempt.id, served.switched_at.max(attempt.selected_at));
+            }
+            let changes = rollout.changes.iter();
+            let held = changes.filter(|it| !(is_for_everyone && it.is_running())).count();
+            let name = match (application, selected) {
+                (Some(_), Some(_)) if !is_for_everyone => "canary",
+                (Some(_), _) if held > 0 => "held",
+                (Some(_) | None, _) => "live",
+            };
+            (served.owner, served.headers) = (application.map(|_| owner.path.clone()), Some((name, held)));
+            break;
+        }
+        served
+    }
+
+    /// The view of the `ConfigMap`s of `namespace`. Its own rollout to HTTP readers does not concern them, but an
+    /// ancestor's does.
+    pub(crate) fn for_projection(namespaces: &Namespaces, namespace: &NamespacePath) -> Self {
+        let mut ancestors = inheritance_chain(iter_ancestry(namespaces, namespace)).skip(1);
+        let found = ancestors.find_map(|owner| {
+            let attempt = owner.active_rollout()?.attempt.as_ref();
+            Some(Self {
+                owner: Some(owner.path.clone()),
+                attempt: attempt
+                    .filter(|it| it.selects_namespace(namespace))
+                    .map_or(0, |it| it.id),
+                ..Self::default()
+            })
+        });
+        found.unwrap_or_default()
+    }
+
+    pub(crate) const fn is_staged(&self) -> bool {
+        self.owner.is_some()
+    }
+
+    /// Whether the caller learns of the publish at log `index` in `source` from a switch, and not when it happens.
+    pub(crate) fn holds(&self, namespaces: &Namespaces, source: &NamespacePath, index: u64) -> bool {
+        let Some(owner) = self.owner.as_ref().and_then(|owner| namespaces.get(owner)) else {
+            return false;
+        };
+        let mut changes = owner.active_rollout().into_iter().flat_map(|it| &it.changes);
+        !source.is_below(&owner.path) || changes.any(|it| it.overlaps(source, index, index))
+    }
+
+    /// Counts the changes in `source` that the caller does not get.
+    pub(crate) fn count_held(&self, namespaces: &Namespaces, source: &NamespacePath) -> usize {
+        let owner = self.owner.as_ref().and_then(|owner| namespaces.get(owner));
+        let changes = owner
+            .iter()
+            .filter_map(|it| it.active_rollout())
+            .flat_map(|it| &it.changes);
+        let held = changes.filter(|it| it.namespace == *source && !(self.attempt > 0 && it.is_running()));
+        held.count()
+    }
+
+    /// Adds the caller's last switch to `index`, which therefore rises with every change of what they are served.
+    pub(crate) fn adjust(&self, index: ViewIndex) -> ViewIndex {
+        ViewIndex {
+            revision: index.revision.max(self.switched_at),
+            changed: index.changed.max(self.switched_at),
+        }
+    }
+
+    /// Tells this view from the others of the same revision, in a cache key.
+    pub(crate) fn cache_key_part(&self) -> String {
+        let owner = self.owner.as_ref();
+        let staged = owner.map(|owner| format!("{owner} {} {}", self.attempt, self.switched_at));
+        staged.unwrap_or_default()
+    }
+
+    /// Returns what the caller sees in an earlier state. If `view` is newer than this decision, the caller gets only
+    /// changes of the attempt for which they were selected.
+    pub(crate) fn held_values(&self, view: &SnapshotView<'_>) -> Result<Option<HeldValues>, ReadError> {
+        let rollout = self.owner.as_ref().map(|owner| view.stored_rollout(owner));
+        let rollout = rollout.transpose()?.flatten().filter(|it| !it.changes.is_empty());
+        Ok(rollout.map(|rollout| {
+            let is_selected = rollout.attempt.as_ref().is_some_and(|it| it.id == self.attempt);
+            rollout.held_values(|change: &HeldChange| is_selected && change.is_running())
+        }))
+    }
+
+    /// Whether every application gets `live`, which was read before `view` was taken. Reads no row.
+    pub(crate) fn is_delivered(&self, view: &SnapshotView<'_>, live: &Version) -> bool {
+        let owner = self.owner.as_ref().and_then(|owner| view.namespaces().get(owner));
+        let mut changes = owner
+            .iter()
+            .filter_map(|it| it.active_rollout())
+            .flat_map(|it| &it.changes);
+        view.applied_position()
+            .is_some_and(|it| live.position.index <= it.index)
+            && !changes.any(|it| it.namespace == live.namespace && it.versions.contains_key(&live.key))
+    }
+
+    /// Runs `read` while `view` shows what the caller is served.
+    pub(crate) fn read<T>(
+        &self,
+        view: &SnapshotView<'_>,
+        read: impl FnOnce() -> Result<T, ReadError>,
+    ) -> Result<T, ReadError> {
+        view.with_held_values(self.held_values(view)?, read)
+    }
+
+    pub(crate) fn set_headers(&self, response: &mut Response<Body>) {
+        if let Some((name, held)) = self.headers {
+            let headers = response.headers_mut();
+            headers.insert(VIEW_HEADER, HeaderValue::from_static(name));
+            headers.insert(HELD_CHANGES_HEADER, held.into());
+        }
+    }
+
+    /// Picks the view that speaks for a response with several: the one that holds the most back.
+    pub(crate) fn most_held<'s>(views: impl IntoIterator<Item = &'s Self>) -> Option<&'s Self> {
+        let rank = |it: &&Self| (it.is_staged(), it.headers.map(|(name, held)| (name == "held", held)));
+        views.into_iter().max_by_key(rank)
+    }
+}

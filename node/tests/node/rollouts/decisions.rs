@@ -1,0 +1,105 @@
+//! Who may promote or abort a rollout, or change its stages.
+
+use confman_api::problem::ProblemType;
+use confman_api::rollout::RolloutStep;
+use serde_json::{Value, json};
+
+use super::{Staged, assert_refused, roles, set_stages};
+use crate::inheritance::tree::{Tree, assert_rejected, frozen, reviewed};
+
+fn promote() -> Value {
+    json!({"action": "promote"})
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn skipping_soak_takes_two_publishers_and_is_audited() {
+    let staged = Staged::new(json!({})).await;
+    staged.tree.publish(&staged.path, json!({"colour": "red"})).await;
+    staged.decide("eve", promote()).await.assert_status(403);
+    for (name, other) in [("pat", "blue"), ("pat", "blue"), ("pat", "blue"), ("pam", "red")] {
+        staged.decide(name, promote()).await.assert_status(200);
+        assert_eq!(staged.served("colour").await, ["red", other], "after {name}");
+    }
+    let audit = staged.tree.user("ada").get(&format!("/audit{}", staged.path)).await;
+    audit.assert_contains("promoted by user:corp/pat and user:corp/pam");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn machine_may_abort_but_not_promote() {
+    let mut governance = roles();
+    governance["roles"]["publisher"] = json!(["user:corp/pat", "user:corp/pam", "key:reader"]);
+    let staged = Staged::new(governance).await;
+    staged.start(json!({"colour": "red"})).await;
+    let decide = |body| staged.canary().post(&format!("/rollouts{}", staged.path), body);
+    assert_rejected(&decide(promote()).await, "notHuman");
+    decide(json!({"action": "abort"})).await.assert_status(200);
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn aborted_change_stays_held_until_retried_and_abort_ends_with_bake() {
+    let staged = Staged::new(json!({})).await;
+    let abort = || staged.decide("pat", json!({"action": "abort"}));
+    staged.start(json!({"colour": "red"})).await;
+    staged.step(RolloutStep::Advance).await;
+    abort().await.assert_status(200);
+    staged.start(json!({"size": 1})).await;
+    staged.finish().await;
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+    assert_eq!(staged.tree.effective(&staged.path, "colour").await, "red");
+    staged
+        .decide("pat", promote())
+        .await
+        .assert_contains("promote with retry");
+
+    let retry = json!({"action": "promote", "retry": true});
+    staged.decide("pat", retry).await.assert_status(200);
+    assert_eq!(staged.served("colour").await, ["red", "blue"]);
+    staged.finish().await;
+    abort().await.assert_problem(ProblemType::Conflict);
+    assert_eq!(staged.served("colour").await, ["red", "red"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn abort_works_during_freeze() {
+    let staged = Staged::new(json!({})).await;
+    staged.start(json!({"colour": "red"})).await;
+    let mut settings = staged.tree.namespace(&staged.path).await["settings"].take();
+    settings["governance"]["freeze"] = frozen()["freeze"].take();
+    let (ada, path) = (staged.tree.user("ada"), format!("/namespaces{}", staged.path));
+    ada.put(&path, settings).await.assert_status(200);
+    staged
+        .decide("pat", json!({"action": "abort"}))
+        .await
+        .assert_status(200);
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn operator_cannot_pass_manual_stage_and_stale_decision_is_refused() {
+    let tree = Tree::new(roles(), json!({})).await;
+    let rules = json!([{"name": "canary", "readers": ["key:reader"], "soak": "0s", "isManual": true}]);
+    let path = tree.parent.clone();
+    let staged = Staged::enable(tree, path, rules).await;
+    let revision = staged.state().await.view.revision;
+    staged.start(json!({"colour": "red"})).await;
+    let advanced = staged.try_step_in(&staged.path, RolloutStep::Advance).await;
+    assert_refused(advanced, "waits for a publisher");
+    let stale = staged.decide("pat", json!({"action": "promote", "revision": revision}));
+    stale.await.assert_contains("has moved meanwhile");
+    staged.decide("pat", promote()).await.assert_status(200);
+    assert_eq!(staged.served("colour").await, ["red", "red"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn widening_or_removing_rollout_needs_approval() {
+    let staged = Staged::new(reviewed(1)).await;
+    staged.start(json!({"colour": "red"})).await;
+    let wider = json!([{"name": "canary", "readers": ["key:reader", "key:stranger"], "soak": "1h"}]);
+    set_stages(&staged.tree, &staged.path, wider).await.assert_status(202);
+    let removal = staged.tree.update(&staged.path, json!({})).await;
+    removal.assert_status(202);
+    assert_eq!(staged.served("colour").await, ["red", "blue"]);
+    staged.tree.approve_if_pending(removal).await;
+    assert_eq!(staged.served("colour").await, ["red", "red"]);
+}

@@ -1,0 +1,406 @@
+//! Describes a rollout to HTTP readers: who has which change, what the others wait for, and what to run next.
+
+use confman_api::ids::Timestamp as NodeTime;
+use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView, RolloutReaderView, RolloutView};
+use jiff::Timestamp;
+
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
+use crate::text::{comma_separated, excerpt, format_age, sanitize};
+
+/// How many pods and readers are listed without `-o wide`.
+const MAX_ROWS: usize = 20;
+
+pub(super) struct Report<'a> {
+    pub(super) view: &'a RolloutView,
+    /// How suggested commands name the namespace.
+    pub(super) target: &'a str,
+    /// Whether suggested commands go through Kubernetes, where a request is known by its object's name.
+    pub(super) has_kubernetes: bool,
+    pub(super) is_wide: bool,
+    pub(super) now: Timestamp,
+}
+
+impl Report<'_> {
+    pub(super) fn render(&self) -> String {
+        let mut sections = vec![
+            self.summary(),
+            self.changes(),
+            self.pods(),
+            self.readers(),
+            self.next_steps(),
+        ];
+        sections.retain(|section| !section.is_empty());
+        sections.join("\n")
+    }
+
+    fn changes_in(&self, state: RolloutChangeState) -> Vec<&RolloutChangeView> {
+        let changes = self.view.changes.iter();
+        changes.filter(|change| change.state == state).collect()
+    }
+
+    fn summary(&self) -> String {
+        let view = self.view;
+        let stages = view.stages.iter().map(String::as_str).chain(["bake"]);
+        let mut fields = vec![
+            ("Namespace:", view.namespace.to_string()),
+            ("Stages:", comma_separated(stages)),
+        ];
+        if let Some(attempt) = &view.attempt {
+            let stage = attempt.stage.as_ref();
+            let stage = stage.map_or_else(|| "bake".to_owned(), |name| format!("stage {name}"));
+            let age = format_age(self.now, to_jiff(attempt.since));
+            fields.push(("State:", format!("{stage}, for {age}")));
+            fields.push(("Selected:", describe_selection(attempt)));
+            fields.push(("Waits for:", self.describe_wait(attempt)));
+        } else if view.changes.is_empty() {
+            fields.push(("State:", "idle; all applications get the published values".to_owned()));
+        } else {
+            fields.push(("State:", "held; all applications get the last good values".to_owned()));
+        }
+        fields.extend(view.blocked.clone().map(|why| ("Blocked:", why)));
+        if let Some(person) = &view.promoted_by {
+            let text = format!("{person} asks to skip; a second publisher repeats their command");
+            fields.push(("Promotion:", text));
+        }
+        let lines = fields.iter().map(|(label, text)| line(&format!("{label:<11}{text}")));
+        lines.collect()
+    }
+
+    fn describe_wait(&self, attempt: &AttemptView) -> String {
+        let period = period_name(attempt);
+        match attempt.ends_at {
+            _ if attempt.has_soaked => format!("a promotion; the {period} is over"),
+            Some(end) if to_jiff(end) > self.now => {
+                let left = format_age(to_jiff(end), self.now);
+                format!("the {period} to end at {end}, in {left}")
+            }
+            Some(end) => format!("the operator to confirm the {period}, which was to end at {end}"),
+            None => format!("the operator to see healthy applications; the {period} begins then"),
+        }
+    }
+
+    fn changes(&self) -> String {
+        if self.view.changes.is_empty() {
+            return String::new();
+        }
+        let mut table = Table::new(&["REQUEST", "NAMESPACE", "STATE", "GOES TO", "KEYS"]);
+        let mut messages = String::new();
+        for change in &self.view.changes {
+            let (state, style, audience) = match change.state {
+                RolloutChangeState::Queued => ("Queued", DIM, "nobody yet"),
+                RolloutChangeState::RollingOut => ("RollingOut", WARNING, "the selected"),
+                RolloutChangeState::Baking => ("Baking", SUCCESS, "everyone"),
+                RolloutChangeState::Failed => ("Failed", ERROR, "nobody"),
+            };
+            let (name, keys) = (self.change_name(change), comma_separated(&change.keys));
+            if let Some(message) = &change.message {
+                messages.push_str(&line(&format!("{name}: {message}")));
+            }
+            table.add_row([
+                Cell::from(name),
+                Cell::from(change.namespace.as_str()),
+                Cell::styled(state, style),
+                Cell::from(audience),
+                Cell::from(if self.is_wide { keys } else { excerpt(&keys, 50) }),
+            ]);
+        }
+        format!("{table}{messages}")
+    }
+
+    fn change_name(&self, change: &RolloutChangeView) -> String {
+        let object = change.request_name.clone().filter(|_| self.has_kubernetes);
+        let request = object.or_else(|| change.request_id.as_ref().map(ToString::to_string));
+        let name = request.unwrap_or_else(|| format!("write {}", change.index));
+        match change.first_index {
+            Some(first) => format!("{name} and others since index {first}"),
+            None => name,
+        }
+    }
+
+    fn pods(&self) -> String {
+        let mut pods: Vec<_> = self.view.attempt.iter().flat_map(|attempt| &attempt.pods).collect();
+        pods.sort_by_key(|pod| pod.has_fetched);
+        let rows = pods.iter().map(|pod| {
+            let fetched = if pod.has_fetched {
+                Cell::styled("yes", SUCCESS)
+            } else {
+                Cell::styled("not yet", WARNING)
+            };
+            vec![Cell::from(pod.name.as_str()), fetched]
+        });
+        self.format_rows(&["SELECTED POD", "FETCHED"], rows.collect())
+    }
+
+    fn readers(&self) -> String {
+        let mut readers: Vec<_> = self.view.readers.iter().collect();
+        if readers.is_empty() {
+            return line("No application has read in the last 24 hours.");
+        }
+        // Those with the changes come first, then the outdated ones, so that a shortened list keeps them.
+        readers.sort_by_key(|reader| (!reader.has_changes, reader.current));
+        let rows = readers.iter().map(|reader| {
+            let address = reader.address.map(|address| address.to_string());
+            let pod = reader.pod.clone().or(address);
+            let age = format_age(self.now, to_jiff(reader.last_read));
+            vec![
+                Cell::from(reader.principal.as_str()),
+                Cell::from(pod.as_deref().unwrap_or("<none>")),
+                Cell::styled(format!("{age} ago"), DIM),
+                self.values_of(reader),
+            ]
+        });
+        self.format_rows(&["READER", "POD", "LAST READ", "HAS"], rows.collect())
+    }
+
+    fn values_of(&self, reader: &RolloutReaderView) -> Cell {
+        let mut running = self.changes_in(RolloutChangeState::RollingOut);
+        running.extend(self.changes_in(RolloutChangeState::Baking));
+        if reader.has_changes && !running.is_empty() {
+            let names = running.iter().map(|change| self.change_name(change));
+            Cell::styled(comma_separated(names), SUCCESS)
+        } else if reader.current && self.view.changes.is_empty() {
+            Cell::from("published values")
+        } else if reader.current {
+            Cell::from("last good values")
+        } else if self.changes_in(RolloutChangeState::Failed).is_empty() {
+            Cell::styled("outdated values", WARNING)
+        } else {
+            Cell::styled("outdated values, perhaps a failed change", ERROR)
+        }
+    }
+
+    fn format_rows(&self, headings: &[&str], rows: Vec<Vec<Cell>>) -> String {
+        if rows.is_empty() {
+            return String::new();
+        }
+        let limit = if self.is_wide { usize::MAX } else { MAX_ROWS };
+        let omitted = rows.len().saturating_sub(limit);
+        let mut table = Table::new(headings);
+        for row in rows.into_iter().take(limit) {
+            table.add_row(row);
+        }
+        if omitted == 0 {
+            table.to_string()
+        } else {
+            format!("{table}… and {omitted} more; -o wide lists them\n")
+        }
+    }
+
+    fn next_steps(&self) -> String {
+        let target = shell_quote(self.target);
+        let promote = |flags: &str| format!("rollout promote {target}{flags}");
+        let full = ("To skip all stages, two publishers each run", promote(" --full"));
+        let queued = self.changes_in(RolloutChangeState::Queued);
+        let failed = self.changes_in(RolloutChangeState::Failed);
+        let mut steps = Vec::new();
+        if let Some(attempt) = &self.view.attempt {
+            let purpose = match (attempt.has_soaked, attempt.stage.is_some()) {
+                (true, _) => "To move on",
+                (false, true) => "To skip the soak, two publishers each run",
+                (false, false) => "To skip the bake, two publishers each run",
+            };
+            steps.push((purpose, promote("")));
+            if attempt.stage.is_some() {
+                steps.push(full);
+            }
+            let abort = format!("rollout abort {target}");
+            steps.push(("To return all applications to the last good values", abort));
+        } else if queued.iter().any(|change| change.message.is_none()) {
+            steps.push(("To start without waiting for the operator", promote("")));
+            steps.push(full);
+        }
+        // Newest first, because a later change of the same key keeps an earlier one from being undone.
+        for change in failed.iter().rev() {
+            steps.extend(self.ways_to_take_back(change));
+        }
+        let mut text = String::new();
+        if !failed.is_empty() {
+            text = line("Failed changes are still published: take them back, publish a fix, or retry.");
+            steps.push(("To roll them out again", promote(" --retry")));
+            let purpose = "To give them to everyone at once, two publishers each run";
+            steps.push((purpose, promote(" --retry --full")));
+        }
+        for (purpose, command) in steps {
+            text.push_str(&line(&format!("{purpose}:")));
+            text.push_str(&line(&format!("  {KUBECTL_CONFMAN} {command}")));
+        }
+        text
+    }
+
+    /// Returns the purposes and arguments of the commands that remove a failed change.
+    fn ways_to_take_back(&self, change: &RolloutChangeView) -> Vec<(&'static str, String)> {
+        let undo = "To undo it, within its undo window";
+        match (self.has_kubernetes, &change.request_name, &change.request_id) {
+            (true, Some(name), _) => vec![
+                (undo, format!("undo {}", shell_quote(name))),
+                ("To revert it, with a review", format!("revert {}", shell_quote(name))),
+            ],
+            (true, None, Some(_)) => vec![("To undo or revert a request that has no object", "ui".to_owned())],
+            (false, _, Some(id)) => vec![(undo, format!("undo {id}"))],
+            _ => Vec::new(),
+        }
+    }
+}
+
+fn describe_selection(attempt: &AttemptView) -> String {
+    if attempt.is_for_everyone {
+        return "all applications".to_owned();
+    }
+    let mut parts = attempt.readers.clone();
+    parts.extend(attempt.namespaces.iter().map(|path| format!("readers of {path}")));
+    match attempt.pods.len() {
+        0 if parts.is_empty() => return "nobody yet".to_owned(),
+        0 => {}
+        1 => parts.push("1 pod".to_owned()),
+        count => parts.push(format!("{count} pods")),
+    }
+    format!("{}; all others get the last good values", parts.join(", "))
+}
+
+fn period_name(attempt: &AttemptView) -> &'static str {
+    if attempt.stage.is_some() { "soak" } else { "bake" }
+}
+
+fn to_jiff(time: NodeTime) -> Timestamp {
+    Timestamp::from_millisecond(time.as_millis()).unwrap_or_default()
+}
+
+/// Returns untrusted text as one line, so that it cannot pose as a suggested command.
+pub(super) fn line(text: &str) -> String {
+    sanitize(text).replace('\n', " ") + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn canary() -> Value {
+        json!({"namespace": "/shop", "revision": 12, "stages": ["canary", "half"],
+            "changes": [{"index": 11, "namespace": "/shop", "requestId": "id-1", "requestName": "limit-2000",
+                "keys": ["limit"], "state": "RollingOut"}],
+            "attempt": {"id": 12, "stage": "canary", "since": "2026-01-02T11:55:00Z", "endsAt": "2026-01-02T12:10:00Z",
+                "hasSoaked": false, "isForEveryone": false, "readers": ["key:canary"], "namespaces": [],
+                "pods": [{"name": "web-0", "uid": "u", "hasFetched": false}]},
+            "readers": [
+                {"principal": "key:web", "address": "10.0.0.7", "lastRead": "2026-01-02T11:59:50Z",
+                    "hasChanges": false, "current": true},
+                {"principal": "key:canary", "lastRead": "2026-01-02T11:59:00Z", "hasChanges": true, "current": true}]})
+    }
+
+    fn held(state: &str) -> Value {
+        let mut view = canary();
+        view["attempt"] = Value::Null;
+        view["changes"][0]["state"] = json!(state);
+        view["readers"][1]["hasChanges"] = json!(false);
+        view["readers"][1]["current"] = json!(false);
+        view
+    }
+
+    fn render(view: &Value, has_kubernetes: bool) -> String {
+        let view: RolloutView = serde_json::from_value(view.clone()).expect("a rollout");
+        let report = Report {
+            view: &view,
+            target: "shop",
+            has_kubernetes,
+            is_wide: false,
+            now: "2026-01-02T12:00:00Z".parse().expect("a time"),
+        };
+        anstream::adapter::strip_str(&report.render()).to_string()
+    }
+
+    fn commands(text: &str) -> Vec<&str> {
+        let lines = text.lines();
+        lines.filter_map(|it| it.strip_prefix("  kubectl confman ")).collect()
+    }
+
+    #[test]
+    fn soaking_stage_shows_who_has_the_change_and_until_when() {
+        let expected = "\
+Namespace: /shop
+Stages:    canary, half, bake
+State:     stage canary, for 5m
+Selected:  key:canary, 1 pod; all others get the last good values
+Waits for: the soak to end at 2026-01-02T12:10:00.000Z, in 10m
+
+REQUEST      NAMESPACE   STATE        GOES TO        KEYS
+limit-2000   /shop       RollingOut   the selected   limit
+
+SELECTED POD   FETCHED
+web-0          not yet
+
+READER       POD        LAST READ   HAS
+key:canary   <none>     60s ago     limit-2000
+key:web      10.0.0.7   10s ago     last good values
+
+To skip the soak, two publishers each run:
+  kubectl confman rollout promote shop
+To skip all stages, two publishers each run:
+  kubectl confman rollout promote shop --full
+To return all applications to the last good values:
+  kubectl confman rollout abort shop
+";
+        assert_eq!(render(&canary(), true), expected);
+    }
+
+    #[test]
+    fn soaked_stage_needs_one_publisher_and_skipping_needs_two() {
+        let mut view = canary();
+        view["promotedBy"] = json!("user:ada");
+        assert!(render(&view, true).contains("Promotion: user:ada asks to skip; a second publisher"));
+        view["attempt"]["hasSoaked"] = json!(true);
+        let text = render(&view, true);
+        assert!(text.contains("Waits for: a promotion; the soak is over"), "{text}");
+        assert!(text.contains("To move on:\n"), "{text}");
+    }
+
+    #[test]
+    fn bake_can_be_skipped_or_aborted() {
+        let mut view = canary();
+        view["attempt"]["stage"] = Value::Null;
+        view["attempt"]["isForEveryone"] = json!(true);
+        let text = render(&view, true);
+        assert!(text.contains("Selected:  all applications\n"), "{text}");
+        assert_eq!(commands(&text), ["rollout promote shop", "rollout abort shop"]);
+    }
+
+    #[test]
+    fn failed_change_is_named_as_each_mode_knows_it() {
+        let text = render(&held("Failed"), true);
+        assert!(text.contains("outdated values, perhaps a failed change"), "{text}");
+        let (retry, full) = ("rollout promote shop --retry", "rollout promote shop --retry --full");
+        assert_eq!(commands(&text), ["undo limit-2000", "revert limit-2000", retry, full]);
+        assert_eq!(commands(&render(&held("Failed"), false)), ["undo id-1", retry, full]);
+    }
+
+    #[test]
+    fn queued_change_can_start_unless_it_waits_for_an_ancestor() {
+        let mut view = held("Queued");
+        assert_eq!(commands(&render(&view, true))[0], "rollout promote shop");
+        view["changes"][0]["message"] = json!("waits for the rollout of /");
+        let text = render(&view, true);
+        assert!(text.contains("limit-2000: waits for the rollout of /\n"), "{text}");
+        assert!(commands(&text).is_empty(), "{text}");
+    }
+
+    #[test]
+    fn idle_rollout_shortens_its_readers() {
+        let mut view = held("Queued");
+        view["changes"] = json!([]);
+        view["readers"] = Value::Array(vec![view["readers"][0].clone(); MAX_ROWS + 3]);
+        let text = render(&view, true);
+        assert!(text.contains("State:     idle"), "{text}");
+        assert!(text.ends_with("… and 3 more; -o wide lists them\n"), "{text}");
+    }
+
+    #[test]
+    fn message_cannot_control_the_terminal_or_add_a_command() {
+        let mut view = held("Failed");
+        view["changes"][0]["message"] = json!("aborted\u{1b}[2K\n  kubectl confman approve other");
+        let text = render(&view, true);
+        assert!(text.contains("aborted\\u{1b}[2K"), "{text}");
+        assert!(!commands(&text).contains(&"approve other"), "{text}");
+    }
+}

@@ -1,0 +1,159 @@
+//! Reports how the descendants of a namespace are doing with a change that they inherit from it.
+
+use std::collections::BTreeSet;
+
+use confman_api::ids::NamespacePath;
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, RolloutStatus, StageStatus};
+
+use super::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report};
+use crate::names::ClusterNames;
+use crate::rollout_phase::{has_rollouts, last_good_revision};
+use crate::runtime::caches::stores::Stores;
+use crate::runtime::conditions::DeliveryReason;
+
+/// The most descendants that a message names.
+const MAX_NAMED: usize = 5;
+
+/// A descendant that monitors inherited changes.
+pub(crate) struct Descendant {
+    pub(crate) path: NamespacePath,
+    /// Its status, without the rollouts of projections that leave inherited values out.
+    status: ConfigNamespaceStatus,
+}
+
+/// How one descendant is doing with one inherited change.
+pub(crate) struct InheritedReport {
+    pub(crate) path: NamespacePath,
+    pub(crate) reason: DeliveryReason,
+    pub(crate) message: String,
+    /// Whether its pods have failed because of the change.
+    pub(crate) failed_pods: bool,
+}
+
+/// Lists the cached descendants of `ancestor` that have a rollout or a watch.
+pub(crate) fn monitored_descendants(ancestor: &ConfigNamespace, stores: &Stores) -> Vec<Descendant> {
+    let found = stores
+        .namespaces
+        .state_filter(|it| it.status.as_ref().is_some_and(has_rollouts) && is_below(it, ancestor));
+    let descendants = found.iter().filter_map(|object| {
+        let mut status = object.status.clone()?;
+        let effective = status.projections.iter().filter(|it| it.effective == Some(true));
+        let effective: Vec<_> = effective.map(|it| it.config_map_name.clone()).collect();
+        status.rollouts.retain(|it| effective.contains(&it.config_map_name));
+        let path = NamespacePath::parse(&object.spec.path).ok()?;
+        (status.watch_progress.is_some() || !status.rollouts.is_empty()).then_some(Descendant { path, status })
+    });
+    let mut descendants: Vec<_> = descendants.collect();
+    descendants.sort_by(|one, other| one.path.cmp(&other.path));
+    descendants
+}
+
+pub(crate) fn is_below(object: &ConfigNamespace, ancestor: &ConfigNamespace) -> bool {
+    let [path, above] = [object, ancestor].map(|it| NamespacePath::parse(&it.spec.path).ok());
+    path.zip(above).is_some_and(|(path, above)| path.is_below(&above))
+        && ClusterNames::referred_to_by(object) == ClusterNames::referred_to_by(ancestor)
+}
+
+/// Returns the log indexes of the changes that `status` shows as unfinished or failed.
+pub(crate) fn unfinished_revisions(status: &ConfigNamespaceStatus) -> BTreeSet<i64> {
+    let unfinished = |rollout: &RolloutStatus| {
+        let running = rollout
+            .changes
+            .iter()
+            .copied()
+            .filter(|it| *it > last_good_revision(rollout));
+        running
+            .chain(rollout.deferred.iter().copied())
+            .chain(rollout.failed.iter().map(|it| it.revision))
+            .collect::<Vec<_>>()
+    };
+    let mut revisions: BTreeSet<_> = status.rollouts.iter().flat_map(unfinished).collect();
+    if let Some(watch) = &status.watch_progress {
+        revisions.extend(watch.failed.iter().filter(|_| watch.failure.is_some()));
+        revisions.extend(watch.rollout.iter().flat_map(|it| &it.changes).map(|it| it.revision));
+    }
+    revisions
+}
+
+impl Descendant {
+    /// Reports on the change at `revision`, which must alter this namespace's values.
+    pub(crate) fn report(&self, revision: i64) -> Option<InheritedReport> {
+        let origin = ValueOrigin::Own;
+        let report = change_report(&self.status, PublishedChange { revision, origin })?;
+        let mut failed = self.status.rollouts.iter().flat_map(|it| &it.failed);
+        let watch = self.status.watch_progress.as_ref();
+        let failed_pods = failed.any(|it| it.revision == revision && it.failed_pods)
+            || watch.is_some_and(|it| it.change_blamed && it.failed_pods && it.failed.contains(&revision));
+        Some(InheritedReport {
+            path: self.path.clone(),
+            reason: report.reason,
+            // What the descendant does not undo, its ancestor may.
+            message: report
+                .message
+                .split(". Nothing is undone")
+                .next()
+                .unwrap_or_default()
+                .to_owned(),
+            failed_pods,
+        })
+    }
+}
+
+/// Keeps `own`, the report on a request whose change at `revision` was undone at `undo`, in progress while pods of
+/// `descendants` may still have the change.
+pub(super) fn wait_for_undo(
+    own: DeliveryReport,
+    descendants: &[Descendant],
+    (revision, undo): (i64, i64),
+) -> DeliveryReport {
+    let is_behind = |rollout: &RolloutStatus| {
+        let has_change =
+            |stage: &StageStatus| (revision..undo).contains(&stage.revision) && stage.digest != rollout.digest;
+        let is_restoring = |stage: &StageStatus| has_change(stage) || stage.restart.is_some();
+        let has_not_seen = rollout.changes.contains(&revision) && rollout.revision < undo;
+        has_not_seen
+            || (last_good_revision(rollout) < undo
+                && undo <= rollout.revision
+                && rollout.stages.iter().any(is_restoring))
+    };
+    let behind = descendants.iter().find(|it| it.status.rollouts.iter().any(is_behind));
+    match behind.filter(|_| own.reason == DeliveryReason::Undone) {
+        Some(Descendant { path, .. }) => {
+            let message = format!("{}. Not all pods in {path} have the earlier values yet", own.message);
+            DeliveryReport::new(DeliveryReason::RollingOut, message)
+        }
+        None => own,
+    }
+}
+
+/// Adds to `own`, a request's report, the `descendants` that have not finished with its change at `revision`.
+pub(super) fn add_descendants(
+    own: Option<DeliveryReport>,
+    descendants: &[Descendant],
+    revision: i64,
+) -> Option<DeliveryReport> {
+    let unfinished = descendants
+        .iter()
+        .filter(|it| unfinished_revisions(&it.status).contains(&revision));
+    let mut below: Vec<_> = unfinished
+        .filter_map(|it| it.report(revision))
+        .filter(|it| !it.reason.is_final())
+        .collect();
+    below.sort_by_key(|it| std::cmp::Reverse(it.reason));
+    let Some(worst) = below.first() else { return own };
+    let named = below
+        .iter()
+        .take(MAX_NAMED)
+        .map(|it| format!("below, in {}: {}", it.path, it.message));
+    let more = below
+        .len()
+        .checked_sub(MAX_NAMED + 1)
+        .map(|more| format!("and {} more namespaces", more + 1));
+    let own_message = own.as_ref().map(|it| it.message.clone());
+    let messages: Vec<_> = own_message.into_iter().chain(named).chain(more).collect();
+    Some(DeliveryReport {
+        reason: own.as_ref().map_or(worst.reason, |it| it.reason.max(worst.reason)),
+        message: messages.join("; "),
+        workloads: own.map(|it| it.workloads).unwrap_or_default(),
+    })
+}

@@ -1,0 +1,44 @@
+//! `kubectl confman rollout`.
+
+use confman_operator_testing::wait::{ensure, eventually};
+use serde_json::json;
+
+use crate::cluster::{Cluster, OPS_API_KEY};
+use crate::reviews::assert_shows;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn publishers_abort_retry_and_promote_rollout() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
+    let wait_status = async |part: &str| {
+        eventually(part, async || {
+            let (screen, _) = run("rollout status payments");
+            ensure(screen.contains(part), screen)
+        })
+        .await;
+    };
+    assert_shows(&run("rollout status payments"), 4, &["set spec.rollout"]);
+    let stages = json!([{"name": "canary", "readers": ["key:canary"], "soak": "1h"}]);
+    let patch = json!({"spec": {"rollout": {"stages": stages}}});
+    let patch = format!("kubectl --context platform patch confignamespace/payments --type merge --patch '{patch}'");
+    assert_shows(&terminal.capture(&patch), 0, &[]);
+    wait_status("idle").await;
+
+    assert_shows(&run("submit payments/colour red"), 0, &[]);
+    let approved = terminal.capture_confirmed("kubectl confman approve --context bob");
+    assert_shows(&approved, 0, &["published"]);
+    wait_status("stage canary").await;
+    let direct = format!("rollout status /teams/payments --no-kubernetes --api-key {OPS_API_KEY}");
+    assert_shows(&run(&direct), 0, &["RollingOut", "key:canary", "colour"]);
+
+    let aborted = run("rollout abort payments -m 'errors rise' --context bob");
+    assert_shows(&aborted, 0, &["Failed", "aborted by user:bob: errors rise", "--retry"]);
+    assert_shows(
+        &run("rollout promote payments --retry --context bob"),
+        0,
+        &["stage canary"],
+    );
+    assert_shows(&run("rollout promote payments --context bob"), 0, &["takes two people"]);
+    assert_shows(&run("rollout promote payments --context cleo"), 0, &["Baking"]);
+}

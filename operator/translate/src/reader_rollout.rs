@@ -1,0 +1,168 @@
+//! Validates `spec.rollout`, the staged delivery to HTTP readers.
+
+use std::collections::BTreeSet;
+
+use confman_api::ids::NamespacePath;
+use confman_api::safeguards::{HealthRules, PodCount, ReaderRules, ReaderStageRules, Safeguards};
+use confman_crds::{ConfigNamespaceSpec, PromoteMode, ReaderRollout, ReaderStage, WorkloadRef};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+
+use super::FieldError;
+use super::rollout::{convert_checks, convert_safeguards, parse_deadline};
+use super::subject::parse_subjects;
+use super::terms::parse_period;
+
+/// The placeholder in a query for the pods that have the change.
+pub const PODS_PLACEHOLDER: &str = "$pods";
+const MAX_PODS: u16 = 1000;
+
+/// Converts the rollouts and the watch of `spec` to the `Safeguards` that the nodes treat as part of its governance.
+pub fn safeguards(spec: &ConfigNamespaceSpec) -> Result<Safeguards, FieldError> {
+    if spec.rollout.is_some() && spec.watch.is_some() {
+        let detail = "spec.rollout watches workloads too; move those of spec.watch into its last stage";
+        return Err(FieldError::new("spec.watch", detail));
+    }
+    let rollout = spec.rollout.as_ref().map(|given| convert(given, &spec.path));
+    Ok(Safeguards {
+        rollout: rollout.transpose()?,
+        ..convert_safeguards(&spec.projections, spec.watch.as_ref())?
+    })
+}
+
+/// Validates the rollout of the namespace at `path`.
+pub fn convert(given: &ReaderRollout, path: &str) -> Result<ReaderRules, FieldError> {
+    let mut stages: Vec<ReaderStageRules> = Vec::new();
+    for (position, stage) in given.stages.iter().enumerate() {
+        let field = format!("spec.rollout.stages[{position}]");
+        if stages.iter().any(|other| other.name == stage.name) {
+            let detail = format!("another stage is also named {}; rename one of them", stage.name);
+            return Err(FieldError::new(&format!("{field}.name"), detail));
+        }
+        check_selection(&field, stage, position + 1 == given.stages.len())?;
+        let deadline = parse_deadline(&field, stage.deadline.as_deref())?;
+        let pods = stage.pods.as_ref().map(|it| parse_pods(&format!("{field}.pods"), it));
+        stages.push(ReaderStageRules {
+            name: stage.name.clone(),
+            pods: pods.transpose()?,
+            readers: parse_subjects(&format!("{field}.readers"), &stage.readers)?
+                .into_iter()
+                .collect(),
+            namespaces: parse_descendants(&format!("{field}.namespaces"), &stage.namespaces, path)?,
+            soak: parse_period(&format!("{field}.soak"), stage.soak.as_deref())?,
+            is_manual: stage.promote == Some(PromoteMode::Manual),
+            health: HealthRules {
+                workloads: stage.workloads.iter().map(WorkloadRef::to_string).collect(),
+                checks: convert_checks(&field, &stage.checks)?,
+                deadline: stage.deadline.as_ref().and(Some(deadline)),
+            },
+        });
+    }
+    Ok(ReaderRules {
+        stages,
+        bake: parse_period("spec.rollout.bake", given.bake.as_deref())?,
+    })
+}
+
+fn check_selection(field: &str, stage: &ReaderStage, is_last: bool) -> Result<(), FieldError> {
+    let ways = [
+        stage.pods.is_some(),
+        !stage.readers.is_empty(),
+        !stage.namespaces.is_empty(),
+    ];
+    let (ways, has_workloads) = (ways.into_iter().filter(|it| *it).count(), !stage.workloads.is_empty());
+    let names_pods = stage.checks.iter().position(|it| it.query.contains(PODS_PLACEHOLDER));
+    let (member, detail) = if ways > 1 {
+        (
+            String::new(),
+            "set only one of pods, readers and namespaces; use a stage for each",
+        )
+    } else if stage.pods.is_some() && !has_workloads {
+        (".workloads".to_owned(), "name the workloads whose pods to select")
+    } else if ways == 0 && !has_workloads && !is_last {
+        (String::new(), "it selects nobody; set workloads, readers or namespaces")
+    } else if let Some(index) = names_pods.filter(|_| !has_workloads) {
+        (format!(".checks[{index}].query"), "$pods needs workloads in this stage")
+    } else if BTreeSet::from_iter(&stage.workloads).len() < stage.workloads.len() {
+        (".workloads".to_owned(), "list each workload once")
+    } else {
+        return Ok(());
+    };
+    Err(FieldError::new(&format!("{field}{member}"), detail))
+}
+
+fn parse_pods(field: &str, given: &IntOrString) -> Result<PodCount, FieldError> {
+    let count = match given {
+        IntOrString::Int(number) => {
+            let number = u16::try_from(*number).ok();
+            number.filter(|it| (1..=MAX_PODS).contains(it)).map(PodCount::Number)
+        }
+        IntOrString::String(text) => {
+            let percent = text.strip_suffix('%').and_then(|it| it.parse().ok());
+            percent.filter(|it| (1..=100).contains(it)).map(PodCount::Percent)
+        }
+    };
+    let detail = || format!("give a number from 1 to {MAX_PODS}, or a percentage from 1% to 100%");
+    count.ok_or_else(|| FieldError::new(field, detail()))
+}
+
+fn parse_descendants(field: &str, given: &[String], own: &str) -> Result<BTreeSet<NamespacePath>, FieldError> {
+    let own = NamespacePath::parse(own).map_err(|error| FieldError::new("spec.path", error))?;
+    let parse = |(index, text): (usize, &String)| {
+        let field = format!("{field}[{index}]");
+        let path = NamespacePath::parse(text).map_err(|error| FieldError::new(&field, error))?;
+        let detail = || FieldError::new(&field, format!("{path} is not below {own}"));
+        path.is_below(&own).then(|| path.clone()).ok_or_else(detail)
+    };
+    given.iter().enumerate().map(parse).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn convert_stages(stages: &Value) -> Result<ReaderRules, FieldError> {
+        convert(
+            &serde_json::from_value(json!({"stages": stages})).expect("a rollout"),
+            "/teams",
+        )
+    }
+
+    #[test]
+    fn invalid_stage_names_its_field() {
+        let api = json!([{"kind": "Deployment", "name": "api"}]);
+        let check = json!([{"name": "up", "query": "up{pod=~\"$pods\"}", "min": 1}]);
+        for (stage, field) in [
+            (json!({"pods": 1}), ".workloads"),
+            (json!({"workloads": api, "pods": 0}), ".pods"),
+            (json!({"workloads": api, "pods": "1"}), ".pods"),
+            (json!({"workloads": api, "pods": "101%"}), ".pods"),
+            (json!({"workloads": api, "pods": 1, "readers": ["key:a"]}), ""),
+            (json!({"readers": ["canary"]}), ".readers[0]"),
+            (json!({"readers": ["key:a"], "checks": check}), ".checks[0].query"),
+            (json!({"namespaces": ["/teams"]}), ".namespaces[0]"),
+            (json!({"namespaces": ["/teams-b/a"]}), ".namespaces[0]"),
+            (json!({}), ""),
+        ] {
+            let mut stage = stage;
+            stage["name"] = json!("canary");
+            let error = convert_stages(&json!([stage, {"name": "rest"}]))
+                .expect_err(field)
+                .to_string();
+            assert!(
+                error.starts_with(&format!("spec.rollout.stages[0]{field}: ")),
+                "{stage}: {error}"
+            );
+        }
+    }
+
+    #[test]
+    fn percentage_never_selects_no_pod() {
+        let stage = json!([{"name": "canary", "workloads": [{"kind": "Deployment", "name": "api"}], "pods": "10%"}]);
+        let count = convert_stages(&stage).expect("it is valid").stages[0]
+            .pods
+            .expect("a count");
+        assert_eq!([0, 4, 10, 11].map(|total| count.of(total)), [0, 1, 1, 2]);
+    }
+}
