@@ -1526,6 +1526,20 @@ spec:
                     configMapName:
                       description: The `configMapName` of the projection.
                       type: string
+                    deferred:
+                      description: |-
+                        Log indexes of the changes that the content leaves out until their turn: an undo or an urgent change goes first,
+                        or an ancestor's rollout holds them back.
+                      items:
+                        format: int64
+                        type: integer
+                      type: array
+                    deliveredEarly:
+                      description: Log indexes above `lastGood.revision` that are part of the last good content, because they went first.
+                      items:
+                        format: int64
+                        type: integer
+                      type: array
                     digest:
                       description: Digest of the content that is being rolled out.
                       type: string
@@ -1535,7 +1549,6 @@ spec:
                         description: A change whose rollout has failed.
                         properties:
                           contentRevision:
-                            default: 0
                             description: Log index of the content that failed with it.
                             format: int64
                             type: integer
@@ -1543,7 +1556,6 @@ spec:
                             description: Whether pods failed, and not only a check.
                             type: boolean
                           message:
-                            default: ''
                             description: Why it has failed.
                             type: string
                           replaced:
@@ -1553,10 +1565,13 @@ spec:
                             description: Whether someone has asked to roll it out again.
                             type: boolean
                           revision:
-                            default: 0
                             description: Log index of the publish.
                             format: int64
                             type: integer
+                        required:
+                        - contentRevision
+                        - message
+                        - revision
                         type: object
                       type: array
                     firstRevision:
@@ -2073,7 +2088,6 @@ spec:
                     nullable: true
                     properties:
                       attempt:
-                        default: 0
                         description: Log index at which the running attempt began; 0 if none is running.
                         format: int64
                         type: integer
@@ -2086,7 +2100,6 @@ spec:
                               description: Whether it has failed or was aborted.
                               type: boolean
                             firstRevision:
-                              default: 0
                               description: Lower than `revision` if the entry stands for several publishes.
                               format: int64
                               type: integer
@@ -2095,7 +2108,6 @@ spec:
                               nullable: true
                               type: string
                             revision:
-                              default: 0
                               description: Log index of the publish.
                               format: int64
                               type: integer
@@ -2103,9 +2115,12 @@ spec:
                               description: Whether some readers get it.
                               type: boolean
                             source:
-                              default: ''
                               description: The request that it came from, with its namespace if it is inherited.
                               type: string
+                          required:
+                          - firstRevision
+                          - revision
+                          - source
                           type: object
                         type: array
                       excluded:
@@ -2118,7 +2133,6 @@ spec:
                         nullable: true
                         type: string
                       failedAttempt:
-                        default: 0
                         description: The attempt that `failure` belongs to.
                         format: int64
                         type: integer
@@ -2144,7 +2158,6 @@ spec:
                         nullable: true
                         type: string
                       revision:
-                        default: 0
                         description: Log index of the rollout's last move.
                         format: int64
                         type: integer
@@ -2152,6 +2165,10 @@ spec:
                         description: Name of the running stage; absent during the bake.
                         nullable: true
                         type: string
+                    required:
+                    - attempt
+                    - failedAttempt
+                    - revision
                     type: object
                   startedAt:
                     description: |-

@@ -5,7 +5,7 @@ mod histories;
 mod reads;
 mod undo;
 
-use confman_api::client::ClientError;
+use confman_api::client::{ClientError, OperatorClient};
 use confman_api::rollout::{MoveRollout, RolloutState, RolloutStep};
 use confman_core::ids::NamespacePath;
 use serde_json::{Value, json};
@@ -18,6 +18,7 @@ struct Staged {
     tree: Tree,
     /// The namespace that has the rollout.
     path: String,
+    operator: OperatorClient,
 }
 
 fn roles() -> Value {
@@ -49,7 +50,8 @@ impl Staged {
 
     async fn enable(tree: Tree, path: String, stages: Value) -> Self {
         tree.approve_if_pending(set_stages(&tree, &path, stages).await).await;
-        Self { tree, path }
+        let operator = tree.cluster().operator_client(0);
+        Self { tree, path, operator }
     }
 
     fn canary(&self) -> ApiClient {
@@ -68,8 +70,7 @@ impl Staged {
     }
 
     async fn state_of(&self, path: &str) -> RolloutState {
-        let (operator, path) = (self.tree.cluster().operator_client(0), parse(path));
-        let state = operator.get_rollout(&path).await.expect("it is read");
+        let state = self.operator.get_rollout(&parse(path)).await.expect("it is read");
         state.expect("there is a rollout")
     }
 
@@ -84,8 +85,7 @@ impl Staged {
             step,
             batch: None,
         };
-        let operator = self.tree.cluster().operator_client(0);
-        operator.move_rollout(&command).await.map(drop)
+        self.operator.move_rollout(&command).await.map(drop)
     }
 
     async fn step(&self, step: RolloutStep) {

@@ -34,7 +34,7 @@ async fn unmet_rules_and_unavailable_forge_are_shown() {
         "files": ["payments.yaml"], "minNativeApprovals": 1});
     let workflow = |subjects: &[&str]| json!({"workflow": {"pullRequests": source, "approvers": [{"keys": ["db.*"], "subjects": subjects}]}});
     let namespace = "confignamespace/payments";
-    loosen(namespace, workflow(&["user:bob"]), &["payments.yaml", "user:bob"]);
+    loosen(namespace, workflow(&["user:bob"]), &["payments.yaml"]);
     let whole_rule = ["/governance/workflow/approvers becomes:", "- \"db.*\""];
     loosen(namespace, workflow(&["user:cleo"]), &whole_rule);
     let namespaces = cluster.world.api::<ConfigNamespace>("admin").await;

@@ -123,7 +123,8 @@ fn manual_undo_interrupts_rollout_of_other_change() {
     world.run(1);
     world.undo(first);
     let took = world.run_until(|world| world.values("shop")["colour"] == "blue");
-    assert!((30..45).contains(&took), "the other change soaks briefly: {took} s");
+    assert!(took < 10, "{took} s");
+    assert_eq!(world.values("shop").get("size"), None);
 }
 
 #[test]

@@ -25,6 +25,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
     let index = context.position.index;
     let position = moving.position().ok_or_else(|| refuse("no change is being rolled out"));
     let description = match &command.step {
+        RolloutStep::Start if position.is_ok() && command.batch.is_none() => {
+            Err(refuse("an earlier change is still being rolled out"))?
+        }
         RolloutStep::Start => {
             let batch = moving.check_batch(command.batch.as_ref(), false)?;
             if position.is_ok() && !moving.rollout.has_only_undos(&batch) {
