@@ -40,16 +40,22 @@ function members(object: object): string {
 }
 
 /** Lines of a `spec`. */
-function termLines({ undoWindow, autoUndo, publishAt }: Terms): string[] {
-  const given = Object.entries({ undoWindow, autoUndo, publishAt }).filter(([, value]) => value);
-  return given.map(([name, value]) => `  ${members({ [name]: value })}`);
+function termLines(terms: Terms): string[] {
+  const { undoWindow, autoUndo, publishAt, urgent, expiresAfter, standby, availableFor } = terms;
+  const given = Object.entries({ undoWindow, autoUndo, publishAt, urgent, expiresAfter, standby, availableFor });
+  return given.filter(([, value]) => value).map(([name, value]) => `  ${members({ [name]: value })}`);
 }
 
-export function termFlags({ undoWindow, autoUndo, publishAt }: Terms): string[] {
+export function termFlags(terms: Terms): string[] {
+  const { undoWindow, autoUndo, publishAt, urgent, expiresAfter, standby, availableFor } = terms;
   return [
     ...(undoWindow ? [`--undo-window=${undoWindow}`] : []),
     ...(autoUndo ? ["--auto-undo"] : []),
     ...(publishAt ? [`--publish-at=${publishAt}`] : []),
+    ...(urgent ? ["--urgent"] : []),
+    ...(expiresAfter ? [`--expires-after=${expiresAfter}`] : []),
+    ...(standby ? [`--standby=${standby}`] : []),
+    ...(availableFor ? [`--available-for=${availableFor}`] : []),
   ];
 }
 

@@ -10,6 +10,7 @@ import {
 
 import { onSessionChange } from "../auth/session";
 import { keyTarget, namespaceTarget } from "../paths";
+import { isOnStandby } from "../terms";
 import { type Content, contentOf } from "../values";
 import { api, dataOf, fresh, hasStatus, isRefusal, send } from "./client";
 import { namespacesInterval, requestInterval } from "./polling";
@@ -123,6 +124,22 @@ export function useRequests(filter: RequestFilter): Pages<Schemas["PublishReques
   return usePages(["workflow", "requests", filter], (cursor) =>
     dataOf(api.GET("/api/v1/publish-requests", { params: { query: { ...fresh(), ...filter, limit: "50", cursor } } })),
   );
+}
+
+/** The approved standby changes of a subtree, by name. */
+export function useStandbyChanges(namespace: string | undefined): UseQueryResult<Schemas["PublishRequestItem"][]> {
+  return useQuery({
+    queryKey: ["workflow", "standby", namespace],
+    queryFn: async () => {
+      const approved = await allPages((cursor) => {
+        const query = { ...fresh(), namespace, state: "Approved", limit: MAX_PAGE, cursor };
+        return dataOf(api.GET("/api/v1/publish-requests", { params: { query } }));
+      });
+      return approved
+        .filter(isOnStandby)
+        .sort((a, b) => (a.temporary?.standby ?? "").localeCompare(b.temporary?.standby ?? ""));
+    },
+  });
 }
 
 export interface Values {

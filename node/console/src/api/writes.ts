@@ -77,6 +77,16 @@ export async function dismissApproval(id: string, body: Schemas["DismissalBody"]
   await api.POST("/api/v1/publish-requests/{id}/dismiss", { params: { path: { id } }, body });
 }
 
+/** Activates the standby change `id`, or ends its activation. */
+export async function activate(id: string, body: Schemas["ActivationBody"]): Promise<void> {
+  await once([id, body], (key) =>
+    api.POST("/api/v1/publish-requests/{id}/activate", {
+      params: { path: { id }, header: { "Idempotency-Key": key } },
+      body,
+    }),
+  );
+}
+
 /** Returns the request if the namespace has rollbacks reviewed after all. */
 export async function rollBack(namespace: string, key: string, body: Schemas["RollbackBody"]): Promise<string | null> {
   const path = { path: keyTarget(namespace, key) };

@@ -8,8 +8,12 @@ import {
   type Icon,
   SkipIcon,
   UndoIcon,
+  ZapIcon,
 } from "@primer/octicons-react";
 import type { ReactNode } from "react";
+
+import type { PublishRequest } from "../api/types";
+import { isOnStandby } from "../terms";
 
 interface Look {
   label: string;
@@ -30,6 +34,7 @@ export const STATES: Record<string, Look> = {
 const DERIVED: Record<string, Look> = {
   Undone: { label: "Undone", tone: "warning", icon: UndoIcon },
   Outdated: { label: "Outdated", tone: "warning", icon: AlertIcon },
+  Standby: { label: "On standby", tone: "info", icon: ZapIcon },
   Scheduled: { label: "Scheduled", tone: "info", icon: ClockIcon },
 };
 
@@ -37,12 +42,14 @@ interface Status {
   state: string;
   undone?: unknown;
   outdated?: unknown;
+  temporary?: PublishRequest["temporary"];
   waiting?: { reason: string } | null;
 }
 
-export function displayState({ state, undone, outdated, waiting }: Status): string {
+export function displayState({ state, undone, outdated, waiting, temporary }: Status): string {
   if (undone) return "Undone";
   if (outdated) return "Outdated";
+  if (isOnStandby({ state, temporary })) return "Standby";
   return state === "Approved" && waiting?.reason === "Scheduled" ? "Scheduled" : state;
 }
 

@@ -53,7 +53,9 @@ export function SubmitForm(props: Props): ReactNode {
     submission !== undefined && (props.isBehind === true || dryRun.isPending || dryRun.isPlaceholderData);
   const checked = submission && !isChecking && !dryRun.error ? dryRun.data : undefined;
   // Adding or deleting an override that equals the inherited value has an empty diff, but is a change.
-  const changesNothing = checked?.review?.diff?.entries.length === 0 && !checked.review.effective?.length;
+  const isSame = checked?.review?.diff?.entries.length === 0 && !checked.review.effective?.length;
+  // What is live now says nothing about a change for later.
+  const changesNothing = isSame && !checked.standby && !checked.publishAt;
   const isClosed = config.mode !== "kubectl" && namespace?.effective?.workflow.channels?.http === false;
 
   const send = useMutation({

@@ -19,6 +19,7 @@ export function TermsFields({ namespace, value, onChange }: Props): ReactNode {
   const hasWindow = isPositive(value.undoWindow.trim() || usual);
   const undoesByDefault = hasWindow && workflow?.autoUndo === true;
   const limits = `At most ${longest}. ${isPositive(usual) ? `The default is ${usual}; 0s turns it off.` : "Off by default."}`;
+  const isStandby = Boolean(value.standby?.trim());
   return (
     <>
       <div className="stack tight">
@@ -46,6 +47,46 @@ export function TermsFields({ namespace, value, onChange }: Props): ReactNode {
         value={value.publishAt}
         onChange={(event) => onChange({ ...value, publishAt: event.target.value })}
       />
+      <Checkbox
+        label="Urgent"
+        description={
+          isStandby
+            ? "Its activations pass a freeze that you and the approvers could lift."
+            : "It goes ahead of other rollouts, and passes a freeze that you and the approvers could lift."
+        }
+        checked={value.urgent ?? false}
+        onChange={(event) => onChange({ ...value, urgent: event.target.checked })}
+      />
+      <TextInput
+        label="Expires after"
+        description={
+          isStandby
+            ? "The longest activation. At most 30d."
+            : "It is taken back this long after publishing. At most 30d."
+        }
+        placeholder={isStandby ? "1h" : "Such as 30m or 1h"}
+        autoComplete="off"
+        value={value.expiresAfter ?? ""}
+        onChange={(event) => onChange({ ...value, expiresAfter: event.target.value })}
+      />
+      <TextInput
+        label="Standby name"
+        description="Approval then publishes nothing: any publisher can activate it later, alone."
+        placeholder="Such as payments-off"
+        autoComplete="off"
+        value={value.standby ?? ""}
+        onChange={(event) => onChange({ ...value, standby: event.target.value })}
+      />
+      {(isStandby || Boolean(value.availableFor)) && (
+        <TextInput
+          label="Available for"
+          description="How long after submitting it can be activated. At most 366d."
+          placeholder="90d"
+          autoComplete="off"
+          value={value.availableFor ?? ""}
+          onChange={(event) => onChange({ ...value, availableFor: event.target.value })}
+        />
+      )}
     </>
   );
 }

@@ -4,8 +4,10 @@ import { type ReactNode, useMemo, useState } from "react";
 
 import { useValues, type Values } from "../api/queries";
 import type { EffectiveValue, Submission } from "../api/types";
+import { Expiry } from "../components/Expiry";
 import { Label, NamespaceSelect, PageHeader } from "../components/page";
-import { Empty, Pending } from "../components/states";
+import { Empty, Notice, Pending } from "../components/states";
+import { Name } from "../components/Visible";
 import { ChangeList } from "../diff/ChangeList";
 import type { Change } from "../diff/changes";
 import { ProposeDialog } from "../diff/ProposeDialog";
@@ -76,6 +78,9 @@ function Differences(props: { from: string; to: string; source: Values; target: 
   const promotable = differences.filter((each) => each.source && !each.source.sensitive);
   const keys = new Set(promotable.map(({ key }) => key));
   const chosen = promotable.filter(({ key }) => selected.has(key));
+  const temporary = differences.flatMap((each) =>
+    [each.target, each.source].flatMap((value) => (value?.expiresAt ? value : [])),
+  );
   const promote = (): void => {
     const changes = chosen.map((each) => ({
       ...putOf(each.key, each.source ?? {}),
@@ -110,6 +115,17 @@ function Differences(props: { from: string; to: string; source: Values; target: 
 
   return (
     <>
+      {temporary.length > 0 && (
+        <Notice tone="warning" title="Some of these values are temporary">
+          <ul>
+            {temporary.map(({ key, origin, expiresAt }) => (
+              <li key={`${origin} ${key}`}>
+                <Name text={key} /> in {origin} <Expiry at={expiresAt} />
+              </li>
+            ))}
+          </ul>
+        </Notice>
+      )}
       <ChangeList
         changes={differences}
         columns={["Target", "Source"]}

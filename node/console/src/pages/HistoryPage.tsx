@@ -9,6 +9,7 @@ import { queryClient, useNamespace, usePages } from "../api/queries";
 import type { Schemas } from "../api/types";
 import { rollBack } from "../api/writes";
 import { useLogin } from "../auth/login";
+import { Expiry } from "../components/Expiry";
 import { Label, NamespaceLink, PageHeader } from "../components/page";
 import { Principal } from "../components/Principal";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
@@ -140,6 +141,7 @@ function VersionRow({ version, onRollBack }: { version: Version; onRollBack?: ()
           <strong>Version {number}</strong>
           {version.live && <Label tone="success">Live</Label>}
           {version.deleted && <Label tone="danger">Deleted</Label>}
+          <Expiry at={version.expiresAt} />
           {version.pinned && <Label>Pinned</Label>}
           <span className="mono clip grow">
             <Visible text={summaryOf(version).slice(0, 200)} />

@@ -8,20 +8,24 @@ import { useRequests } from "../api/queries";
 import type { RequestItem } from "../api/types";
 import { TYPING_PAUSE_MS } from "../api/writes";
 import { useLogin } from "../auth/login";
+import { Expiry } from "../components/Expiry";
 import { Label, NamespaceLink, NamespaceSelect, PageHeader, SearchInput, TabLinks } from "../components/page";
 import { Principal } from "../components/Principal";
 import { displayState, isOpen, lookOf, STATES } from "../components/RequestState";
 import { Empty, LoadMore, Pending } from "../components/states";
 import { Moment, Time } from "../components/Time";
 import { Visible } from "../components/Visible";
+import { isOnStandby, pendingEnd } from "../terms";
 import { count, shortId } from "../text";
 import { subjectOf, titleOf } from "../title";
 import { setQuery, urls, useQueryParameters } from "../urls";
+import { StandbyList } from "./standby/StandbyList";
 
 const VIEWS = [
   { view: "", label: "Waiting for me" },
   { view: "mine", label: "Mine" },
   { view: "all", label: "All" },
+  { view: "standby", label: "Standby" },
 ];
 
 export function InboxPage(): ReactNode {
@@ -40,7 +44,9 @@ export function InboxPage(): ReactNode {
     state,
     q,
   });
-  const badge = waiting.data && `${waiting.data.length}${waiting.hasNextPage ? "+" : ""}`;
+  const isStandby = view === "standby";
+  const shown = view === "" ? requests.data?.filter(needsDecision) : requests.data;
+  const badge = waiting.data && `${waiting.data.filter(needsDecision).length}${waiting.hasNextPage ? "+" : ""}`;
 
   return (
     <div className="stack narrow">
@@ -69,7 +75,7 @@ export function InboxPage(): ReactNode {
               value={namespace ?? ""}
               onChange={(value) => setQuery({ namespace: value })}
             />
-            {view !== "" && (
+            {view !== "" && !isStandby && (
               <NativeSelect
                 aria-label="Request state"
                 data={[
@@ -83,11 +89,13 @@ export function InboxPage(): ReactNode {
             )}
           </div>
         </div>
-        {!requests.data ? (
+        {isStandby ? (
+          <StandbyList namespace={namespace} search={search} />
+        ) : !shown ? (
           <Pending query={requests} />
-        ) : requests.data.length > 0 ? (
+        ) : shown.length > 0 ? (
           <ul className="list">
-            {requests.data.map((request) => (
+            {shown.map((request) => (
               <RequestRow key={request.id} request={request} />
             ))}
           </ul>
@@ -111,14 +119,22 @@ export function InboxPage(): ReactNode {
           </Empty>
         )}
       </div>
-      <LoadMore pages={requests} />
+      {!isStandby && <LoadMore pages={requests} />}
     </div>
   );
 }
 
+/** An approved standby change waits for nobody, unless a rule now needs another approval. */
+function needsDecision(request: RequestItem): boolean {
+  const { approvals } = request;
+  const lacksApprovals = approvals != null && (approvals.counted < approvals.needed || approvals.unmetRules > 0);
+  return !isOnStandby(request) || lacksApprovals;
+}
+
 function RequestRow({ request }: { request: RequestItem }): ReactNode {
   const { label, tone, icon: Picture } = lookOf(displayState(request));
-  const { approvals, waiting, undoUntil, outdated } = request;
+  const { approvals, undoUntil, outdated } = request;
+  const waiting = isOnStandby(request) ? undefined : request.waiting;
   const isPublishable = isOpen(request.state) && !outdated;
   return (
     <li>
@@ -153,6 +169,8 @@ function RequestRow({ request }: { request: RequestItem }): ReactNode {
           </span>
         )}
         {isPublishable && waiting && waiting.reason !== label && <Label tone="info">{waiting.reason}</Label>}
+        {request.urgent && <Label tone="danger">Urgent</Label>}
+        <Expiry at={pendingEnd(request)} />
         {undoUntil && <Label>Undoable</Label>}
         <Label tone={tone}>{label}</Label>
       </div>

@@ -9,11 +9,12 @@ import { useConfigSets, useKeysBelow, useNamespace } from "../../api/queries";
 import type { EffectiveValue, KeyMeta } from "../../api/types";
 import { useLogin } from "../../auth/login";
 import { CodeBlock } from "../../components/CodeBlock";
+import { Expiry } from "../../components/Expiry";
 import { HeldNotice } from "../../components/HeldNotice";
 import { OpenRequestsNotice, useOpenRequests } from "../../components/OpenRequests";
 import { Facts, Label, NamespaceLink } from "../../components/page";
 import { Notice } from "../../components/states";
-import { Time } from "../../components/Time";
+import { Moment, Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
 import { keyTarget } from "../../paths";
 import { urls } from "../../urls";
@@ -75,6 +76,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
             ["Set in", <NamespaceLink path={origin} />],
             ["Version", value.version],
             ["Published", <Time at={value.publishedAt} exact />],
+            ["Expires", value.expiresAt && <Moment at={value.expiresAt} />],
             ["ConfigSet", set && `${set.kubernetesNamespace}/${set.name}`],
             ["Final", meta?.final && "Namespaces below cannot override it"],
             [
@@ -100,7 +102,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
         {overridden && (
           <>
             <h3>
-              Overrides the value of <NamespaceLink path={overridden.origin} />
+              Overrides the value of <NamespaceLink path={overridden.origin} /> <Expiry at={overridden.expiresAt} />
             </h3>
             <Value value={overridden} />
           </>

@@ -5,6 +5,7 @@ import { Link } from "wouter";
 
 import { useValues } from "../../api/queries";
 import type { EffectiveValue } from "../../api/types";
+import { Expiry } from "../../components/Expiry";
 import { OpenRequestsLabel, useOpenRequests } from "../../components/OpenRequests";
 import { Label, NamespaceLink, SearchInput } from "../../components/page";
 import { Empty, ErrorAlert, Pending } from "../../components/states";
@@ -117,9 +118,12 @@ function Rows({ namespace, values, search, overridden }: RowsProps): ReactNode {
                 <OpenRequestsLabel requests={open.get(value.key)} />{" "}
                 {value.deprecated && <Label tone="warning">Deprecated</Label>}
               </span>
-              <span role="cell" className="mono">
+              <span role="cell" className={value.expiresAt ? "mono expiring" : "mono"}>
                 {value.sensitive && <LockIcon size={12} aria-label="Secret" />}
-                <Visible text={summaryOf(value).slice(0, MAX_SUMMARY)} />
+                <span>
+                  <Visible text={summaryOf(value).slice(0, MAX_SUMMARY)} />
+                </span>
+                <Expiry at={value.expiresAt} />
               </span>
               <span role="cell" className="muted small">
                 {value.origin !== namespace ? (

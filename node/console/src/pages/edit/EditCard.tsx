@@ -4,6 +4,7 @@ import type { ReactNode } from "react";
 
 import type { ConfigSet, Draft, EffectiveValue, RequestItem, Violation } from "../../api/types";
 import { jsonError } from "../../api/writes";
+import { Expiry } from "../../components/Expiry";
 import { OpenRequestsNotice } from "../../components/OpenRequests";
 import { Label, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
@@ -54,6 +55,11 @@ export function EditCard(props: Props): ReactNode {
         {live && ownVersion === 0 && (
           <span className="muted small">
             overrides <NamespaceLink path={live.origin} />
+          </span>
+        )}
+        {live?.expiresAt && (
+          <span className="muted small">
+            Live value: <Expiry at={live.expiresAt} />
           </span>
         )}
         {edit.isSecret && <Label tone="warning">Secret</Label>}

@@ -15,6 +15,8 @@ import { urls } from "../../urls";
 /** What can be done about a closed request. */
 export function FollowUp({ request }: { request: PublishRequest }): ReactNode {
   if (request.governance) return null;
+  // Resubmitting an activation would replace its standby change.
+  if (request.temporary?.activates) return null;
   return request.state === "Published" && !request.undone ? (
     <Revert request={request} />
   ) : (

@@ -10,7 +10,7 @@ import { useIsUnreadable, useRequest } from "../../api/queries";
 import type { PublishRequest, Warning } from "../../api/types";
 import { Consequences, Impact, Warnings } from "../../components/consequences";
 import { FreezeNotice } from "../../components/FreezeNotice";
-import { Facts, NamespaceLink, PageHeader } from "../../components/page";
+import { Facts, Label, NamespaceLink, PageHeader } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
 import { displayState, isOpen, StateBadge } from "../../components/RequestState";
@@ -21,10 +21,12 @@ import { ChangeList } from "../../diff/ChangeList";
 import { changesOf } from "../../diff/changes";
 import { CutContext } from "../../diff/cut";
 import { EffectiveChanges } from "../../diff/inherited";
+import { isOnStandby, pendingEnd } from "../../terms";
 import { count, shortDigest, splitLinks } from "../../text";
 import { titleOf } from "../../title";
 import { urls } from "../../urls";
 import { RequestRollout } from "../rollout/RolloutPanel";
+import { Activate, ActiveUntil, Failure } from "../standby/Activation";
 import { AffectedReaders } from "./AffectedReaders";
 import { Delivery } from "./Delivery";
 import { FollowUp } from "./FollowUp";
@@ -77,6 +79,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
     : governance
       ? "change the governance of"
       : `change ${count(changes.length, "key")} in`;
+  const { temporary } = request;
   const submittedAt = request.steps[0]?.at;
   const coauthors = request.contributors.filter((name) => name !== request.requestedBy);
   return (
@@ -95,6 +98,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
         }
       >
         <StateBadge state={displayState({ ...request, ...review })} />
+        {request.urgent && <Label tone="danger">Urgent</Label>}
         <span>
           <Principal name={request.requestedBy} /> {isOpen(state) ? "wants" : "asked"} to {action}{" "}
           <NamespaceLink path={namespace} />
@@ -136,6 +140,12 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
           <Timeline request={request} />
         </div>
         <aside className="sidebar" id="review" aria-label="Review">
+          {isOnStandby(request) && (
+            <section className="stack side-section" aria-label="Standby">
+              <h2>Standby</h2>
+              <Activate standby={request} />
+            </section>
+          )}
           <ReviewForm request={request} isCut={cuts > 0} onShowAll={showsAll ? undefined : () => setShowsAll(true)} />
           <Undo request={request} keys={changes.length} />
           {!recoversAdmins && <Reviewers request={request} />}
@@ -150,6 +160,11 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
                 ["Content digest", <code title={request.digest}>{shortDigest(request.digest)}</code>],
                 ["Object", owner && `${owner.kubernetesNamespace}/${owner.name}`],
                 ["Co-authors", coauthors.length > 0 && coauthors.map((name) => <Principal key={name} name={name} />)],
+                ["Expiry", temporary?.expiresAt && <Moment at={temporary.expiresAt} />],
+                [
+                  "Activates",
+                  temporary?.activates && <Link href={urls.request(temporary.activates)}>{temporary.standby}</Link>,
+                ],
                 ["Resubmits", resubmits && <Link href={urls.request(resubmits)}>{resubmits}</Link>],
                 [
                   "Audit",
@@ -171,7 +186,9 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
   // From the save that opened this request.
   const saved = useHistoryState<{ warnings?: Warning[] } | null>();
   const isPublishable = isOpen(state) && !review?.outdated;
-  const waiting = isPublishable && state === "Approved" && !recoversAdmins ? review?.waiting : undefined;
+  const waiting =
+    isPublishable && state === "Approved" && !recoversAdmins && !isOnStandby(request) ? review?.waiting : undefined;
+  const end = pendingEnd(request);
   const loosening = governance?.settings ?? governance?.cluster;
   return (
     <>
@@ -189,6 +206,20 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
             Someone with access to a node ran <code>confman-node recover-admins</code>. Any root admin can stop it by
             rejecting it before then.
           </p>
+        </Notice>
+      )}
+      <Failure text={request.temporary?.failure} />
+      <ActiveUntil standby={request} />
+      {end && (
+        <Notice
+          tone="warning"
+          title={
+            <>
+              This change expires on <Moment at={end} />
+            </>
+          }
+        >
+          <p>The previous values then return, except for keys that have been published since.</p>
         </Notice>
       )}
       {undone && (

@@ -9,6 +9,7 @@ import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
 import { useLogin } from "../../auth/login";
 import { isOpen } from "../../components/RequestState";
 import { ErrorAlert, Notice } from "../../components/states";
+import { isOnStandby } from "../../terms";
 import { count } from "../../text";
 import { useUnsentComment } from "./comments";
 import { refusalFor, Refused, useDecision } from "./decision";
@@ -36,6 +37,7 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   if (!isOpen(request.state)) return <ErrorAlert error={decision.error} />;
 
   const refusalOf = (action: ReviewAction): Refusal | undefined => refusalFor(request, action, config.mode);
+  const hasMain = !recoversAdmins && !(main === "publish" && isOnStandby(request));
   const refusal = refusalOf(main);
   const own = main === "approve" ? review?.ownApproval : undefined;
   const isRepeated = own?.given === true && !own.wouldCount;
@@ -50,7 +52,7 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   return (
     <section className="stack side-section" aria-label="Your review">
       <h2>Your review</h2>
-      {refusal && !recoversAdmins && <Refused request={request} action={main} refusal={refusal} />}
+      {refusal && hasMain && <Refused request={request} action={main} refusal={refusal} />}
       {isCut && !refusal && (
         <Notice tone="warning" title="Part of the diff is not shown">
           <p>Your review also covers the keys and lines that you have not loaded or have filtered out.</p>
@@ -79,7 +81,7 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
       <ErrorAlert error={decision.error} />
       <ErrorAlert error={addComment.error} />
       <div className="row fill">
-        {!recoversAdmins && (
+        {hasMain && (
           <Button
             className="go"
             leftSection={<CheckIcon />}
@@ -115,7 +117,11 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
           {count(own.missingAfter, "approval")} from someone else.
         </p>
       )}
+      {main === "approve" && request.standby && (
+        <p className="muted small">Approval publishes nothing. It lets any one publisher activate this later.</p>
+      )}
       {main === "approve" &&
+        !request.standby &&
         !request.governance &&
         !review?.outdated &&
         effective &&
@@ -123,7 +129,11 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
           <p className="muted small">
             The change goes live with the last required approval
             {request.publishAt && ", not before its publish time"}
-            {(effective.freeze ?? review?.waiting?.reason === "Frozen") && ", once the freeze has ended"}.
+            {(effective.freeze ?? review?.waiting?.reason === "Frozen") &&
+              (request.urgent
+                ? ", during the freeze if its requester and approvers could lift that"
+                : ", once the freeze has ended")}
+            .
           </p>
         )}
     </section>

@@ -1,4 +1,4 @@
-import { ClockIcon, type Icon, PulseIcon, UndoIcon } from "@primer/octicons-react";
+import { AlertIcon, ClockIcon, HourglassIcon, type Icon, PulseIcon, UndoIcon, ZapIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 
 import type { PublishRequest } from "../../api/types";
@@ -7,18 +7,54 @@ import { Moment } from "../../components/Time";
 import { isPositive } from "../../terms";
 
 /** What an approval grants besides the diff. */
-export function TermsPanel({
-  request: { undoWindow, autoUndo, publishAt, state },
-}: {
-  request: PublishRequest;
-}): ReactNode {
-  if (!isPositive(undoWindow) && !publishAt) return null;
+export function TermsPanel({ request }: { request: PublishRequest }): ReactNode {
+  const { undoWindow, autoUndo, publishAt, urgent, expiresAfter, standby, availableFor, temporary, state } = request;
+  const isStandby = Boolean(standby) && !temporary?.activates;
+  if (!isPositive(undoWindow) && !publishAt && !urgent && !expiresAfter && !standby) return null;
   return (
     <section className="panel" aria-label="Terms">
       <h2 className="panel-header">
         {isOpen(state) ? "Publishing options that you also approve" : "Publishing options"}
       </h2>
       <ul className="list">
+        {isStandby && (
+          <Term icon={ZapIcon} tone="warning" title={`Standby change ${standby ?? ""}`}>
+            Approval publishes nothing. Any one publisher can then activate these values without another review, as
+            often as they like, and end them early. An activation goes ahead of other rollouts
+            {urgent ? "." : ", but does not pass a freeze."}
+          </Term>
+        )}
+        {availableFor && (
+          <Term icon={ClockIcon} tone="warning" title={`Available for ${availableFor}`}>
+            It can be activated{" "}
+            {temporary?.availableUntil ? (
+              <>
+                until <Moment at={temporary.availableUntil} />
+              </>
+            ) : (
+              "for that long after it was submitted"
+            )}
+            .
+          </Term>
+        )}
+        {urgent && (
+          <Term icon={AlertIcon} tone="danger" title="Urgent">
+            {isStandby
+              ? "One publisher can activate it during"
+              : "It goes ahead of other rollouts, soaks only briefly, and is published during"}{" "}
+            a freeze that its requester and approvers could lift. Its rollout still stops at a failure.
+          </Term>
+        )}
+        {expiresAfter && (
+          <Term
+            icon={HourglassIcon}
+            tone="warning"
+            title={isStandby ? `Each activation lasts up to ${expiresAfter}` : `Expires after ${expiresAfter}`}
+          >
+            The previous values then return without a review, even during a freeze. Until then,{" "}
+            {isStandby ? "any publisher" : "the requester or any publisher"} can end it alone.
+          </Term>
+        )}
         {publishAt && (
           <Term
             icon={ClockIcon}
@@ -47,10 +83,17 @@ export function TermsPanel({
   );
 }
 
-function Term({ icon: Picture, title, children }: { icon: Icon; title: ReactNode; children: ReactNode }): ReactNode {
+interface TermProps {
+  icon: Icon;
+  tone?: string;
+  title: ReactNode;
+  children: ReactNode;
+}
+
+function Term({ icon: Picture, tone = "info", title, children }: TermProps): ReactNode {
   return (
     <li>
-      <span className="toned" data-tone="info">
+      <span className="toned" data-tone={tone}>
         <Picture />
       </span>
       <div className="grow">

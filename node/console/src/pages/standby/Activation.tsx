@@ -1,0 +1,156 @@
+import { Button, Modal, Textarea, TextInput } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+import { Link } from "wouter";
+
+import { queryClient, useRequest } from "../../api/queries";
+import type { PublishRequest } from "../../api/types";
+import { activate } from "../../api/writes";
+import { useLogin } from "../../auth/login";
+import { Principal } from "../../components/Principal";
+import { ErrorAlert, Notice } from "../../components/states";
+import { Moment } from "../../components/Time";
+import { Name, Visible } from "../../components/Visible";
+import { pendingEnd } from "../../terms";
+import { capitalized } from "../../text";
+import { urls } from "../../urls";
+
+interface Props {
+  standby: Pick<PublishRequest, "id" | "namespace" | "temporary">;
+}
+
+/** The node judges each attempt, so a reported failure does not disable the button. */
+export function Activate({ standby }: Props): ReactNode {
+  const { me } = useLogin();
+  const [isConfirming, setConfirming] = useState(false);
+  const lacksRole = useLacksRole(standby.namespace);
+  return (
+    <div className="row">
+      <Button className="go" disabled={lacksRole || !me.person} onClick={() => setConfirming(true)}>
+        Activate
+      </Button>
+      {(lacksRole || !me.person) && (
+        <span className="muted small">
+          {lacksRole ? `This takes a publisher of ${standby.namespace}.` : "Only people can activate."}
+        </span>
+      )}
+      {isConfirming && <Confirmation standby={standby} isEnd={false} onClose={() => setConfirming(false)} />}
+    </div>
+  );
+}
+
+/** The list of roles may be truncated, so the node judges a login that it does not mention. */
+function useLacksRole(path: string): boolean {
+  const role = useLogin().me.roles.find(({ namespace }) => namespace === path)?.role;
+  return role === "viewer" || role === "editor";
+}
+
+/** Why a standby change cannot be activated, or an expired change cannot be taken back. */
+export function Failure({ text }: { text: string | null | undefined }): ReactNode {
+  if (!text) return null;
+  return (
+    <Notice tone="danger">
+      <Visible text={capitalized(text)} />
+    </Notice>
+  );
+}
+
+/** Nothing unless the last activation is in force. */
+export function ActiveUntil({ standby }: Props): ReactNode {
+  const id = standby.temporary?.activation;
+  return id ? <LastActivation standby={standby} id={id} /> : null;
+}
+
+function LastActivation({ standby, id }: Props & { id: string }): ReactNode {
+  const { data, error, refetch } = useRequest(id);
+  const [isConfirming, setConfirming] = useState(false);
+  const lacksRole = useLacksRole(standby.namespace);
+  if (!data) return <ErrorAlert error={error} retry={refetch} />;
+  const end = pendingEnd(data);
+  if (!end) return null;
+  return (
+    <>
+      <div className="row">
+        <span>
+          <strong>
+            Active until <Moment at={end} />
+          </strong>
+          , <Link href={urls.request(id)}>activated</Link> by <Principal name={data.requestedBy} />
+        </span>
+        <Button variant="default" className="danger" disabled={lacksRole} onClick={() => setConfirming(true)}>
+          End now
+        </Button>
+      </div>
+      <Failure text={data.temporary?.failure} />
+      {isConfirming && <Confirmation standby={standby} isEnd onClose={() => setConfirming(false)} />}
+    </>
+  );
+}
+
+function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onClose: () => void }): ReactNode {
+  const { id, namespace, temporary } = standby;
+  const longest = temporary?.duration ?? "";
+  const [duration, setDuration] = useState(longest);
+  const [comment, setComment] = useState("");
+  const send = useMutation({
+    mutationFn: () =>
+      activate(id, { ...(isEnd ? { end: true } : { for: duration.trim() }), comment: comment.trim() || undefined }),
+    onSuccess: onClose,
+    onSettled: async () => {
+      void queryClient.invalidateQueries({ queryKey: ["values"] });
+      await queryClient.invalidateQueries({ queryKey: ["workflow"] });
+    },
+  });
+  return (
+    <Modal
+      opened
+      onClose={onClose}
+      title={<Visible text={`${isEnd ? "End" : "Activate"} ${temporary?.standby ?? id}?`} />}
+    >
+      <form
+        className="stack"
+        onSubmit={(event) => {
+          event.preventDefault();
+          send.mutate();
+        }}
+      >
+        <p>
+          This {isEnd ? "restores the previous" : "publishes the approved"} values in <Name text={namespace} /> at once,
+          without another review.
+        </p>
+        {!isEnd && (
+          <TextInput
+            label="Duration"
+            description={`At most ${longest}. The previous values then return.`}
+            autoComplete="off"
+            value={duration}
+            onChange={(event) => setDuration(event.target.value)}
+          />
+        )}
+        <Textarea
+          label="Comment"
+          placeholder="Optional, for the audit log"
+          rows={3}
+          data-autofocus
+          value={comment}
+          onChange={(event) => setComment(event.target.value)}
+        />
+        <ErrorAlert error={send.error} />
+        <div className="row end">
+          <Button variant="default" onClick={onClose}>
+            Cancel
+          </Button>
+          <Button
+            type="submit"
+            variant={isEnd ? "default" : undefined}
+            className={isEnd ? "danger" : "go"}
+            disabled={duration.trim() === ""}
+            loading={send.isPending}
+          >
+            {isEnd ? "End now" : "Activate"}
+          </Button>
+        </div>
+      </form>
+    </Modal>
+  );
+}

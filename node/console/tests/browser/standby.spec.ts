@@ -1,0 +1,52 @@
+import { expect } from "@playwright/test";
+
+import { button, expectState, region, test, visit } from "../support/fixtures";
+import { inspect } from "../support/inspect";
+
+test("a standby change is reviewed, activated and ended by one person, and invalidated", async ({ node, open }) => {
+  await node.createNamespace("/standby", { roles: { viewer: ["user:dev/vic"] } });
+  await node.publish("/standby", { limit: 5 });
+
+  const ada = await open("ada", "/edit/standby?key=limit");
+  await ada.getByLabel("Value of limit").fill("0");
+  await ada.getByLabel("Urgent").check();
+  await ada.getByLabel("Expires after").fill("2h");
+  await ada.getByLabel("Standby name").fill("shed-load");
+  await ada.getByLabel("Available for").fill("7d");
+  await button(ada, "Submit for review").click();
+  await expectState(ada, "Pending review");
+  await expect(region(ada, "Terms")).toContainText(/shed-load.*Available for 7d.*Urgent.*lasts up to 2h/);
+  await node.decide(ada.url().split("/").at(-1) ?? "", "approve");
+  await expectState(ada, "On standby");
+  await expect(button(ada, "Publish")).toBeHidden();
+  await inspect(ada, "request-standby");
+
+  const list = "/?view=standby&namespace=/standby";
+  await expect(button(await open("vic", list), "Activate")).toBeDisabled();
+
+  const bob = await open("bob", list);
+  const dialog = bob.getByRole("dialog");
+  await button(bob, "Activate").click();
+  await expect(dialog.getByLabel("Duration")).toHaveValue("2h");
+  await dialog.getByLabel("Duration").fill("3h");
+  await button(dialog, "Activate").click();
+  await expect(dialog.getByRole("alert")).toContainText("give 1s to 2h");
+  await dialog.getByLabel("Duration").fill("30m");
+  await dialog.getByLabel("Comment").fill("The database is slow");
+  await button(dialog, "Activate").click();
+  await expect(dialog).toBeHidden();
+  await expect(bob.getByText("Active until")).toBeVisible();
+  expect(await node.values("/standby")).toEqual({ limit: 0 });
+  await inspect(bob, "standby");
+
+  await visit(ada, "/browse/standby");
+  await expect(ada.getByRole("row", { name: /limit/ })).toContainText("Until");
+
+  await button(bob, "End now").click();
+  await button(dialog, "End now").click();
+  await expect(bob.getByText("Active until")).toBeHidden();
+  expect(await node.values("/standby")).toEqual({ limit: 5 });
+
+  await node.publish("/standby", { limit: 6 });
+  await expect(bob.getByRole("list", { name: "Standby changes" })).toContainText("submit it again");
+});
